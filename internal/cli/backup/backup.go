@@ -1,5 +1,5 @@
-// Package backup looks after the directory of a store: it takes backups, checks and restores
-// them, goes back to a point in time, and shows what a log has.
+// Package backup implements the commands that take, verify and restore backups of a store's directory, recover a
+// store to a point in time, and print its log.
 package backup
 
 import (
@@ -20,19 +20,19 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Take writes a backup of all that the files of a directory have.
+// Take writes a backup of the current state of the store in dir to the file to.
 func Take(ctx context.Context, c *console.Console, dir, to string) error {
 	return Past(ctx, c, Source{Dir: dir}, datadir.Now(), to)
 }
 
-// Source says where the past of a store is. Each part may be "".
+// Source locates the files for point-in-time recovery. Each field may be empty.
 type Source struct {
-	Dir     string // of the store
-	Archive string // a directory with older parts of the log
+	Dir     string // the store's directory
+	Archive string // a directory with archived log segments
 	Base    string // a backup to start from, instead of a snapshot of Dir
 }
 
-// ParsePoint is the point of a position or of a time, whichever is given.
+// ParsePoint returns the recovery point for a position or for the time when. Exactly one of them must be set.
 func ParsePoint(position int64, when string) (p store.Point, err error) {
 	if position < 0 || (position == 0) == (when == "") {
 		return p, console.UsageError("either -position, from 1 on, or -time says which point is wanted")
@@ -43,9 +43,9 @@ func ParsePoint(position int64, when string) (p store.Point, err error) {
 	return p, err
 }
 
-// ParseTime reads a time with its zone, or seconds since 1970.
+// ParseTime parses an RFC 3339 time or a ten-digit Unix time in seconds.
 func ParseTime(s string) (time.Time, error) {
-	if seconds, err := strconv.ParseUint(s, 10, 64); err == nil && len(s) == len("1700000000") { // no date, no milliseconds
+	if seconds, err := strconv.ParseUint(s, 10, 64); err == nil && len(s) == len("1700000000") { // the length rules out a date or milliseconds
 		return time.Unix(int64(seconds), 0), nil
 	}
 	t, err := time.Parse(time.RFC3339, strings.Replace(s, " ", "T", 1))
@@ -55,7 +55,7 @@ func ParseTime(s string) (time.Time, error) {
 	return t, nil
 }
 
-// Past writes a backup of what a store was at a point.
+// Past recovers the store in from to the point at, and writes a backup of that state to the file to.
 func Past(ctx context.Context, c *console.Console, from Source, at store.Point, to string) error {
 	s, err := from.load(ctx, c, at)
 	if err != nil {
@@ -78,10 +78,10 @@ type backupResult struct {
 	Position int64  `json:"position"`
 }
 
-// String names the file.
+// String returns the backup's file name and position.
 func (t backupResult) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
 
-// load opens what a store was.
+// load returns an in-memory store with the state of the source at the given point.
 func (from Source) load(ctx context.Context, c *console.Console, at store.Point) (*store.Store, error) {
 	var logs []fs.FS
 	if from.Archive != "" {
@@ -115,7 +115,7 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 	})
 }
 
-// Write is Store.Backup that shows its progress.
+// Write writes a backup of s to w, like Store.Backup, and shows a progress bar on a terminal.
 func Write(ctx context.Context, c *console.Console, s *store.Store, w io.Writer) (position int64, err error) {
 	if !console.IsTerminal(c.Err) {
 		return s.Backup(ctx, w)
@@ -131,8 +131,8 @@ func Write(ctx context.Context, c *console.Console, s *store.Store, w io.Writer)
 	return s.Backup(ctx, io.MultiWriter(w, also))
 }
 
-// countKeys shows how far a backup is. Nobody knows its size beforehand, but it says how many
-// keys it will have.
+// countKeys reads a backup while it is being written and shows its progress. It counts keys, because the header has
+// their number but the size in bytes is not known in advance.
 func countKeys(c *console.Console, written io.Reader) {
 	r, err := snapshot.NewReader(written, snapshot.Options{})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Inspect shows the files of a store and how many keys they lead to.
+// Inspect verifies the store in dir, and prints its files and the number of keys in each database.
 func Inspect(ctx context.Context, c *console.Console, dir string) error {
 	v, err := datadir.Open(ctx, dir, c)
 	if err != nil {
@@ -30,10 +30,10 @@ func Inspect(ctx context.Context, c *console.Console, dir string) error {
 
 type inspectResult struct {
 	datadir.Report
-	Databases map[int]int64 `json:"databases"` // how many keys each has
+	Databases map[int]int64 `json:"databases"` // number of keys, by database
 }
 
-// count counts by a scan, which leaves out the keys whose time has come.
+// count loads the store and counts the keys of each database. It scans them, so that expired keys are excluded.
 func (i *inspectResult) count(ctx context.Context, v *datadir.View) error {
 	s, err := v.Load(ctx, datadir.Now())
 	if err != nil {
@@ -51,7 +51,7 @@ func (i *inspectResult) count(ctx context.Context, v *datadir.View) error {
 	return nil
 }
 
-// String has a line for each file and for each database.
+// String returns one line for each file and each database.
 func (i inspectResult) String() string {
 	lines := []string{i.Report.String()}
 	for _, db := range slices.Sorted(maps.Keys(i.Databases)) {

@@ -13,7 +13,8 @@ import (
 	"github.com/residedb/reside/persist/appendlog"
 )
 
-// Log shows the records of a log that are behind a position. It reports damage in the end.
+// Log prints the log records of the store in dir that follow position after. It returns any corruption as an error
+// after printing the intact records.
 func Log(ctx context.Context, c *console.Console, dir string, after int64) error {
 	v, err := datadir.Open(ctx, dir, c)
 	if err != nil {
@@ -21,7 +22,7 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 	}
 	defer v.Close()
 	segments, err := appendlog.Verify(ctx, v, "", 0)
-	if err != nil && !datadir.IsCorruption(err) { // it need not begin at 0
+	if err != nil && !datadir.IsCorruption(err) { // the log need not begin at position 0
 		return err
 	}
 	defer v.Metered("reading")()
@@ -29,7 +30,7 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 	for i, segment := range segments {
 		last := segment.Last
 		if i+1 < len(segments) && segments[i+1].History == segment.History {
-			last = segments[i+1].Position // after a kill the next one repeats some
+			last = segments[i+1].Position // after a crash the next segment repeats some records
 		}
 		_, err := appendlog.Dump(ctx, v, segment.Name, func(e appendlog.Entry) error {
 			if e.Position <= after || e.Position > last {
@@ -56,7 +57,7 @@ type record struct {
 	Effects  []string  `json:"effects"`
 }
 
-// String has a line for each effect.
+// String returns a header line followed by one line for each effect.
 func (r record) String() string {
 	head := fmt.Sprintf("%s:%d  %d  %s", r.File, r.Offset, r.Position, r.Time.Format("2006-01-02T15:04:05.000Z"))
 	return strings.Join(append([]string{head}, r.Effects...), "\n    ")

@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// open opens a backup, which may be packed.
+// open opens a backup file, which may be compressed. It fails if the file is not a backup.
 func open(c *console.Console, name string) (*file.Input, error) {
 	in, err := file.OpenMetered(name, c)
 	if err != nil {
@@ -34,7 +34,7 @@ func open(c *console.Console, name string) (*file.Input, error) {
 	return in, nil
 }
 
-// Restore makes a store of a backup, in a directory that is new or empty.
+// Restore creates a store in dir from the named backup. dir must be new or empty.
 func Restore(ctx context.Context, c *console.Console, name, dir string) error {
 	if err := checkEmpty(dir); err != nil {
 		return err
@@ -67,11 +67,11 @@ type restoreResult struct {
 	Keys int64 `json:"keys"`
 }
 
-// String counts the keys.
+// String returns a message with the number of restored keys.
 func (r restoreResult) String() string { return fmt.Sprintf("restored %d keys", r.Keys) }
 
-// checkEmpty reports an error if a directory has files already. A new volume has some that are
-// its own.
+// checkEmpty returns an error if dir contains files. It ignores hidden files and those that a newly formatted
+// volume has.
 func checkEmpty(dir string) error {
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// VerifyDir checks the directory of a store.
+// VerifyDir verifies the snapshots and the log of the store in dir, and prints a report.
 func VerifyDir(ctx context.Context, c *console.Console, dir string) error {
 	v, err := datadir.Open(ctx, dir, c)
 	if err != nil {
@@ -23,7 +23,7 @@ func VerifyDir(ctx context.Context, c *console.Console, dir string) error {
 	return errors.Join(err, c.Print(report))
 }
 
-// VerifyFile checks a backup.
+// VerifyFile verifies the named backup and prints a summary.
 func VerifyFile(ctx context.Context, c *console.Console, name string) error {
 	in, err := open(c, name)
 	if err != nil {
@@ -44,7 +44,7 @@ type verifyResult struct {
 	Taken    time.Time `json:"taken"`
 }
 
-// String says what the backup is of.
+// String returns the position, number of keys and time of the verified backup.
 func (v verifyResult) String() string {
 	return fmt.Sprintf("all is well: position %d, %d keys, taken %s", v.Position, v.Keys, v.Taken.Format(time.RFC3339))
 }

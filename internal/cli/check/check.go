@@ -1,4 +1,4 @@
-// Package check checks and fixes append-only data: that of Redis, and the log of a store.
+// Package check checks and repairs Redis append-only files (AOF) and the log of a Reside store.
 package check
 
 import (
@@ -15,17 +15,17 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// Result is what was found, and done.
+// Result is the outcome of Check or Fix.
 type Result struct {
-	OK      bool     `json:"ok"`      // all is well, by now
-	Records int64    `json:"records"` // commands or transactions that are whole
+	OK      bool     `json:"ok"`      // the data is intact, or has been repaired
+	Records int64    `json:"records"` // number of complete commands or transactions
 	Problem string   `json:"problem,omitzero"`
-	File    string   `json:"file,omitzero"` // that Fix cuts off, "" if it cannot help
-	Offset  int64    `json:"offset"`        // where it does
-	Kept    []string `json:"kept,omitzero"` // files with what was cut off
+	File    string   `json:"file,omitzero"` // the file that Fix truncates; empty if truncation cannot help
+	Offset  int64    `json:"offset"`        // the offset at which Fix truncates File
+	Kept    []string `json:"kept,omitzero"` // files that hold the removed data
 }
 
-// String says it in a line or two.
+// String describes the result in one or two lines.
 func (r Result) String() string {
 	switch {
 	case r.Kept != nil:
@@ -38,7 +38,8 @@ func (r Result) String() string {
 	return fmt.Sprintf("%s\nreside fix would cut %s at offset %d, behind %d records", r.Problem, r.File, r.Offset, r.Records)
 }
 
-// Check reads all and changes nothing. An unfinished end is damage too.
+// Check reads the AOF or store at path without modifying it, and prints the result. A torn tail counts as
+// corruption.
 func Check(ctx context.Context, c *console.Console, path string) (err error) {
 	var r Result
 	if datadir.IsStore(path) {
@@ -52,8 +53,8 @@ func Check(ctx context.Context, c *console.Console, path string) (err error) {
 	return printResult(c, r, err)
 }
 
-// Fix cuts off what is damaged and all behind it, and keeps that in files beside. Of Redis's
-// data it cuts off what is later than a time too, unless that is zero.
+// Fix truncates the AOF or log at path at the first corruption, and saves the removed data in files next to it. If
+// until is not zero, Fix also removes the commands of a Redis AOF that were written after that time.
 func Fix(ctx context.Context, c *console.Console, path string, until time.Time) (err error) {
 	var r Result
 	switch {
@@ -77,7 +78,8 @@ func printResult(c *console.Console, r Result, err error) error {
 	return err
 }
 
-// saveTail copies a file from an offset on to a new one beside it, and returns where it has ended.
+// saveTail copies the file at path, from offset to its end, to a new file in the same directory. It returns the new
+// file's path and the offset at which the copy ended.
 func saveTail(path string, offset int64) (kept string, end int64, err error) {
 	f, err := os.Open(path)
 	if err != nil {

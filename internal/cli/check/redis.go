@@ -15,7 +15,8 @@ import (
 	"github.com/residedb/reside/persist/aof"
 )
 
-// withPlainFile calls use with a path that package aof can open.
+// withPlainFile calls use with a path that package aof can open: path itself, or a temporary copy if it is
+// compressed or a pipe.
 func withPlainFile(c *console.Console, path string, use func(path string) error) error {
 	if file.IsDir(path) {
 		return use(path)
@@ -51,7 +52,7 @@ func checkRedis(ctx context.Context, c *console.Console, path string, until time
 	default:
 		r.OK = true
 	}
-	if at := v.Truncate; at != nil && (at.Offset > 0 || at.File != filepath.Base(path) || filepath.Ext(path) == ".aof") { // else it is any file
+	if at := v.Truncate; at != nil && (at.Offset > 0 || at.File != filepath.Base(path) || filepath.Ext(path) == ".aof") { // otherwise the file may not be an AOF at all
 		r.File, r.Offset = at.File, at.Offset
 	}
 	return r, nil
@@ -76,7 +77,7 @@ func fixRedis(ctx context.Context, c *console.Console, path string, until time.T
 	return r, err
 }
 
-// truncate ends a file at an offset, once the rest is on disk in another.
+// truncate saves the data after offset to a new file, whose path it returns, and then truncates the file at path.
 func truncate(path string, offset int64) (kept string, err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {

@@ -41,8 +41,8 @@ func checkStore(ctx context.Context, c *console.Console, dir string) (r Result, 
 	return r, nil
 }
 
-// fixStore leaves the work to Durability.Repair, and keeps what that would not: a torn end, and
-// the margin.
+// fixStore repairs the store in dir by opening it with Durability.Repair. It first saves the data that Repair would
+// discard: a torn tail and the memory-mapped log tail.
 func fixStore(ctx context.Context, c *console.Console, dir string) (Result, error) {
 	lock, err := datadir.Lock(dir)
 	if err != nil {
@@ -58,7 +58,7 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 		return r, err
 	}
 	s, err := file.OpenSized(ctx, func(databases int) (*store.Store, error) {
-		// A follower writes nothing of its own: no expiry, no new history.
+		// Open as a follower, which neither expires keys nor starts a new history.
 		return store.OpenContext(ctx, dir, store.Options{Databases: databases, Follower: true, Durability: store.Durability{Repair: true, GrowthPercent: -1}})
 	})
 	if err != nil {

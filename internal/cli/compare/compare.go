@@ -1,4 +1,4 @@
-// Package compare compares two servers that are running, key by key. It only reads.
+// Package compare compares two running servers key by key. It does not write to them.
 package compare
 
 import (
@@ -16,19 +16,19 @@ import (
 	"github.com/residedb/reside/internal/wire/client"
 )
 
-// Options say how.
+// Options configures a comparison.
 type Options struct {
-	Match     string        // a pattern of keys, "" for all
-	Tolerance time.Duration // by which deadlines may differ
-	Recheck   time.Duration // after which a key that differs is read once more
-	Timeout   time.Duration // for which a server may be silent
+	Match     string        // a glob pattern of keys; empty for all
+	Tolerance time.Duration // the allowed difference between expiration times
+	Recheck   time.Duration // the delay before a key that differs is read again
+	Timeout   time.Duration // the longest wait for a reply
 	TLS       *tls.Config
 }
 
-// maxSuspects is how many keys wait for their second reading.
+// maxSuspects is the number of differing keys that are buffered before they are rechecked.
 const maxSuspects = 20_000
 
-// comparison is one that is under way.
+// comparison holds the state of one call of Run.
 type comparison struct {
 	Options
 	console *console.Console
@@ -46,13 +46,13 @@ type total struct {
 	Different int `json:"different"`
 }
 
-// String counts.
+// String returns the number of keys compared and the number that differ.
 func (t total) String() string {
 	return fmt.Sprintf("%d keys, of which %d differ", t.Keys, t.Different)
 }
 
-// Run shows the keys that two servers do not have alike, and is console.ErrDifferent then. If
-// an address names a database, only that is compared.
+// Run prints the keys that differ between two servers, and returns console.ErrDifferent if there are any. If an
+// address names a database, only that database is compared.
 func Run(ctx context.Context, out *console.Console, first, second client.Address, o Options) (err error) {
 	c := &comparison{Options: o, console: out}
 	if c.a, err = connect(ctx, first, o); err != nil {
@@ -81,7 +81,7 @@ func Run(ctx context.Context, out *console.Console, first, second client.Address
 	return console.ErrDifferent
 }
 
-// databases are those of the first and of the second that belong together.
+// databases returns the pairs of database numbers to compare, on the first and on the second server.
 func (c *comparison) databases() (pairs [][2]int) {
 	switch a, b := c.a.address.DB, c.b.address.DB; {
 	case min(a, b) >= 0:
@@ -111,7 +111,8 @@ func (c *comparison) database(ctx context.Context, a, b int) error {
 	return c.confirm(ctx)
 }
 
-// scanSide goes through the keys of a side, and lets suspect choose among them.
+// scanSide scans the keys of s and passes each batch to suspect, which adds keys to c.suspects. It rechecks the
+// suspects whenever their buffer is full.
 func (c *comparison) scanSide(ctx context.Context, s *side, suspect func(context.Context, []string) error) error {
 	return s.scan(ctx, c.Match, func(keys []string, passed int) error {
 		c.meter.Add(passed)
@@ -122,7 +123,7 @@ func (c *comparison) scanSide(ctx context.Context, s *side, suspect func(context
 	})
 }
 
-// findChanged suspects the keys of the first that the second has otherwise, or not.
+// findChanged adds to c.suspects those keys of the first server that differ or are missing on the second.
 func (c *comparison) findChanged(ctx context.Context, keys []string) error {
 	found, err := c.differences(ctx, keys)
 	for _, d := range found {
@@ -132,7 +133,7 @@ func (c *comparison) findChanged(ctx context.Context, keys []string) error {
 	return err
 }
 
-// findExtra suspects the keys of the second that the first has not.
+// findExtra adds to c.suspects those keys of the second server that are missing on the first.
 func (c *comparison) findExtra(ctx context.Context, keys []string) error {
 	keys, err := c.a.missing(ctx, keys)
 	c.suspects = append(c.suspects, keys...)
@@ -140,7 +141,7 @@ func (c *comparison) findExtra(ctx context.Context, keys []string) error {
 	return err
 }
 
-// confirm shows the suspects that still differ, after a replica had time to catch up.
+// confirm waits for Recheck, so that a replica can catch up, and then prints the suspect keys that still differ.
 func (c *comparison) confirm(ctx context.Context) error {
 	if len(c.suspects) == 0 {
 		return nil
@@ -168,7 +169,7 @@ func (c *comparison) confirm(ctx context.Context) error {
 	return nil
 }
 
-// differences reads keys on both sides at once.
+// differences reads keys from both servers concurrently and returns those that differ.
 func (c *comparison) differences(ctx context.Context, keys []string) (found []console.Difference, err error) {
 	var as []value
 	var first sync.WaitGroup
@@ -186,7 +187,8 @@ func (c *comparison) differences(ctx context.Context, keys []string) (found []co
 	return found, nil
 }
 
-// differ says which side alone has a key, or what is not alike. A key that is about to expire may be gone.
+// differ compares two values of a key. only names the side that has the key if the other lacks it, and why
+// describes any other difference. A key that expires within tolerance may be missing on one side.
 func differ(a, b *value, tolerance time.Duration) (only, why string) {
 	switch {
 	case a.kind == none && b.expiresWithin(tolerance), b.kind == none && a.expiresWithin(tolerance):

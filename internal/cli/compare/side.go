@@ -10,17 +10,17 @@ import (
 	"github.com/residedb/reside/internal/wire/client"
 )
 
-// pageSize is how many keys or elements are asked for at a time, so that no command holds a server up.
+// pageSize is the number of keys or elements requested at a time, so that no command blocks a server for long.
 const pageSize = 500
 
-// side is one of the servers.
+// side is the connection to one of the two servers.
 type side struct {
 	*client.Conn
 	address       client.Address
-	sizes         map[int]int64 // of the databases with keys
-	hasExpireTime bool          // it has PEXPIRETIME
-	hasFieldTTL   bool          // its fields can have deadlines
-	absent        bool          // it does not have the database in use
+	sizes         map[int]int64 // number of keys in each non-empty database
+	hasExpireTime bool          // the server supports PEXPIRETIME
+	hasFieldTTL   bool          // the server supports TTLs on hash fields
+	absent        bool          // the server lacks the selected database
 }
 
 func connect(ctx context.Context, a client.Address, o Options) (s *side, err error) {
@@ -42,7 +42,7 @@ func connect(ctx context.Context, a client.Address, o Options) (s *side, err err
 	return s, s.wrapError(s.Flush(ctx))
 }
 
-// probe finds out whether the server has a command.
+// probe queues a command, and sets *has to whether the server knows it when the reply arrives.
 func (s *side) probe(has *bool, args ...any) {
 	s.Queue(func(r client.Reply) error {
 		*has = !r.HasErrorPrefix("ERR unknown command")
@@ -50,7 +50,7 @@ func (s *side) probe(has *bool, args ...any) {
 	}, args...)
 }
 
-// wrapError says whose error it is.
+// wrapError prefixes err with the server's address. It returns nil if err is nil.
 func (s *side) wrapError(err error) error {
 	if err == nil {
 		return nil
@@ -58,8 +58,8 @@ func (s *side) wrapError(err error) error {
 	return fmt.Errorf("%s: %w", s.address, err)
 }
 
-// enqueue queues a command. One whose key was changed meanwhile leaves a value unfinished, which
-// makes it differ and be read again.
+// enqueue queues a command and calls then with its reply. It ignores the errors caused by a concurrent change of
+// the key: the value stays incomplete, so it differs and is read again.
 func (s *side) enqueue(then func(client.Reply), args ...any) {
 	s.Queue(func(r client.Reply) error {
 		switch {
@@ -74,7 +74,7 @@ func (s *side) enqueue(then func(client.Reply), args ...any) {
 	}, args...)
 }
 
-// selectDB selects a database. One that the server does not have is empty, unless it was asked for.
+// selectDB selects database db. A database that the server lacks is treated as empty, unless the address names it.
 func (s *side) selectDB(ctx context.Context, db int) error {
 	s.probe(new(bool), "READONLY") // for a replica in a cluster
 	r, err := s.Do(ctx, "SELECT", db)
@@ -84,7 +84,8 @@ func (s *side) selectDB(ctx context.Context, db int) error {
 	return s.wrapError(err)
 }
 
-// scan hands on the keys of a pattern, and about how many were looked at for them.
+// scan calls each for every page of keys that match the pattern. passed estimates how many keys the server examined
+// for the page.
 func (s *side) scan(ctx context.Context, match string, each func(keys []string, passed int) error) error {
 	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
 		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", pageSize, "MATCH", cmp.Or(match, "*"))
@@ -103,7 +104,7 @@ func (s *side) scan(ctx context.Context, match string, each func(keys []string, 
 	return nil
 }
 
-// missing are the keys that the server has not.
+// missing returns those of keys that do not exist on the server.
 func (s *side) missing(ctx context.Context, keys []string) (found []string, err error) {
 	if s.absent {
 		return keys, nil
@@ -119,7 +120,7 @@ func (s *side) missing(ctx context.Context, keys []string) (found []string, err 
 	return found, s.wrapError(err)
 }
 
-// values reads keys, all in the same pipelines.
+// values reads the values of keys, pipelining the commands for all of them.
 func (s *side) values(ctx context.Context, keys []string) ([]value, error) {
 	all := make([]value, len(keys))
 	for i, key := range keys {

@@ -11,23 +11,23 @@ import (
 	"github.com/residedb/reside/internal/wire/client"
 )
 
-// none is the type of a key that is not there.
+// none is the reply of TYPE for a key that does not exist.
 const none = "none"
 
-// value is what a side has of a key, whatever its encoding is.
+// value summarizes a key on one server, independently of its encoding.
 type value struct {
 	*side
 	key, kind string
 	content   digest
-	groups    digest // of a stream
+	groups    digest // a stream's consumer groups
 	deadline  time.Time
-	fields    map[string]time.Time // that have a deadline
+	fields    map[string]time.Time // expiration times of the hash fields that have a TTL
 }
 
-// digest is the same for the same elements in any order.
+// digest is an order-independent hash of a set of elements.
 type digest struct {
 	sum  [16]byte
-	seen map[[16]byte]bool // nil if no element comes twice
+	seen map[[16]byte]bool // for deduplication; nil if elements cannot repeat
 }
 
 func (d *digest) add(parts ...string) {
@@ -48,7 +48,8 @@ func (v *value) expiresWithin(d time.Duration) bool {
 	return v.kind == none || !v.deadline.IsZero() && time.Until(v.deadline) <= d
 }
 
-// read queues the first commands, whose replies queue the others.
+// read queues the commands for the key's type and expiration time. Their replies queue the commands for its
+// content.
 func (v *value) read() {
 	v.enqueue(v.readContent, "TYPE", v.key)
 	command := "PTTL"
@@ -79,7 +80,7 @@ func (v *value) readContent(kind client.Reply) {
 		v.elements("ZSCAN", "0", v.scores)
 	case "stream":
 		v.stream()
-	default: // of a module
+	default: // a module type
 		const footer = 10 // version and checksum
 		v.enqueue(func(r client.Reply) { v.content.add(r.Text[:max(len(r.Text)-footer, 0)]) }, "DUMP", v.key)
 	}
@@ -94,7 +95,8 @@ func (v *value) list(from int) {
 	}, "LRANGE", v.key, from, from+pageSize-1)
 }
 
-// elements scans a collection, which may repeat some.
+// elements scans a collection from cursor with HSCAN, SSCAN or ZSCAN, and passes each page to take. The digest
+// ignores elements that the scan repeats.
 func (v *value) elements(command, cursor string, take func([]string)) {
 	if cursor == "0" {
 		v.content.seen = map[[16]byte]bool{}
@@ -113,7 +115,8 @@ func (v *value) members(args []string) {
 	}
 }
 
-// scores takes them as numbers, which versions spell differently.
+// scores adds pairs of member and score to the digest. It parses the scores, because server versions format them
+// differently.
 func (v *value) scores(args []string) {
 	for ; len(args) > 1; args = args[2:] {
 		score, _ := strconv.ParseFloat(args[1], 64)
@@ -145,7 +148,8 @@ func (v *value) pairs(args []string) {
 	}, command...)
 }
 
-// stream leaves out what replicas need not have alike: idle times, and counts of deliveries.
+// stream queues the commands that read a stream's entries and consumer groups. It omits idle times and delivery
+// counts, which may differ on a replica.
 func (v *value) stream() {
 	v.byID("-", func(e client.Reply) { v.content.add(append(e.At(1).Texts(), e.At(0).Text)...) },
 		func(from string) []any { return []any{"XRANGE", v.key, from, "+", "COUNT", pageSize} })
@@ -160,7 +164,8 @@ func (v *value) stream() {
 	}, "XINFO", "GROUPS", v.key)
 }
 
-// byID reads items that begin with an ID. Pages overlap by one, as Redis 6.0 has no open ranges.
+// byID pages through items that begin with a stream ID, starting after from, and calls take for each. Pages overlap
+// by one item, because Redis 6.0 has no exclusive ranges.
 func (v *value) byID(from string, take func(client.Reply), command func(from string) []any) {
 	v.enqueue(func(r client.Reply) {
 		for _, item := range r.Items {

@@ -1,5 +1,5 @@
-// Package conf reads a redis.conf and the flags of redis-server, and changes lines of such a
-// file. It does not know what they mean.
+// Package conf parses a redis.conf and the flags of redis-server, and rewrites lines of such a file. It does not
+// interpret the directives.
 package conf
 
 import (
@@ -15,27 +15,28 @@ import (
 	"github.com/residedb/reside/internal/cli/file"
 )
 
-// Line is a directive.
+// Line is one directive with its arguments.
 type Line struct {
-	Location string // file and line, or the command line
+	Location string // file and line number, or the command line
 	Name     string // in lower case
 	Args     []string
 }
 
-// Value is the words as CONFIG SET takes them.
+// Value returns the arguments joined by spaces, as CONFIG SET takes them.
 func (l Line) Value() string { return strings.Join(l.Args, " ") }
 
-// Invalid says why the line cannot be. The value is left out, as it may be secret.
+// Invalid returns a usage error that rejects the line for the reason why. It omits the value, which may be a
+// secret.
 func (l Line) Invalid(why any) error { return console.Usagef("%s: %s: %v", l.Location, l.Name, why) }
 
-// Config is what a file and the flags say.
+// Config holds the directives from a configuration file and the command line.
 type Config struct {
-	File  string // its absolute path, "" for none
-	Dir   string // "" if no line names one
-	Lines []Line // in order, but for include and dir
+	File  string // the file's absolute path; empty if there is none
+	Dir   string // the value of the dir directive; empty if there is none
+	Lines []Line // in order, excluding include and dir
 }
 
-// Path is what a path of a line means: redis-server goes to Dir.
+// Path resolves a relative path against Dir, which is the working directory of redis-server.
 func (c *Config) Path(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return name
@@ -43,10 +44,11 @@ func (c *Config) Path(name string) string {
 	return filepath.Join(c.Dir, name)
 }
 
-// maxDepth is more than includes are nested, unless they go in a circle.
+// maxDepth limits the nesting of include directives, to detect cycles.
 const maxDepth = 16
 
-// Read reads the arguments of redis-server: a file or "-" if any, then "--name word ...".
+// Read parses the arguments of redis-server: an optional file name or "-", followed by flags of the form "--name
+// arg ...".
 func Read(args []string, stdin io.Reader) (c *Config, err error) {
 	c = new(Config)
 	if len(args) > 0 && (args[0] == "-" || !strings.HasPrefix(args[0], "-")) {
@@ -65,8 +67,8 @@ func Read(args []string, stdin io.Reader) (c *Config, err error) {
 	return c, err
 }
 
-// flags are the lines of a command line. As in Redis the first word of a flag may begin with "--",
-// except that --save may have none.
+// flags converts command-line flags to directives. As in Redis, the first argument of a flag may begin with "--",
+// except after --save, which may have no argument.
 func flags(args []string) (lines []Line, err error) {
 	wanting := false
 	for _, arg := range args {
@@ -89,7 +91,7 @@ func flags(args []string) (lines []Line, err error) {
 	return lines, nil
 }
 
-// parse parses a line. A comment or a blank line has no name.
+// parse parses one line of a configuration file. The name is empty for a comment or a blank line.
 func parse(text string) (l Line, ok bool) {
 	d, ok := redisconf.Parse(text)
 	return Line{Name: d.Name, Args: d.Args}, ok
@@ -135,7 +137,8 @@ func (c *Config) add(l Line, depth int) error {
 	return nil
 }
 
-// include reads a file, or those of a pattern, which may be none.
+// include reads the files named by the include directive l. Its argument may be a glob pattern, which need not
+// match any file.
 func (c *Config) include(l Line, depth int) (err error) {
 	names := []string{c.Path(l.Args[0])}
 	if strings.ContainsAny(l.Args[0], "*?[") {

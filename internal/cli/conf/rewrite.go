@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/cli/file"
 )
 
-// Rewrite gives directives of a file other values, at once or not at all. All other lines stay
-// as they are, and so do mode, owner and included files. about is the name that a line has in changed.
+// Rewrite atomically sets the directives in changed in the file at path. It preserves all other lines, the file's
+// mode and owner, and included files. nameOf returns the name under which a line appears in changed.
 func Rewrite(path string, changed map[string]string, nameOf func(Line) string) error {
 	lines, err := readLines(path, nil)
 	if err != nil || len(changed) == 0 {

@@ -1,5 +1,5 @@
-// Package console is what a command shows: results as text or as JSON, remarks, and
-// progress on a terminal. No control character of the input reaches a terminal through it.
+// Package console writes the output of a command: results as text or JSON, warnings, and progress on a terminal. It
+// never lets a control character from the input reach a terminal.
 package console
 
 import (
@@ -11,18 +11,18 @@ import (
 	"sync"
 )
 
-// Console is where a command reads and writes. Its methods may be called from many goroutines.
+// Console holds the standard streams of a command. It is safe for concurrent use.
 type Console struct {
 	In   io.Reader
 	Out  io.Writer // for results
-	Err  io.Writer // for remarks and progress
-	JSON bool      // a result is a line of JSON
+	Err  io.Writer // for warnings and progress
+	JSON bool      // print each result as a line of JSON
 
 	mu    sync.Mutex
-	drawn int // columns of the line of progress
+	drawn int // width of the progress line on the screen
 }
 
-// Print shows a result, with control characters escaped.
+// Print writes result to Out as a line of text or JSON, with control characters escaped.
 func (c *Console) Print(result fmt.Stringer) (err error) {
 	var line []byte
 	if !c.JSON {
@@ -43,8 +43,8 @@ func (c *Console) PrintRaw(result fmt.Stringer) error {
 	return err
 }
 
-// Write writes b unchanged to Out, after erasing the line of progress. It refuses to write
-// control characters, and so any binary format, to a terminal.
+// Write writes b unchanged to Out, after erasing the progress line. It refuses to write control characters, and so
+// any binary format, to a terminal.
 func (c *Console) Write(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,7 +57,7 @@ func (c *Console) Write(b []byte) (int, error) {
 	return c.Out.Write(b)
 }
 
-// Notef shows a remark, with control characters escaped.
+// Notef writes a formatted message to Err, with control characters escaped.
 func (c *Console) Notef(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,18 +86,18 @@ func IsTerminal(w io.Writer) bool {
 	return err != nil || !os.SameFile(info, null)
 }
 
-// AnswerError is of a command that has done its work, and whose answer is no: something
-// differs or is missing.
+// AnswerError is returned by a command that ran successfully but has a negative answer, such as a difference or a
+// missing key.
 type AnswerError string
 
-// Error says what was found.
+// Error implements the error interface.
 func (e AnswerError) Error() string { return string(e) }
 
-// UsageError is of a command line that makes no sense.
+// UsageError is returned for an invalid command line or configuration.
 type UsageError string
 
-// Error says what is wrong with it.
+// Error implements the error interface.
 func (e UsageError) Error() string { return string(e) }
 
-// Usagef makes a UsageError.
+// Usagef returns a UsageError with a formatted message.
 func Usagef(format string, args ...any) error { return UsageError(fmt.Sprintf(format, args...)) }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// ErrDifferent is of a comparison that has shown a Difference.
+// ErrDifferent is returned when a comparison has found at least one Difference.
 var ErrDifferent = AnswerError("they differ")
 
 // The sides of a comparison.
@@ -14,15 +14,16 @@ const (
 	Second = "second"
 )
 
-// Difference is a key that two files or servers do not have alike.
+// Difference describes a key that differs between two files or servers.
 type Difference struct {
 	DB   int    `json:"db"`
 	Key  Text   `json:"key"`
-	Only string `json:"only,omitzero"` // the side that has it, if the other has not
-	Why  string `json:"why,omitzero"`  // what differs, if both have it
+	Only string `json:"only,omitzero"` // the side that has the key, if the other lacks it
+	Why  string `json:"why,omitzero"`  // what differs, if both sides have the key
 }
 
-// String marks it with "-" if only the first has it, "+" if only the second, else "~".
+// String formats the difference, prefixed with "-" if only the first side has the key, "+" if only the second has
+// it, and "~" otherwise.
 func (d Difference) String() string {
 	switch d.Only {
 	case First:
@@ -33,8 +34,8 @@ func (d Difference) String() string {
 	return fmt.Sprintf("~ %d %q: %s", d.DB, string(d.Key), d.Why)
 }
 
-// Deadlines says how two deadlines differ by more than a tolerance, "" if they do not. The
-// zero time is none.
+// Deadlines describes how the expiration times a and b differ, or returns "" if they are within tolerance. The zero
+// time means no TTL.
 func Deadlines(a, b time.Time, tolerance time.Duration) string {
 	switch {
 	case a.Sub(b).Abs() <= tolerance:

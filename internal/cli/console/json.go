@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Marshal is JSON on one line, with <, > and & as they are and all control characters escaped.
+// Marshal encodes v as JSON on one line. It escapes all control characters, but not <, > and &.
 func Marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -18,10 +18,10 @@ func Marshal(v any) ([]byte, error) {
 	return escape(bytes.TrimSuffix(b.Bytes(), []byte("\n"))), err
 }
 
-// Text is any bytes. In JSON they are a string, or {"base64":"..."} if they are not UTF-8.
+// Text is a binary-safe string. Its JSON form is a string, or {"base64":"..."} if it is not valid UTF-8.
 type Text string
 
-// MarshalJSON writes a text.
+// MarshalJSON encodes t as a JSON string, or as a base64 object if it is not valid UTF-8.
 func (t Text) MarshalJSON() ([]byte, error) {
 	switch s := string(t); {
 	case !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }):
@@ -32,7 +32,7 @@ func (t Text) MarshalJSON() ([]byte, error) {
 	return Marshal(map[string][]byte{"base64": []byte(t)})
 }
 
-// String is the text, in quotes if it would not be one readable line without.
+// String returns t, quoted if it is empty, starts with a quote or is not printable.
 func (t Text) String() string {
 	s := string(t)
 	if s == "" || s[0] == '"' || !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {

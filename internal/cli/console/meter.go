@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// redrawInterval is how often a meter is drawn.
+// redrawInterval is the shortest time between two updates of a progress bar.
 const redrawInterval = 200 * time.Millisecond
 
-// Meter shows how far some work is. Without a terminal it is nil, which shows nothing.
+// Meter is a progress bar. A nil Meter is valid and shows nothing.
 type Meter struct {
 	c           *Console
 	label       string
@@ -17,7 +17,8 @@ type Meter struct {
 	began, last time.Time
 }
 
-// Meter begins to show work of so many bytes or keys. For 0 it shows megabytes without a percentage.
+// Meter starts a progress bar for total bytes or keys. If total is 0, it shows megabytes without a percentage. It
+// returns nil if Err is not a terminal.
 func (c *Console) Meter(label string, total int64) *Meter {
 	if !IsTerminal(c.Err) {
 		return nil
@@ -27,10 +28,10 @@ func (c *Console) Meter(label string, total int64) *Meter {
 	return m
 }
 
-// Add counts work that is done.
+// Add advances the progress by n.
 func (m *Meter) Add(n int) { m.change(func() { m.done += int64(n) }) }
 
-// Set says how much is done.
+// Set sets the progress to done.
 func (m *Meter) Set(done int64) { m.change(func() { m.done = done }) }
 
 func (m *Meter) change(count func()) {
@@ -59,13 +60,13 @@ func (m *Meter) line(took time.Duration) string {
 	return line
 }
 
-// Write counts bytes.
+// Write advances the progress by len(b) and discards b.
 func (m *Meter) Write(b []byte) (int, error) {
 	m.Add(len(b))
 	return len(b), nil
 }
 
-// End takes the line away.
+// End erases the progress bar.
 func (m *Meter) End() {
 	if m != nil {
 		m.c.mu.Lock()

@@ -15,11 +15,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Now is the point behind all that a store has.
+// Now returns a recovery point that is later than every transaction of a store.
 func Now() store.Point { return store.Point{Time: time.UnixMilli(math.MaxInt64)} }
 
-// Load makes a store in memory of what the files had at a point, with as many databases as
-// that needs. Older parts of the log may be in archives.
+// Load returns an in-memory store with the state of the files at the given point, and with as many databases as
+// that needs. archives may supply older log segments.
 func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*store.Store, error) {
 	name, about, later, err := v.base(at)
 	if err != nil {
@@ -32,19 +32,19 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 		if name != "" {
 			base = v.Reader(name)
 		}
-		// No expiry moves the position of a follower.
+		// A follower does not expire keys, which would advance its position.
 		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: later > 0}, archives...)
 	})
 	var corruption *persist.CorruptionError
-	if errors.As(err, &corruption) && corruption.File == "backup" { // as OpenPast calls any snapshot
+	if errors.As(err, &corruption) && corruption.File == "backup" { // OpenPast's name for any snapshot
 		corruption.File = name
 		return nil, corruption
 	}
 	return s, err
 }
 
-// base finds the newest snapshot that is not later than a point, "" if there is none, and the
-// position of the one behind it, 0 if there is none.
+// base returns the name and header of the newest snapshot that is not later than at, or an empty name if there is
+// none. later is the position of the next snapshot, or 0 if there is none.
 func (v *View) base(at store.Point) (name string, about persist.Snapshot, later int64, err error) {
 	for _, name := range slices.Backward(v.Names(Snapshots)) {
 		r, err := snapshot.NewReader(v.Reader(name), snapshot.Options{Name: name})

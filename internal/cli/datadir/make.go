@@ -13,10 +13,10 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// LockName is the file by which a directory is one store's.
+// LockName is the name of the lock file in a store's directory.
 const LockName = "LOCK"
 
-// Lock keeps stores from opening a directory. It is persist.ErrLocked if one has.
+// Lock locks dir, so that no store can open it. It returns persist.ErrLocked if dir is already locked.
 func Lock(dir string) (io.Closer, error) {
 	d, err := vfs.OS(dir)
 	if err != nil {
@@ -29,17 +29,17 @@ func Lock(dir string) (io.Closer, error) {
 	return lock, err
 }
 
-// Create makes a store in a directory that has none. It is filled in a directory of its own,
-// whose files are moved when they are whole: a program that opens the store meanwhile, or
-// after a failure, finds none, and so does the next try.
+// Create creates a store in dir, which must not have one, and calls fill to populate it. The store is built in a
+// temporary subdirectory, and its files are moved into place when they are complete. A concurrent Open or a retry
+// after a failure therefore never finds a partial store.
 func Create(ctx context.Context, dir string, o store.Options, fill func(*store.Store) error) error {
 	_, missing := os.Stat(dir)
 	tmp := filepath.Join(dir, ".restore")
-	lock, err := Lock(tmp) // another one may be at work
+	lock, err := Lock(tmp) // another Create may be running
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(lock.Close(), os.RemoveAll(tmp)); err != nil { // of one that was killed
+	if err := errors.Join(lock.Close(), os.RemoveAll(tmp)); err != nil { // left by a killed process
 		return err
 	}
 	s, err := store.OpenContext(ctx, tmp, o)
@@ -55,7 +55,8 @@ func Create(ctx context.Context, dir string, o store.Options, fill func(*store.S
 	return err
 }
 
-// move moves the files of a store, the snapshot first: without it the log is worth nothing.
+// move moves a store's files between directories. It moves the snapshot first, because the log is useless without
+// it.
 func move(from, to string) error {
 	lock, err := Lock(to)
 	if err != nil {

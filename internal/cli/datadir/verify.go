@@ -11,15 +11,15 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Report says what the files of a store have.
+// Report is the result of verifying a store's files.
 type Report struct {
 	OK        bool       `json:"ok"`       // the store can be opened
-	Position  int64      `json:"position"` // that it has then
+	Position  int64      `json:"position"` // the position that the store has after recovery
 	Snapshots []Snapshot `json:"snapshots"`
 	Segments  []Segment  `json:"segments"`
 }
 
-// Snapshot is one that was checked.
+// Snapshot describes a verified snapshot file.
 type Snapshot struct {
 	Name     string `json:"name"`
 	Position int64  `json:"position"`
@@ -28,7 +28,7 @@ type Snapshot struct {
 	Problem  string `json:"problem,omitzero"`
 }
 
-// Segment is a file of the log that was checked.
+// Segment describes a verified log segment.
 type Segment struct {
 	Name    string `json:"name"`
 	First   int64  `json:"first"`
@@ -38,7 +38,7 @@ type Segment struct {
 	Problem string `json:"problem,omitzero"`
 }
 
-// Verify is store.Verify of a view.
+// Verify checks the snapshots and log segments in the view, like store.Verify.
 func (v *View) Verify(ctx context.Context) (r Report, err error) {
 	defer v.Metered("checking")()
 	r = Report{Snapshots: []Snapshot{}, Segments: []Segment{}}
@@ -67,7 +67,7 @@ func (v *View) Verify(ctx context.Context) (r Report, err error) {
 	return r, err
 }
 
-// String has a line for each file.
+// String returns one line for each file.
 func (r Report) String() string {
 	var lines []string
 	add := func(format string, args ...any) {
@@ -85,7 +85,7 @@ func (r Report) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// IsCorruption reports whether an error is about what files have, and not about getting at them.
+// IsCorruption reports whether err is about corrupt, missing or mismatched data, as opposed to an I/O error.
 func IsCorruption(err error) bool {
 	return errors.Is(err, persist.ErrCorrupt) || errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)
 }

@@ -1,5 +1,5 @@
-// Package datadir reads the directory of a store without a lock and without changing it,
-// also while the store is open, and makes new ones all at once.
+// Package datadir reads the directory of a store without locking or modifying it, even while the store is open. It
+// also creates new store directories atomically.
 package datadir
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// Patterns of the files of a store. Their names sort by age.
+// Glob patterns for the files of a store. The names sort by age.
 const (
 	Snapshots   = snapshot.Pattern
 	Segments    = "log-*.rlog"
@@ -35,20 +35,20 @@ func matching(entries []fs.DirEntry, patterns ...string) (names []string) {
 	return names
 }
 
-// Find lists the files of a directory that have one of the patterns.
+// Find returns the names of the files in dir that match one of the patterns.
 func Find(dir string, patterns ...string) []string {
 	entries, _ := os.ReadDir(dir)
 	return matching(entries, patterns...)
 }
 
-// Has reports whether Find finds one.
+// Has reports whether any file in dir matches one of the patterns.
 func Has(dir string, patterns ...string) bool { return len(Find(dir, patterns...)) > 0 }
 
-// IsStore reports whether a store has kept anything in a directory.
+// IsStore reports whether dir contains a snapshot or a log segment.
 func IsStore(dir string) bool { return Has(dir, Snapshots, Segments) }
 
-// View is an fs.FS of the files that a store had at one moment. They are open, so the store
-// may remove them meanwhile.
+// View is an fs.FS of a store's files at one point in time. It holds them open, so they stay readable if the store
+// deletes them.
 type View struct {
 	entries []fs.DirEntry
 	files   map[string]pinned
@@ -58,11 +58,12 @@ type View struct {
 	meter   *console.Meter
 }
 
-// maxRecopies is how often the margin is copied anew because files came or went meanwhile. That takes
-// time, which a store that saves without pause does not leave; its log has moved on by then.
+// maxRecopies limits how often Open copies the memory-mapped log tail again because the set of files changed.
+// Copying takes time, so Open might never finish on a store that saves continuously. By then its log has advanced
+// past the copy.
 const maxRecopies = 4
 
-// Open makes a view, which has all that the files had before the call.
+// Open returns a view of the store in dir that includes everything written to its files before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	copies := map[string][]byte{}
 	for try := 0; ctx.Err() == nil; try++ {
@@ -74,7 +75,7 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 			return nil, err
 		}
 		v := &View{files: map[string]pinned{}, console: c}
-		names := matching(entries, TailBuffers, Segments, Snapshots) // what has left a margin is in a segment by then
+		names := matching(entries, TailBuffers, Segments, Snapshots) // in this order: records that left the log tail are in a segment by then
 		for _, name := range names {
 			err = cmp.Or(err, v.pin(dir, name, copies))
 		}
@@ -92,7 +93,8 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	return nil, ctx.Err()
 }
 
-// pin opens a file. A margin is written over and over, so it is copied.
+// pin opens the named file and adds it to the view. The memory-mapped log tail is overwritten in place, so pin
+// copies it to memory and caches it in copies.
 func (v *View) pin(dir, name string, copies map[string][]byte) error {
 	f, err := os.Open(filepath.Join(dir, name))
 	if err != nil {
@@ -125,19 +127,19 @@ func (v *View) Close() {
 	}
 }
 
-// Metered shows how much of the files is read, until end is called.
+// Metered shows a progress bar for reads from the view until end is called.
 func (v *View) Metered(label string) (end func()) {
 	v.meter = v.console.Meter(label, v.size)
 	return v.meter.End
 }
 
-// Names are those of the files of some patterns, the oldest first.
+// Names returns the names of the view's files that match the patterns, oldest first for each pattern.
 func (v *View) Names(patterns ...string) []string { return matching(v.entries, patterns...) }
 
-// ReadDir lists the files.
+// ReadDir implements fs.ReadDirFS. It returns all files of the view.
 func (v *View) ReadDir(string) ([]fs.DirEntry, error) { return v.entries, nil }
 
-// Open opens a file.
+// Open implements fs.FS.
 func (v *View) Open(name string) (fs.File, error) {
 	p, ok := v.files[name]
 	if !ok {
@@ -146,33 +148,33 @@ func (v *View) Open(name string) (fs.File, error) {
 	return opened{v.Reader(name), p.info}, nil
 }
 
-// Reader reads a file that the view has.
+// Reader returns a reader for the named file, which must be in the view.
 func (v *View) Reader(name string) *io.SectionReader {
 	return io.NewSectionReader(v.files[name], 0, v.files[name].info.Size())
 }
 
-// pinned is a file of a view.
+// pinned is a file that a View holds open.
 type pinned struct {
 	content io.ReaderAt
 	info    fs.FileInfo
 	view    *View
 }
 
-// ReadAt reads and counts.
+// ReadAt implements io.ReaderAt and advances the view's progress bar.
 func (p pinned) ReadAt(b []byte, at int64) (int, error) {
 	n, err := p.content.ReadAt(b, at)
 	p.view.meter.Add(n)
 	return n, err
 }
 
-// opened is a pinned file as an fs.File.
+// opened adapts a pinned file to fs.File.
 type opened struct {
 	*io.SectionReader
 	info fs.FileInfo
 }
 
-// Stat describes the file as it was.
+// Stat returns the file's information from the time when the view was opened.
 func (o opened) Stat() (fs.FileInfo, error) { return o.info, nil }
 
-// Close leaves the file to the view.
+// Close does nothing, because the View owns the file.
 func (opened) Close() error { return nil }

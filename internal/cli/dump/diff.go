@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Diff shows the keys that two files do not have alike, and is console.ErrDifferent then.
+// Diff prints the keys that differ between two files, and returns console.ErrDifferent if there are any.
 func (o *Options) Diff(ctx context.Context, one, other string) error {
 	a, err := o.Load(ctx, one)
 	if err != nil {
@@ -48,7 +48,8 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 	return cmp.Or(err, answer)
 }
 
-// differs says what of a key is not the same in another store.
+// differs describes how key differs between the stores in and other. It returns "" if the key is equal or does not
+// exist in the first store.
 func differs(ctx context.Context, db int, in, other *store.Store, key string) (why string, err error) {
 	a, ok, err := readRecord(ctx, db, in, key)
 	if !ok {

@@ -1,5 +1,5 @@
-// Package dump reads dumps and append-only data of Redis, backups and directories of Reside,
-// and JSON. It turns them into one another, merges and compares them, and says what is in them.
+// Package dump reads Redis RDB and AOF files, Reside backups and store directories, and JSON. It converts, merges,
+// compares and summarizes them.
 package dump
 
 import (
@@ -13,18 +13,18 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Options are what a command line says.
+// Options holds the command-line options of the commands in this package.
 type Options struct {
 	*console.Console
-	Match     string // a pattern of the keys that are wanted
-	Type      string // of the values that are wanted
-	Skip      bool   // what Reside does not have is left out
-	As        string // the form to write, if the name is not to say it
+	Match     string // selects keys by a glob pattern
+	Type      string // selects keys by type
+	Skip      bool   // skip unsupported data instead of failing
+	As        string // the output format; by default the file name determines it
 	Databases int    // 0 for as many as needed
-	Top       int    // how many of the biggest keys a summary shows
+	Top       int    // the number of biggest keys in a summary
 }
 
-// Check says what is wrong with the options.
+// Check validates the options, and converts Type to lower case.
 func (o *Options) Check() error {
 	if o.Databases < 0 || o.Databases > file.MaxDatabases {
 		return console.Usagef("-databases is %d, and not between 0 and %d", o.Databases, file.MaxDatabases)
@@ -36,18 +36,19 @@ func (o *Options) Check() error {
 	return nil
 }
 
-// Convert reads one file and writes the other.
+// Convert reads the data in from and writes it to the file to, in the format that As or the file name selects.
 func (o *Options) Convert(ctx context.Context, from, to string) error {
 	return o.save(ctx, to, func() (*store.Store, error) {
 		s, err := o.Load(ctx, from)
-		if err == nil && file.IsPipe(from) && o.Databases == 0 { // the file would ask for all that there can be
+		if err == nil && file.IsPipe(from) && o.Databases == 0 { // otherwise the output would require the maximum number of databases
 			return resized(ctx, s, file.Needed(s))
 		}
 		return s, err
 	})
 }
 
-// save writes the store that load makes. It tells of that in JSON only.
+// save writes the selected keys of the store that load returns to the file to. It prints a result only in JSON
+// mode.
 func (o *Options) save(ctx context.Context, to string, load func() (*store.Store, error)) error {
 	write, err := o.outputFormat(to)
 	if err != nil {
@@ -73,10 +74,10 @@ type saveResult struct {
 	Keys int64  `json:"keys"`
 }
 
-// String names the file.
+// String returns the name of the written file.
 func (s saveResult) String() string { return s.File }
 
-// each calls f for the keys of all databases that are asked for, and shows how far it is.
+// each calls f for each selected key in all databases of s, and shows a progress bar with the given label.
 func (o *Options) each(ctx context.Context, label string, s *store.Store, f func(db int, in *store.Store, key string) error) error {
 	m := o.Meter(label, file.Keys(s))
 	defer m.End()
@@ -99,7 +100,7 @@ func (o *Options) scan() store.ScanOptions {
 	return store.ScanOptions{Match: o.Match, Type: store.Type(o.Type), Batch: 1000}
 }
 
-// has reports whether a store has a key, of any database.
+// has reports whether key exists in database db of s. db may be out of range.
 func has(ctx context.Context, s *store.Store, db int, key string) (bool, error) {
 	if db >= file.NumDatabases(s) {
 		return false, nil
@@ -108,7 +109,7 @@ func has(ctx context.Context, s *store.Store, db int, key string) (bool, error) 
 	return n > 0, err
 }
 
-// sorted are the keys of a database that are asked for.
+// sorted returns the selected keys of a database in sorted order.
 func (o *Options) sorted(ctx context.Context, in *store.Store) ([]string, error) {
 	var keys []string
 	for key, err := range in.Scan(ctx, o.scan()) {

@@ -19,8 +19,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Load reads a file or a directory into a store in memory. Unless it is a pipe, that has no more
-// databases than need be.
+// Load reads a file or a directory into an in-memory store. Unless the input is a pipe, the store has only as many
+// databases as it needs.
 func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
 	switch {
 	case datadir.IsStore(name) || datadir.Has(name, datadir.LockName):
@@ -36,13 +36,13 @@ func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
 	return file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		try := *o
 		if databases == file.MaxDatabases {
-			try.Console = &console.Console{Err: io.Discard} // it is read once more
+			try.Console = &console.Console{Err: io.Discard} // this pass only counts the databases
 		}
 		return try.load(ctx, name, databases)
 	})
 }
 
-// load reads a file into a store in memory.
+// load reads a file into a new in-memory store with the given number of databases.
 func (o *Options) load(ctx context.Context, name string, databases int) (*store.Store, error) {
 	s := store.New(store.Options{Databases: databases})
 	if err := o.Read(ctx, s, name); err != nil {
@@ -51,7 +51,7 @@ func (o *Options) load(ctx context.Context, name string, databases int) (*store.
 	return s, nil
 }
 
-// Read reads a file, or append-only data of Redis, into an empty store.
+// Read reads a file in any supported format, or a Redis AOF directory, into the empty store s.
 func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 	read := o.readFile
 	if file.IsDir(name) {
@@ -67,20 +67,20 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// isLog reports whether it is append-only data of Redis: by its name, or by its first bytes.
+// isLog reports whether the input is a Redis AOF, judging by its name or its first bytes.
 func isLog(name string, in *file.Input) bool {
 	head, _ := in.Peek(1 << 10)
 	if slices.Contains([]string{".aof", ".manifest"}, filepath.Ext(file.TrimCompressionExt(name))) || bytes.HasPrefix(head, []byte("*")) || bytes.HasPrefix(head, []byte("#TS:")) {
 		return true
 	}
 	r, err := rdb.NewReader(bytes.NewReader(head), rdb.Options{Follows: true})
-	return err == nil && r.Report().Aux["aof-preamble"] == "1" // with commands behind it
+	return err == nil && r.Report().Aux["aof-preamble"] == "1" // an RDB preamble followed by commands
 }
 
-// errUnknown is of a file that is none of these.
+// errUnknown is returned for a file whose format is not recognized.
 var errUnknown = errors.New("it is no dump of Redis, no append-only data, no backup and no JSON")
 
-// readFile reads a file of any kind.
+// readFile detects the format of the named file and reads it into s.
 func (o *Options) readFile(ctx context.Context, s *store.Store, name string) error {
 	in, err := file.OpenMetered(name, o.Console)
 	if err != nil {
@@ -104,11 +104,11 @@ func (o *Options) readFile(ctx context.Context, s *store.Store, name string) err
 	return o.readText(ctx, s, in)
 }
 
-// errEmpty is of a file that was not written, or of a program before this one that has
-// failed: even a store without keys makes a longer file.
+// errEmpty is returned for an empty input. That usually means that the program which wrote it failed, because even
+// a store without keys produces a non-empty file.
 var errEmpty = errors.New("it is empty")
 
-// readText reads a file that can only be JSON.
+// readText reads JSON into s. It returns errUnknown if the input does not look like JSON.
 func (o *Options) readText(ctx context.Context, s *store.Store, in *file.Input) error {
 	text := bufio.NewReader(in.Text())
 	begin, err := text.Peek(text.Size())

@@ -13,11 +13,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// format writes a store as a file of some kind.
+// A format writes a store to w in one file format.
 type format func(ctx context.Context, s *store.Store, w io.Writer) error
 
-// outputFormat is the form that is asked for or that the name of a file says. One without an
-// ending, or with one of digits such as a date, is a backup.
+// outputFormat returns the format selected by As or by the extension of name. A name without an extension, or with
+// a numeric one such as a date, selects a backup.
 func (o *Options) outputFormat(name string) (format, error) {
 	kind := o.As
 	if kind == "" {
@@ -51,7 +51,7 @@ func (o *Options) backup(ctx context.Context, s *store.Store, w io.Writer) error
 	return err
 }
 
-// drop deletes the keys that are not asked for.
+// drop deletes the keys of s that Match and Type do not select.
 func (o *Options) drop(ctx context.Context, s *store.Store) error {
 	if o.Match == "" && o.Type == "" {
 		return nil

@@ -10,7 +10,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Get shows a key: a string as it is, another value as JSON.
+// Get prints the value of key in database db of the file from. It prints a string unchanged and other types as
+// JSON.
 func (o *Options) Get(ctx context.Context, from string, db int, key string) error {
 	s, err := o.Load(ctx, from)
 	if err != nil {
@@ -28,7 +29,7 @@ func (o *Options) Get(ctx context.Context, from string, db int, key string) erro
 	return o.PrintRaw(l)
 }
 
-// String is the value.
+// String returns the record's value: the raw bytes of a string, and JSON for other types.
 func (l record) String() string {
 	var v text
 	if l.Type == store.StringType && decode(l.Value, &v) == nil {
@@ -37,7 +38,7 @@ func (l record) String() string {
 	return string(l.Value)
 }
 
-// Keys shows the keys of a database that are asked for, in order.
+// Keys prints the selected keys in database db of the file from, in sorted order.
 func (o *Options) Keys(ctx context.Context, from string, db int) error {
 	s, err := o.Load(ctx, from)
 	if err != nil {
@@ -64,8 +65,8 @@ func (o *Options) Keys(ctx context.Context, from string, db int) error {
 	return nil
 }
 
-// listed is a line without its value.
+// listed is a record without its value, as Keys prints it.
 type listed struct{ record }
 
-// String is the key.
+// String returns the key, quoted if necessary.
 func (l listed) String() string { return console.Text(*l.Key).String() }

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// record is a key with its value, as a line of JSON:
+// record is the JSON form of a key and its value:
 //
 //	{"key":"greeting","type":"string","value":"hello"}
 //	{"db":1,"key":"jobs","type":"list","value":["a","b"],"expires":"2026-11-29T12:00:00Z"}
@@ -22,9 +22,8 @@ import (
 //	{"key":"scores","type":"zset","value":[["ada","37"],["grace","+Inf"]]}
 //	{"key":"orders","type":"stream","value":{"entries":[["1-0","item","tea","pieces","2"]]}}
 //
-// Members of sets, fields and members of sorted sets have an order, so that equal values
-// are equal lines. Scores are strings, as JSON has no infinity.
-// What else a stream has is in stream.go.
+// Set members, hash fields and sorted set members are sorted, so that equal values have equal records. Scores are
+// strings, because JSON has no infinity. See stream.go for the other fields of a stream.
 type record struct {
 	DB      int             `json:"db,omitzero"`
 	Key     *text           `json:"key"`
@@ -33,7 +32,7 @@ type record struct {
 	Expires *timestamp      `json:"expires,omitzero"`
 }
 
-// readHeader is the line of a key without its value; ok is false if it is gone.
+// readHeader returns the record for key without its value. ok is false if the key does not exist.
 func readHeader(ctx context.Context, db int, in *store.Store, key string) (l record, ok bool, err error) {
 	l = record{DB: db, Key: (*text)(&key)}
 	if l.Type, err = in.Type(ctx, key); err != nil || l.Type == store.NoType {
@@ -49,7 +48,7 @@ func readHeader(ctx context.Context, db int, in *store.Store, key string) (l rec
 	return l, true, nil
 }
 
-// readRecord is readHeader with the value.
+// readRecord returns the record for key with its value. ok is false if the key does not exist.
 func readRecord(ctx context.Context, db int, in *store.Store, key string) (l record, ok bool, err error) {
 	if l, ok, err = readHeader(ctx, db, in, key); !ok {
 		return l, false, err
@@ -61,7 +60,7 @@ func readRecord(ctx context.Context, db int, in *store.Store, key string) (l rec
 	return l, err == nil, err
 }
 
-// valueOf is a value as its line has it.
+// valueOf returns the value of key in the form that is marshaled into record.Value.
 func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, error) {
 	switch l.Type {
 	case store.StringType:
@@ -89,7 +88,7 @@ func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, e
 	return nil, fmt.Errorf("the key %q has the type %s, which lines of JSON do not have", key, l.Type)
 }
 
-// fieldsOf is a hash: fields with their values, and their deadlines if they have one.
+// fieldsOf returns the sorted fields of h, each as [name, value] or [name, value, expiration time].
 func fieldsOf(ctx context.Context, h types.Hash[text, text]) (any, error) {
 	pairs, err := h.Entries(ctx)
 	if err != nil {
@@ -115,7 +114,7 @@ func fieldsOf(ctx context.Context, h types.Hash[text, text]) (any, error) {
 	return value, nil
 }
 
-// scoresOf is a sorted set: members with their scores, in the order of scores.
+// scoresOf returns the members of z as [member, score] pairs, ordered by score.
 func scoresOf(ctx context.Context, z types.ZSet[text]) (any, error) {
 	value := [][2]text{}
 	for m, err := range z.All(ctx) {

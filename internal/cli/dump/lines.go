@@ -10,16 +10,16 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// frame is what stands around the keys in a file of JSON.
+// frame holds the delimiters around and between the records of a JSON file.
 type frame struct{ begin, between, after, end string }
 
-// The two forms: a line for each key, and an array of them.
+// The two JSON layouts: JSON Lines, and an array of records.
 var (
 	asLines = frame{after: "\n"}
 	asArray = frame{begin: "[\n", between: ",\n", end: "\n]\n"}
 )
 
-// writeLines writes a line for each key that is asked for.
+// writeLines writes a JSON record for each selected key of s to w, with the delimiters of f.
 func (o *Options) writeLines(ctx context.Context, s *store.Store, w io.Writer, f frame) error {
 	out := bufio.NewWriter(w)
 	before := f.begin

@@ -7,7 +7,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// importLog replays append-only data of Redis, and says what was left out of it.
+// importLog replays the Redis AOF at path into s, and reports any skipped data.
 func (o *Options) importLog(ctx context.Context, s *store.Store, path string) error {
 	r, err := aof.Open(path, aof.Options{Skip: o.Skip})
 	if err != nil {

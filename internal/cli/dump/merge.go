@@ -12,38 +12,39 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Rule says what becomes of a key that two files have, and not alike.
+// Rule decides the outcome of a merge when two files have different values for a key.
 type Rule string
 
-// The rules.
+// The conflict rules.
 const (
 	Fail  Rule = "fail" // nothing is written
 	First Rule = "first"
 	Last  Rule = "last"
 )
 
-// Merge writes one file with the keys and functions of several, and names their conflicts.
+// Merge combines the keys and function libraries of the files in from into the file to. It prints each conflict and
+// resolves it by rule.
 func (o *Options) Merge(ctx context.Context, from []string, to string, rule Rule) error {
 	if !slices.Contains([]Rule{Fail, First, Last}, rule) {
 		return console.Usagef("--on-conflict is fail, first or last, not %q", rule)
 	}
 	reading := *o
-	if to == "-" { // conflicts stay out of the data
+	if to == "-" { // keep conflict messages out of the data on standard output
 		reading.Console = &console.Console{In: o.In, Out: o.Err, Err: o.Err, JSON: o.JSON}
 	}
 	return o.save(ctx, to, func() (*store.Store, error) { return reading.merged(ctx, from, rule) })
 }
 
-// merger is a merge that is under way.
+// merger holds the state of one merge.
 type merger struct {
 	*Options
 	rule      Rule
 	all       *store.Store
-	libraries map[string]string // their code
+	libraries map[string]string // source code, by library name
 	conflicts int
 }
 
-// merged is a store with the keys of files, and no more databases than these need.
+// merged returns an in-memory store with the keys of all named files, and only as many databases as they need.
 func (o *Options) merged(ctx context.Context, names []string, rule Rule) (*store.Store, error) {
 	m := merger{Options: o, rule: rule, all: store.New(store.Options{Databases: o.Databases}), libraries: map[string]string{}}
 	for _, name := range names {
@@ -76,7 +77,8 @@ func (m *merger) add(ctx context.Context, name string) error {
 	return m.mergeStore(ctx, s, name)
 }
 
-// mergeStore adds the keys of a store by their names, so that conflicts are told in that order.
+// mergeStore merges the keys of from, which was loaded from the file name. It sorts them, so that conflicts are
+// printed in key order.
 func (m *merger) mergeStore(ctx context.Context, from *store.Store, name string) error {
 	meter := m.Meter("merging", file.Keys(from))
 	defer meter.End()
@@ -94,7 +96,8 @@ func (m *merger) mergeStore(ctx context.Context, from *store.Store, name string)
 	return nil
 }
 
-// mergeKey adds a key of a file, as the rule says.
+// mergeKey copies key from the store in to the result. If the key already exists with another value, it prints the
+// conflict and applies the rule.
 func (m *merger) mergeKey(ctx context.Context, name string, db int, in *store.Store, key string) error {
 	to := m.all.Select(db)
 	why, err := differs(ctx, db, to, in, key)
@@ -122,7 +125,8 @@ func copyKey(ctx context.Context, from, to *store.Store, key string) error {
 	return to.RestoreKey(ctx, key, payload, o)
 }
 
-// collectLibraries notes those of functions, unless only some keys are wanted.
+// collectLibraries records the function libraries of s and prints conflicts. It does nothing if Match or Type is
+// set.
 func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name string) error {
 	if m.Match+m.Type != "" {
 		return nil
@@ -144,7 +148,8 @@ func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name stri
 	})
 }
 
-// finish loads the libraries, unless a conflict is undecided.
+// finish loads the collected function libraries into the result. It fails if there were conflicts and the rule is
+// Fail.
 func (m *merger) finish(ctx context.Context) error {
 	if m.conflicts > 0 && m.rule == Fail {
 		return console.AnswerError(fmt.Sprintf("%d conflicts, so nothing is written; --on-conflict first or last decides them", m.conflicts))
@@ -159,14 +164,14 @@ func (m *merger) finish(ctx context.Context) error {
 	})
 }
 
-// conflict is a key or a library of a file that an earlier one has otherwise.
+// conflict describes a key or function library that differs from its version in an earlier file.
 type conflict struct {
 	File string `json:"conflict"`
 	*console.Difference
 	Library string `json:"library,omitzero"`
 }
 
-// String names both.
+// String returns a message with the file name and the conflicting key or library.
 func (c conflict) String() string {
 	if c.Difference == nil {
 		return fmt.Sprintf("conflict in %s: the library %q has other code", c.File, c.Library)

@@ -8,8 +8,7 @@ import (
 	"io"
 )
 
-// parser reads the objects of a text: one on a line, as they are written, or with other
-// space between, or in an array.
+// parser reads JSON records, which may be separated by any white space or be the elements of an array.
 type parser struct {
 	text    *lineCounter
 	json    *json.Decoder
@@ -21,8 +20,8 @@ func newParser(text io.Reader) *parser {
 	return &parser{text: n, json: json.NewDecoder(n)}
 }
 
-// next is the next object, with the number of the line in which it begins; io.EOF is
-// behind the last one.
+// next returns the next record and the number of the line on which it begins. It returns io.EOF after the last
+// record.
 func (p *parser) next() (l record, at int, err error) {
 	for p.atBracket() {
 		if _, err := p.json.Token(); err != nil {
@@ -44,7 +43,7 @@ func (p *parser) next() (l record, at int, err error) {
 	return l, at, err
 }
 
-// atBracket reports whether an array of objects begins or has to end.
+// atBracket reports whether the next token opens an array of records or must close the current one.
 func (p *parser) atBracket() bool {
 	if more := p.json.More(); p.inArray {
 		return !more
@@ -56,7 +55,8 @@ func (p *parser) atBracket() bool {
 	return next[0] == '['
 }
 
-// withLineNumber says in which line a text is no JSON, or not even a text.
+// withLineNumber adds the line number to a JSON syntax error or an unexpected end of input. It returns other errors
+// unchanged.
 func (p *parser) withLineNumber(err error) error {
 	var syntax *json.SyntaxError
 	switch {
@@ -65,22 +65,22 @@ func (p *parser) withLineNumber(err error) error {
 	case !errors.As(err, &syntax):
 		return err
 	}
-	offset := p.json.InputOffset() // that of the error leaves out what was read as tokens
+	offset := p.json.InputOffset() // the error's own offset excludes the input consumed by Token
 	if again := json.NewDecoder(p.json.Buffered()).Decode(new(json.RawMessage)); errors.As(again, &syntax) {
 		offset += syntax.Offset - 1
 	}
 	return fmt.Errorf("line %d: %w", p.text.at(offset), err)
 }
 
-// lineCounter is a text whose lines are counted.
+// lineCounter is a reader that maps byte offsets to line numbers.
 type lineCounter struct {
 	io.Reader
-	read int64   // bytes
-	ends []int64 // of the lines that were read and not yet asked for
-	line int     // before them
+	read int64   // bytes read so far
+	ends []int64 // offsets of the newlines that at has not yet passed
+	line int     // the number of the line that ends[0] ends
 }
 
-// Read reads on.
+// Read implements io.Reader and records the offsets of newlines.
 func (n *lineCounter) Read(b []byte) (int, error) {
 	got, err := n.Reader.Read(b)
 	for i := 0; ; i++ {
@@ -95,8 +95,7 @@ func (n *lineCounter) Read(b []byte) (int, error) {
 	return got, err
 }
 
-// at is the number of the line that has a byte, which is not before the one that was asked
-// for last.
+// at returns the number of the line that contains offset. Offsets must not decrease from one call to the next.
 func (n *lineCounter) at(offset int64) int {
 	passed := 0
 	for passed < len(n.ends) && n.ends[passed] < offset {

@@ -15,14 +15,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// skipCounts counts what is not taken from lines.
+// skipCounts counts the data that is skipped when JSON is imported.
 type skipCounts struct {
 	rdb.Report
 	fields  int64
 	pending int64
 }
 
-// readLines puts the keys of lines into a store, and says what was left out.
+// readLines imports the JSON records in text into s, and reports any skipped data.
 func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader) error {
 	in := newParser(text)
 	var left skipCounts
@@ -50,14 +50,14 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 	}
 }
 
-// put makes the key of a line, unless there is nothing to make.
+// put creates the key of record l in s. If the key is expired or empty, it counts that in left instead.
 func (o *Options) put(ctx context.Context, s *store.Store, l record, left *skipCounts) error {
 	if l.DB < 0 || l.DB >= file.NumDatabases(s) {
 		return fmt.Errorf("there is no database %d, as the store has %d", l.DB, file.NumDatabases(s))
 	}
 	if l.Expires != nil && l.Expires.Before(time.Now()) {
 		left.Expired++
-		return nil // as of a dump
+		return nil // as when loading an RDB file
 	}
 	in, key := s.Select(l.DB), string(*l.Key)
 	if n, err := in.Exists(ctx, key); err != nil || n > 0 {
@@ -97,7 +97,7 @@ func putValue(ctx context.Context, in *store.Store, key string, l record, left *
 	return fmt.Errorf("the type %q is unknown", l.Type)
 }
 
-// decode reads a value, which is there and not null.
+// decode unmarshals value into v. A missing or null value is an error.
 func decode(value json.RawMessage, v any) error {
 	if value == nil || value[0] == 'n' {
 		return errors.New("there is no value")
@@ -146,7 +146,8 @@ func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMess
 	return nil
 }
 
-// putField sets a field that expires at a time, if that is not zero.
+// putField sets a hash field that expires at due, or never if due is zero. It skips and counts a field that has
+// already expired.
 func putField(ctx context.Context, h types.Hash[text, text], name, value text, due time.Time, left *skipCounts) error {
 	if !due.IsZero() && due.Before(time.Now()) {
 		left.fields++

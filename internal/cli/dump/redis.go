@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// selection are the keys that are asked for.
+// selection returns the Match and Type options as a store.Selection.
 func (o *Options) selection() store.Selection {
 	s := store.Selection{Match: o.Match}
 	if o.Type != "" {
@@ -18,7 +18,7 @@ func (o *Options) selection() store.Selection {
 	return s
 }
 
-// importDump reads a dump of Redis, and says what was left out of it.
+// importDump imports the RDB file in r into s, and reports any skipped data.
 func (o *Options) importDump(ctx context.Context, s *store.Store, r io.Reader) error {
 	report, err := s.Import(ctx, r, store.ImportOptions{Selection: o.selection(), Skip: o.Skip, Replace: true})
 	if err == nil {
@@ -27,7 +27,7 @@ func (o *Options) importDump(ctx context.Context, s *store.Store, r io.Reader) e
 	return err
 }
 
-// noteSkipped says what was left out of a dump.
+// noteSkipped prints a warning for each kind of data that an import skipped.
 func (o *Options) noteSkipped(report rdb.Report) {
 	for _, skipped := range report.Skipped {
 		o.Notef("left out: %s, key %q of database %d", skipped.What, skipped.Key, skipped.DB)
@@ -41,14 +41,14 @@ func (o *Options) noteSkipped(report rdb.Report) {
 	}
 }
 
-// noteCount says how many of something were left out, if any.
+// noteCount prints a warning that n items described by what were skipped. It does nothing if n is 0.
 func (o *Options) noteCount(n int64, what string) {
 	if n > 0 {
 		o.Notef("left out: %d %s", n, what)
 	}
 }
 
-// exportDump writes a dump of Redis.
+// exportDump writes the selected keys of s to w as an RDB file.
 func (o *Options) exportDump(ctx context.Context, s *store.Store, w io.Writer) error {
 	m := o.Meter("writing", file.Keys(s))
 	defer m.End()

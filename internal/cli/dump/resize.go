@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// resized moves the content of a store, which it closes, to one of so many databases.
+// resized copies the data of s to a new store with the given number of databases, and closes s.
 func resized(ctx context.Context, s *store.Store, databases int) (*store.Store, error) {
 	var work sync.WaitGroup
 	defer func() { work.Wait(); _ = s.Close() }()
@@ -32,7 +32,7 @@ func resized(ctx context.Context, s *store.Store, databases int) (*store.Store, 
 	return to, nil
 }
 
-// relabel copies a backup, but for the number of databases that it asks for.
+// relabel copies a backup, replacing the number of databases in its header.
 func relabel(to io.Writer, from io.Reader, databases int) error {
 	r, err := snapshot.NewReader(from, snapshot.Options{})
 	if err != nil {

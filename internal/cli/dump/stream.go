@@ -13,21 +13,20 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// stream is the value of a stream. Only the entries have to be there. When consumers were seen
-// last is not in it.
+// stream is the JSON form of a stream. Only Entries is required. The idle times of consumers are not included.
 type stream struct {
-	Entries [][]text        `json:"entries"`          // of each the ID, then names and values in turn
-	Last    string          `json:"last,omitzero"`    // the last ID that there ever was
-	Added   int64           `json:"added,omitzero"`   // how many entries there ever were
-	Deleted string          `json:"deleted,omitzero"` // the highest ID that was deleted
+	Entries [][]text        `json:"entries"`          // each is an ID followed by alternating names and values
+	Last    string          `json:"last,omitzero"`    // the last generated ID
+	Added   int64           `json:"added,omitzero"`   // the number of entries ever added
+	Deleted string          `json:"deleted,omitzero"` // the highest deleted ID
 	Groups  []consumerGroup `json:"groups,omitempty"`
 }
 
-// consumerGroup are a group of the stream's.
+// consumerGroup is the JSON form of a consumer group.
 type consumerGroup struct {
 	Name    text      `json:"name"`
-	Last    string    `json:"last"`          // the ID that was given to one of them last
-	Read    *int64    `json:"read,omitzero"` // how many entries there were up to it, if that is known
+	Last    string    `json:"last"`          // the last delivered ID
+	Read    *int64    `json:"read,omitzero"` // the number of entries read, if known
 	Names   []text    `json:"consumers,omitempty"`
 	Pending []pending `json:"pending,omitempty"`
 }
@@ -40,8 +39,8 @@ type pending struct {
 	Tries    int64     `json:"tries"`
 }
 
-// asClient calls f with a client of the store. Handles of package types have the entries as Go
-// values; Redis's commands have all that there is to a stream.
+// asClient calls f with a RESP client connected to database db of s. Redis commands expose state that typed handles
+// do not, such as all of a stream's metadata.
 func asClient(s *store.Store, db int, f func(c *client.Conn) error) error {
 	srv := resp.NewServer(s, resp.Options{})
 	here, there := net.Pipe()
@@ -51,7 +50,7 @@ func asClient(s *store.Store, db int, f func(c *client.Conn) error) error {
 	return errors.Join(f(c), c.Close(), srv.Close())
 }
 
-// streamOf reads a stream.
+// streamOf returns the JSON form of the stream at key.
 func streamOf(ctx context.Context, in *store.Store, db int, key string) (v stream, err error) {
 	v.Entries = [][]text{}
 	err = asClient(in, db, func(c *client.Conn) error {
@@ -90,7 +89,7 @@ func consumersOf(info client.Reply) consumerGroup {
 	return g
 }
 
-// putStream makes a stream.
+// putStream creates the stream at key from its JSON form.
 func putStream(ctx context.Context, in *store.Store, db int, key string, value json.RawMessage, left *skipCounts) error {
 	var v stream
 	if err := decode(value, &v); err != nil {
@@ -117,10 +116,10 @@ func putStream(ctx context.Context, in *store.Store, db int, key string, value j
 	})
 }
 
-// commands make the stream.
+// commands returns the Redis commands that create the stream at key.
 func (v *stream) commands(key string) (all [][]any) {
 	do := func(words ...any) { all = append(all, words) }
-	do("XGROUP", "CREATE", key, "", "$", "MKSTREAM") // as there may be no entry
+	do("XGROUP", "CREATE", key, "", "$", "MKSTREAM") // creates the stream even if it has no entries
 	do("XGROUP", "DESTROY", key, "")
 	for _, entry := range v.Entries {
 		words := []any{"XADD", key}

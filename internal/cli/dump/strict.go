@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// unmarshal reads valid JSON that has nothing but what v has.
+// unmarshal decodes the valid JSON in b into v, and rejects unknown fields.
 func unmarshal(b []byte, v any) error {
 	if u, ok := v.(json.Unmarshaler); ok {
 		return u.UnmarshalJSON(b)
@@ -25,7 +25,7 @@ func unmarshal(b []byte, v any) error {
 	return nil
 }
 
-// jsonError tells of an error in the words of JSON, without those of Go.
+// jsonError rewrites an error of encoding/json in terms of JSON instead of Go types.
 func jsonError(err error) error {
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 		return fmt.Errorf("%s: unknown object member name", strings.Trim(name, `"`))
@@ -41,16 +41,16 @@ func jsonError(err error) error {
 	return errors.New(strings.TrimPrefix(e.Field+": it cannot be "+what, ": "))
 }
 
-// kinds are those of values, by their first bytes.
+// kinds maps the first byte of a JSON value to the name of its type.
 var kinds = map[byte]string{'"': "string", '{': "object", '[': "array", 'n': "null", 't': "true", 'f': "false"}
 
 func kindOf(value []byte) string { return cmp.Or(kinds[value[0]], "number") }
 
-// checkUnambiguous finds in valid JSON what encoding/json would guess at: a name that an object
-// has twice, and half of a surrogate pair.
+// checkUnambiguous rejects valid JSON that encoding/json would silently alter: duplicate member names and unpaired
+// surrogates.
 func checkUnambiguous(b []byte) error {
 	var objects []map[string]bool
-	var last []byte // string
+	var last []byte // the most recent string
 	for i := 0; i < len(b); i++ {
 		switch b[i] {
 		case '{':
@@ -74,7 +74,8 @@ func checkUnambiguous(b []byte) error {
 	return nil
 }
 
-// stringAt is the string that valid JSON begins with, nil if it has half of a surrogate pair.
+// stringAt returns the quoted JSON string at the start of b, or nil if it has an unpaired surrogate. b must be
+// valid JSON.
 func stringAt(b []byte) []byte {
 	const escape = len(`\u0000`)
 	for i := 1; ; i++ {
@@ -92,7 +93,7 @@ func stringAt(b []byte) []byte {
 	}
 }
 
-// escaped is the number of a \u at the beginning, 0 if there is none.
+// escaped returns the value of the \u escape at the start of b, or 0 if there is none.
 func escaped(b []byte) rune {
 	if b[0] != '\\' || b[1] != 'u' {
 		return 0
@@ -101,7 +102,7 @@ func escaped(b []byte) rune {
 	return rune(n)
 }
 
-// unquote reads a valid string.
+// unquote decodes a valid JSON string.
 func unquote(b []byte) (s string, err error) {
 	if bytes.IndexByte(b, '\\') < 0 {
 		return string(b[1 : len(b)-1]), nil

@@ -11,14 +11,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// group is what keys have in common that are counted together.
+// group holds the totals for one class of keys in a summary.
 type group struct {
 	Name  string `json:"name"`
 	Keys  int64  `json:"keys"`
 	Bytes int64  `json:"bytes"`
 }
 
-// groups counts keys by a name, in the order in which names came.
+// groups is a list of totals, in the order in which their names first appeared.
 type groups []group
 
 func (g *groups) add(name string, bytes int64) {
@@ -31,7 +31,7 @@ func (g *groups) add(name string, bytes int64) {
 	(*g)[i].Bytes += bytes
 }
 
-// bigKey is one of the biggest keys.
+// bigKey describes one of the biggest keys.
 type bigKey struct {
 	DB    int        `json:"db"`
 	Key   text       `json:"key"`
@@ -39,7 +39,7 @@ type bigKey struct {
 	Bytes int64      `json:"bytes"`
 }
 
-// summary is what a summary says.
+// summary is the result of Summary.
 type summary struct {
 	All     group    `json:"all"`
 	ByType  groups   `json:"types"`
@@ -47,7 +47,7 @@ type summary struct {
 	Biggest []bigKey `json:"biggest"`
 }
 
-// ttlClasses are the classes of the time that is left to keys.
+// ttlClasses are the buckets into which a summary groups keys by their remaining TTL.
 var ttlClasses = []struct {
 	name string
 	most time.Duration
@@ -56,7 +56,8 @@ var ttlClasses = []struct {
 	{"a week", 7 * 24 * time.Hour}, {"30 days", 30 * 24 * time.Hour}, {"longer", 1<<63 - 1},
 }
 
-// classOf is the class of a key that lives for so long.
+// classOf returns the name of the bucket for a key with the remaining TTL left. ends is false if the key has no
+// TTL.
 func classOf(left time.Duration, ends bool) string {
 	for _, l := range ttlClasses {
 		if ends == (l.most > 0) && left <= l.most {
@@ -66,7 +67,7 @@ func classOf(left time.Duration, ends bool) string {
 	return ""
 }
 
-// Summary shows what a file has.
+// Summary prints the number and size of the keys in file by type and by TTL, and lists the biggest keys.
 func (o *Options) Summary(ctx context.Context, file string) error {
 	s, err := o.Load(ctx, file)
 	if err != nil {
@@ -107,7 +108,7 @@ func (o *Options) count(ctx context.Context, sum *summary, db int, in *store.Sto
 	return nil
 }
 
-// addBiggest puts a key among the biggest, if it is one of so many.
+// addBiggest inserts b into the list of the biggest keys, which holds at most limit entries.
 func (sum *summary) addBiggest(b bigKey, limit int) {
 	i, _ := slices.BinarySearchFunc(sum.Biggest, b, func(a, b bigKey) int { return int(b.Bytes - a.Bytes) })
 	if i >= limit {
@@ -117,7 +118,7 @@ func (sum *summary) addBiggest(b bigKey, limit int) {
 	sum.Biggest = sum.Biggest[:min(len(sum.Biggest), limit)]
 }
 
-// String is three tables.
+// String formats the summary as three tables: by type, by TTL, and the biggest keys.
 func (sum *summary) String() string {
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)

@@ -10,17 +10,17 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 )
 
-// text is a string in JSON. One that is not UTF-8 is {"base64":"..."}.
+// text is a binary-safe string. Its JSON form is a string, or {"base64":"..."} if it is not valid UTF-8.
 type text string
 
 type encoded struct {
 	Base64 []byte `json:"base64"`
 }
 
-// MarshalJSON writes a text.
+// MarshalJSON implements json.Marshaler.
 func (t text) MarshalJSON() ([]byte, error) { return console.Text(t).MarshalJSON() }
 
-// UnmarshalJSON reads a text.
+// UnmarshalJSON decodes a JSON string or a base64 object.
 func (t *text) UnmarshalJSON(b []byte) error {
 	var e encoded
 	switch b[0] {
@@ -42,14 +42,14 @@ func (t *text) UnmarshalJSON(b []byte) error {
 	}
 }
 
-// timestamp is a time as in "2026-11-29T12:00:00Z". Behind the year 9999, which this form does
-// not have, it is a number: milliseconds since 1970.
+// timestamp is a time whose JSON form is RFC 3339, as in "2026-11-29T12:00:00Z". After the year 9999, which RFC
+// 3339 cannot represent, it is a number of Unix milliseconds.
 type timestamp struct{ time.Time }
 
-// lastYear ends that form.
+// lastYear is the last year that RFC 3339 can represent.
 const lastYear = 9999
 
-// MarshalJSON writes a time.
+// MarshalJSON encodes the time in RFC 3339, or as Unix milliseconds after the year 9999.
 func (m timestamp) MarshalJSON() ([]byte, error) {
 	if m.UTC().Year() > lastYear {
 		return strconv.AppendInt(nil, m.UnixMilli(), 10), nil
@@ -57,7 +57,8 @@ func (m timestamp) MarshalJSON() ([]byte, error) {
 	return m.UTC().MarshalJSON()
 }
 
-// UnmarshalJSON reads a time. A smaller number could be of seconds.
+// UnmarshalJSON decodes either form of a timestamp. It rejects a number for a time up to the year 9999, which might
+// be meant as seconds.
 func (m *timestamp) UnmarshalJSON(b []byte) error {
 	millis, err := strconv.ParseInt(string(b), 10, 64)
 	if err != nil {

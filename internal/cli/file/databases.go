@@ -8,16 +8,16 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// MaxDatabases is how many a store has that takes a key of any database. Those that are not
-// used cost next to nothing.
+// MaxDatabases is the number of databases of a store that must accept keys of any database. Unused databases cost
+// almost nothing.
 const MaxDatabases = 1 << 14
 
-// DefaultDatabases is how many a store has unless it is told otherwise.
+// DefaultDatabases is the default number of databases of a store.
 const DefaultDatabases = 16
 
-// OpenSized opens a store with as many databases as it is likely to need, or, if that fails,
-// with about as many as its keys do: what is saved of it can be opened only by a store that
-// has as many. It calls open again and again, the last time for what it returns.
+// OpenSized calls open with the default number of databases and, if that fails, with about as many as the keys
+// need. It avoids opening too many, because a backup of the store can be restored only with at least as many
+// databases. open may be called several times; OpenSized returns the store from the last call.
 func OpenSized(ctx context.Context, open func(databases int) (*store.Store, error)) (*store.Store, error) {
 	s, err := open(DefaultDatabases)
 	if err == nil || ctx.Err() != nil {
@@ -25,7 +25,7 @@ func OpenSized(ctx context.Context, open func(databases int) (*store.Store, erro
 	}
 	wide, failed := open(MaxDatabases)
 	if failed != nil {
-		return nil, err // databases are not what it lacks
+		return nil, err // the number of databases was not the cause
 	}
 	n := Needed(wide)
 	if err := wide.Close(); err != nil {
@@ -36,14 +36,14 @@ func OpenSized(ctx context.Context, open func(databases int) (*store.Store, erro
 		if err == nil || n == MaxDatabases || ctx.Err() != nil {
 			return s, err
 		}
-		n = min(2*n, MaxDatabases) // a backup may want more than its keys do, which its beginning says
+		n = min(2*n, MaxDatabases) // a backup's header may require more databases than its keys use
 	}
 }
 
-// NumDatabases is how many databases a store has.
+// NumDatabases returns the number of databases of s.
 func NumDatabases(s *store.Store) int { return bridge.Engine(s).Databases() }
 
-// InUse are the databases that have a key.
+// InUse returns the numbers of the non-empty databases of s.
 func InUse(s *store.Store) (all []int) {
 	for db := range NumDatabases(s) {
 		if bridge.Engine(s).Len(db) > 0 {
@@ -53,7 +53,7 @@ func InUse(s *store.Store) (all []int) {
 	return all
 }
 
-// Keys is how many keys all databases have.
+// Keys returns the total number of keys in all databases of s.
 func Keys(s *store.Store) (n int64) {
 	for db := range NumDatabases(s) {
 		n += bridge.Engine(s).Len(db)
@@ -61,5 +61,5 @@ func Keys(s *store.Store) (n int64) {
 	return n
 }
 
-// Needed is how many databases the keys of a store need, DefaultDatabases at least.
+// Needed returns the number of databases that the keys of s need, but at least DefaultDatabases.
 func Needed(s *store.Store) int { return slices.Max(append(InUse(s), DefaultDatabases-1)) + 1 }

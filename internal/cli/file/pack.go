@@ -17,13 +17,13 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// compressors are the endings of packed files, with what writes them.
+// compressors maps the extension of a compressed file to the constructor of its writer.
 var compressors = map[string]func(io.Writer) (io.WriteCloser, error){
 	".gz":  func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil },
 	".zst": func(w io.Writer) (io.WriteCloser, error) { return zstd.NewWriter(w, zstd.WithZeroFrames(true)) },
 }
 
-// TrimCompressionExt is a name without .gz or .zst.
+// TrimCompressionExt returns name without a final .gz or .zst.
 func TrimCompressionExt(name string) string {
 	if ext := filepath.Ext(name); compressors[strings.ToLower(ext)] != nil {
 		return strings.TrimSuffix(name, ext)
@@ -31,7 +31,8 @@ func TrimCompressionExt(name string) string {
 	return name
 }
 
-// Save is vfs.ReplaceFile that packs a file whose name ends in .gz or .zst, and takes standard output for "-".
+// Save atomically replaces the named file with the output of write, compressed if the name ends in .gz or .zst. For
+// the name "-" it writes to stdout.
 func Save(name string, stdout io.Writer, write func(io.Writer) error) error {
 	if name == "-" {
 		return write(stdout)
@@ -53,15 +54,15 @@ func Save(name string, stdout io.Writer, write func(io.Writer) error) error {
 	return nil
 }
 
-// decompress makes the input unpack itself, if its first bytes say that it is packed.
+// decompress wraps the input in a decompressor if it starts with the magic number of gzip or zstd.
 func (i *Input) decompress(name string) (err error) {
 	u := decompressor{name: name}
 	head, _ := i.Peek(4)
 	switch begin := string(head); {
 	case strings.HasPrefix(begin, "\x1f\x8b"):
 		u.from, err = gzip.NewReader(i.Reader)
-	case begin == "\x28\xb5\x2f\xfd", begin == "\x50\x2a\x4d\x18": // pzstd begins with a frame to skip
-		u.from, err = zstd.NewReader(i.Reader, zstd.WithDecoderConcurrency(1)) // no goroutine, so nothing to close
+	case begin == "\x28\xb5\x2f\xfd", begin == "\x50\x2a\x4d\x18": // pzstd starts with a skippable frame
+		u.from, err = zstd.NewReader(i.Reader, zstd.WithDecoderConcurrency(1)) // starts no goroutine, so it needs no Close
 	default:
 		return nil
 	}
@@ -69,13 +70,13 @@ func (i *Input) decompress(name string) (err error) {
 	return u.explain(err)
 }
 
-// decompressor tells damage of the packing from the end of what is packed.
+// decompressor reports decompression errors as corruption, so that they are not mistaken for the end of the data.
 type decompressor struct {
 	from io.Reader
 	name string
 }
 
-// Read unpacks.
+// Read implements io.Reader.
 func (u decompressor) Read(b []byte) (int, error) {
 	n, err := u.from.Read(b)
 	return n, u.explain(err)

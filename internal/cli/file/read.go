@@ -1,4 +1,5 @@
-// Package file reads files as people have them, and writes them as cp does.
+// Package file reads the input files of commands, which may be compressed, pipes or in UTF-16, and writes their
+// output files atomically.
 package file
 
 import (
@@ -11,23 +12,22 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 )
 
-// Input is a file that is read. Its first bytes can be looked at.
+// Input is a buffered input file.
 type Input struct {
 	*bufio.Reader
-	Compressed bool      // by gzip or zstd
+	Compressed bool      // the file is compressed with gzip or zstd
 	file       io.Closer // nil for standard input
 	meter      *console.Meter
 }
 
 const buffer = 1 << 16
 
-// Open opens a file to read, or takes standard input for "-". What gzip or zstd has packed is
-// unpacked.
+// Open opens the named file for reading, or stdin for "-". It decompresses gzip and zstd.
 func Open(name string, stdin io.Reader) (*Input, error) {
 	return OpenMetered(name, &console.Console{In: stdin})
 }
 
-// OpenMetered is Open that shows how much of the file is read.
+// OpenMetered is like Open, but shows a progress bar on c while the file is read.
 func OpenMetered(name string, c *console.Console) (*Input, error) {
 	in, from := new(Input), c.In
 	if name != "-" {
@@ -45,7 +45,7 @@ func OpenMetered(name string, c *console.Console) (*Input, error) {
 	return in, nil
 }
 
-// Close ends the reading.
+// Close closes the file and erases the progress bar.
 func (i *Input) Close() (err error) {
 	if i.file != nil {
 		err = i.file.Close()
@@ -54,8 +54,8 @@ func (i *Input) Close() (err error) {
 	return err
 }
 
-// OnDisk calls use with a plain file that has the input of a name: a temporary one, if that is
-// packed or a pipe.
+// OnDisk calls use with the path of an uncompressed regular file that holds the input. That is name itself, or a
+// temporary copy if the input is compressed or a pipe.
 func (i *Input) OnDisk(name string, use func(path string) error) error {
 	if !i.Compressed && !IsPipe(name) {
 		return use(name)
@@ -76,7 +76,7 @@ func (i *Input) OnDisk(name string, use func(path string) error) error {
 	return use(f.Name())
 }
 
-// ReadText is a whole file that may have been through an editor: see StripBOM.
+// ReadText returns the contents of a text file, converted as by [Input.StripBOM].
 func ReadText(name string, stdin io.Reader) (text []byte, err error) {
 	in, err := Open(name, stdin)
 	if err != nil {
@@ -86,7 +86,7 @@ func ReadText(name string, stdin io.Reader) (text []byte, err error) {
 	return text, errors.Join(err, in.Close())
 }
 
-// Size is how many bytes a file has, 0 if that is not known.
+// Size returns the size of the named file in bytes, or 0 if it is not a regular file.
 func Size(name string) int64 {
 	if info, err := os.Stat(name); name != "-" && err == nil && info.Mode().IsRegular() {
 		return info.Size()
@@ -94,13 +94,13 @@ func Size(name string) int64 {
 	return 0
 }
 
-// IsPipe reports whether a file can be read only once.
+// IsPipe reports whether name is "-", a pipe or a device, which can be read only once.
 func IsPipe(name string) bool {
 	info, err := os.Stat(name)
 	return name == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular()
 }
 
-// IsDir reports whether it is a directory.
+// IsDir reports whether name is a directory.
 func IsDir(name string) bool {
 	info, err := os.Stat(name)
 	return name != "-" && err == nil && info.IsDir()

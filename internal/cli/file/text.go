@@ -13,14 +13,14 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Text is a text in UTF-8. Of a file in another encoding than those that StripBOM knows
-// nothing says which one it is: reading fails then with an *EncodingError.
+// Text is like StripBOM, but also validates the text. Other encodings cannot be detected, so invalid UTF-8 makes
+// Read fail with an *EncodingError.
 func (i *Input) Text() io.Reader { return transform.NewReader(i.StripBOM(), &utf8Checker{line: 1}) }
 
-// StripBOM is a text without a byte-order mark, in UTF-8 if it was in UTF-16.
+// StripBOM returns a reader that removes a byte-order mark from the input and converts UTF-16 to UTF-8.
 func (i *Input) StripBOM() io.Reader {
 	decoder := unicode.BOMOverride(transform.Nop)
-	if head, _ := i.Peek(2); len(head) == 2 && (head[0] == 0) != (head[1] == 0) { // UTF-16 without a mark
+	if head, _ := i.Peek(2); len(head) == 2 && (head[0] == 0) != (head[1] == 0) { // UTF-16 without a byte-order mark
 		order := unicode.LittleEndian
 		if head[0] == 0 {
 			order = unicode.BigEndian
@@ -30,14 +30,13 @@ func (i *Input) StripBOM() io.Reader {
 	return transform.NewReader(i, decoder)
 }
 
-// EncodingError is of a text that is not UTF-8.
+// EncodingError reports text that is not valid UTF-8.
 type EncodingError struct {
 	Line int
-	Word []byte // that has the bytes which are not
+	Word []byte // the word that contains the invalid bytes
 }
 
-// Error says what the word would be in encodings that are often met, for a reader who
-// knows which of them is right.
+// Error shows how the word reads in some common encodings, so that the user can recognize the right one.
 func (e *EncodingError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "line %d: %q is not UTF-8", e.Line, e.Word)
@@ -56,13 +55,13 @@ func (e *EncodingError) Error() string {
 	return b.String()
 }
 
-// utf8Checker passes on UTF-8 and counts its lines.
+// utf8Checker is a transform.Transformer that validates UTF-8 and counts lines.
 type utf8Checker struct{ line int }
 
-// Reset begins anew.
+// Reset implements transform.Transformer.
 func (c *utf8Checker) Reset() { c.line = 1 }
 
-// Transform passes on what is UTF-8.
+// Transform copies valid UTF-8 from src to dst, and returns an *EncodingError at the first invalid byte.
 func (c *utf8Checker) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
 	nDst, nSrc, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
 	c.line += bytes.Count(src[:nSrc], []byte("\n"))
@@ -72,8 +71,8 @@ func (c *utf8Checker) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, er
 	return nDst, nSrc, err
 }
 
-// wordAt is what stands around a byte, up to a space, a quote or the like: these are no part
-// of a letter in any encoding.
+// wordAt returns the word around text[at], up to 20 bytes in each direction. A word ends at a space, a quote or
+// another byte below 0x40, which is not part of a letter in any encoding.
 func wordAt(text []byte, at int) []byte {
 	const maxContext, letters = 20, 0x40
 	from, to := at, at

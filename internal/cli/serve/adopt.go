@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// openOrImport opens the store. Where there is none yet it begins with what a Redis has left, whose
-// files stay as they are. What is not read is named.
+// openOrImport opens the store. If there is none yet, it imports the data files that Redis left in the directory,
+// without modifying them. It prints a warning for each file that it does not read.
 func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 	left := p.redisFiles()
 	if len(left) == 0 || datadir.IsStore(p.Dir) {
@@ -27,7 +27,7 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 		p.console.Notef("%s is not read: %s comes first", path, left[0])
 	}
 	o := p.Store
-	o.Follower, o.Durability = false, store.Durability{NoLog: !p.appendOnly} // it is written to, and saved once
+	o.Follower, o.Durability = false, store.Durability{NoLog: !p.appendOnly} // writable for the import, and saved once
 	if p.Dir == "" {
 		s = store.New(o)
 		if err := p.importFile(ctx, s, left[0]); err != nil {
@@ -42,11 +42,11 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 	return p.Open(ctx)
 }
 
-// redisFiles is its data in the directory, first that which it would load.
+// redisFiles returns the paths of Redis's data files in the directory, starting with the one that Redis would load.
 func (p *Plan) redisFiles() (paths []string) {
 	manifest := filepath.Join(p.aofDir, p.aofName+".manifest")
 	if _, err := os.Stat(p.config.Path(manifest)); err != nil && datadir.Has(p.config.Path(p.aofDir), "*") {
-		manifest = p.aofDir // one of another name, or files that have lost theirs
+		manifest = p.aofDir // the manifest has another name or is missing
 	}
 	names := []string{p.dumpName, manifest, p.aofName}
 	if p.appendOnly {

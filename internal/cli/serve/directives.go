@@ -19,10 +19,11 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// directive takes the value of a line.
+// A directive applies the value of a configuration line.
 type directive func(value string) error
 
-// directives are those that matter before there is a server. It takes the others, as by CONFIG SET.
+// directives returns the handlers of the directives that are needed before the server starts. All others are passed
+// to the server, as by CONFIG SET.
 func (p *Plan) directives() map[string]directive {
 	return map[string]directive{
 		"bind":           func(v string) error { p.hosts = strings.Fields(v); return nil },
@@ -61,7 +62,7 @@ func (p *Plan) directives() map[string]directive {
 	}
 }
 
-// multiArg are the directives that take other than one word.
+// multiArg lists the directives that may take more than one argument.
 var multiArg = []string{"bind", "save", "replicaof", "tls-protocols", "client-output-buffer-limit"}
 
 var (
@@ -69,7 +70,7 @@ var (
 	levels = map[string]slog.Level{"debug": slog.LevelDebug, "verbose": slog.LevelDebug, "notice": slog.LevelInfo, "warning": slog.LevelWarn, "nothing": math.MaxInt}
 )
 
-// Names are the directives that have an effect.
+// Names returns the sorted names of the directives that have an effect.
 func Names() []string {
 	all := slices.AppendSeq([]string{"dir", "include"}, maps.Keys(new(Plan).directives()))
 	all = slices.AppendSeq(all, maps.Values(server.Settable()))
@@ -102,7 +103,7 @@ func choice[T any](to *T, of map[string]T) directive {
 	}
 }
 
-// save adds rules, or drops all.
+// save applies the save directive: it adds snapshot rules, or removes all rules if v is empty.
 func (p *Plan) save(v string) error {
 	rules, err := resp.ParseSave(v)
 	if d := &p.Store.Durability; len(rules) == 0 {

@@ -12,15 +12,15 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Endpoint is a port or a UNIX socket.
+// Endpoint is a TCP address or a UNIX socket to listen on.
 type Endpoint struct {
-	Addr   string      // as resp.Listen takes it
+	Addr   string      // in the form that resp.Listen takes
 	Socket string      // a path, instead of Addr
-	Perm   fs.FileMode // of the socket
+	Perm   fs.FileMode // permissions of the socket
 
-	network  string      // "tcp4" or "tcp6" for that alone
-	optional bool        // the machine need not have the address
-	tls      *tls.Config // of a server that has a plain port too
+	network  string      // "tcp4" or "tcp6" to restrict the IP version
+	optional bool        // skip the address if it is unavailable
+	tls      *tls.Config // for the TLS port of a server that also has a plain port
 }
 
 func (d Endpoint) listen() (net.Listener, error) {
@@ -33,7 +33,8 @@ func (d Endpoint) listen() (net.Listener, error) {
 	return resp.Listen(d.Addr)
 }
 
-// listen opens the doors. Those that it returns are to be closed, also with an error.
+// listen opens a listener for each endpoint. The caller must close the returned listeners, even if there is an
+// error.
 func (o *Options) listen() (listeners []net.Listener, err error) {
 	for _, d := range o.Endpoints {
 		l, err := d.listen()
@@ -54,10 +55,10 @@ func (o *Options) listen() (listeners []net.Listener, err error) {
 	return listeners, nil
 }
 
-// unadvertisedListener is a port that the server does not take for the one to tell others of.
+// unadvertisedListener is a listener whose port the server does not announce to other servers.
 type unadvertisedListener struct{ net.Listener }
 
-// Addrs are none.
+// Addrs returns nil, so that the server does not announce the port.
 func (unadvertisedListener) Addrs() []net.Addr { return nil }
 
 func closeAll(listeners []net.Listener) {
@@ -66,7 +67,7 @@ func closeAll(listeners []net.Listener) {
 	}
 }
 
-// ParsePerm reads permissions in octal.
+// ParsePerm parses octal file permissions.
 func ParsePerm(s string) (fs.FileMode, error) {
 	n, err := strconv.ParseUint(s, 8, 9)
 	if err != nil {

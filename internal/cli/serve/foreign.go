@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// ignoredDirectives are the directives of Redis and Valkey that change nothing here, as patterns, by the reason.
+// ignoredDirectives lists, by reason, glob patterns of the Redis and Valkey directives that have no effect in
+// Reside.
 var ignoredDirectives = map[string]string{
 	"the program stays in the foreground, and logs to one place": `daemonize syslog-* log-format log-timestamp-format hide-user-data-from-log
 		crash-* always-show-logo set-proc-title proc-title-template ignore-warnings`,
@@ -22,7 +23,7 @@ var ignoredDirectives = map[string]string{
 		extended-redis-compatibility availability-zone`,
 }
 
-// ignoreReason is "" for a name that is not.
+// ignoreReason returns the reason why the named directive has no effect, or "" if it is not in ignoredDirectives.
 func ignoreReason(name string) string {
 	for why, patterns := range ignoredDirectives {
 		for pattern := range strings.FieldsSeq(patterns) {
@@ -34,7 +35,7 @@ func ignoreReason(name string) string {
 	return ""
 }
 
-// limit is the only value of a directive whose promise is kept here, and why no other is.
+// limit holds the only supported value of a directive, and the reason why other values are rejected.
 type limit struct{ only, why string }
 
 const (
@@ -69,13 +70,13 @@ var limits = map[string]limit{
 	"tls-ca-cert-dir":                  {"", "certificates are read from tls-ca-cert-file alone"},
 }
 
-// aliases are other names of directives, beside those that the server knows.
+// aliases maps alternative names of directives to their usual names, in addition to those that the server knows.
 var aliases = map[string]string{
 	"slaveof": "replicaof", "slave-ignore-maxmemory": "replica-ignore-maxmemory", "primaryauth": "masterauth", "primaryuser": "masteruser",
 }
 
-// isDefaultUser reports whether a line "user" says no more than requirepass does. Redis's CONFIG
-// REWRITE adds such a line.
+// isDefaultUser reports whether the arguments of a user directive are equivalent to requirepass with password.
+// Redis's CONFIG REWRITE adds such a line.
 func isDefaultUser(words []string, password string) bool {
 	secret := "nopass"
 	if password != "" {

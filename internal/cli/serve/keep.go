@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Open opens the store, and tells how that goes.
+// Open opens the store in o.Dir, or in memory if that is empty. It prints the progress of recovery to o.Out.
 func (o *Options) Open(ctx context.Context) (*store.Store, error) {
 	if o.Dir == "" {
 		return store.New(o.Store), nil
@@ -18,7 +18,7 @@ func (o *Options) Open(ctx context.Context) (*store.Store, error) {
 	return store.OpenContext(ctx, o.Dir, o.Store)
 }
 
-// progress tells of a long loading once a second.
+// progress returns a function that prints the progress of a long recovery to out once a second.
 func progress(out io.Writer, began time.Time) func(store.Progress) {
 	next := began.Add(time.Second)
 	return func(p store.Progress) {

@@ -17,22 +17,22 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Plan is a server as a redis.conf has it, of which every line is checked.
+// Plan is a validated server configuration, built from a redis.conf and command-line flags.
 type Plan struct {
 	Options
 	console  *console.Console
 	config   *conf.Config
 	settable map[string]string
-	last     map[string]conf.Line // of each directive
-	params   []conf.Line          // for the server
-	ignored  map[string][]string  // names, by the reason
+	last     map[string]conf.Line // the last line of each directive
+	params   []conf.Line          // passed to the server, as by CONFIG SET
+	ignored  map[string][]string  // names of ignored directives, by reason
 
 	hosts              []string
 	port, tlsPort      int
 	socket             Endpoint
 	protected          bool
 	files, clientFiles TLSFiles
-	versions           []uint16 // of TLS
+	versions           []uint16 // allowed TLS versions
 
 	appendOnly                bool
 	dumpName, aofName, aofDir string
@@ -42,8 +42,8 @@ type Plan struct {
 	supervised       bool
 }
 
-// NewPlan reads the arguments of redis-server, names the lines that mean nothing, and refuses
-// all that cannot be kept. It changes no file and opens no port.
+// NewPlan parses and validates the arguments of redis-server. It warns of directives that have no effect, and
+// rejects those that Reside cannot honor. It modifies no file and opens no port.
 func NewPlan(c *console.Console, args []string) (*Plan, error) {
 	config, err := conf.Read(args, c.In)
 	if err != nil {
@@ -53,7 +53,7 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 		console: c, config: config, settable: server.Settable(), last: map[string]conf.Line{}, ignored: map[string][]string{},
 		hosts: []string{"localhost"}, port: 6379, protected: true, files: TLSFiles{Auth: "yes"},
 		dumpName: "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
-		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log goes on with it
+		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log continues to use it
 	}
 	for _, l := range config.Lines {
 		err = errors.Join(err, p.applyLine(l))
@@ -71,7 +71,7 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 	return p, nil
 }
 
-// nameOf is the newest name of a line's directive.
+// nameOf returns the canonical name of the directive on line l.
 func (p *Plan) nameOf(l conf.Line) string { return cmp.Or(aliases[l.Name], p.settable[l.Name], l.Name) }
 
 func (p *Plan) applyLine(l conf.Line) error {
@@ -100,7 +100,7 @@ func (p *Plan) applyLine(l conf.Line) error {
 	return nil
 }
 
-// checkLimits refuses what would be promised and not kept, unless a later line takes it back.
+// checkLimits rejects directives whose final value Reside does not support, and all ACL users but the default user.
 func (p *Plan) checkLimits() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		if l, said := p.last[name]; said && !strings.EqualFold(l.Value(), limits[name].only) {
@@ -115,7 +115,7 @@ func (p *Plan) checkLimits() (err error) {
 	return err
 }
 
-// tryParams sets them in a server that is thrown away.
+// tryParams validates p.params by applying them to a temporary server.
 func (p *Plan) tryParams() error {
 	s := store.New(store.Options{})
 	srv := newServer(s, resp.Options{})
@@ -131,8 +131,8 @@ func (p *Plan) setParams(srv *server.Server) (err error) {
 	return err
 }
 
-// planStore leaves the working directory alone if nothing is to be kept, so that many servers
-// can run there.
+// planStore sets the persistence options and the data directory. If nothing is persisted, it does not use the
+// working directory, so that several servers can run there.
 func (p *Plan) planStore() {
 	d := &p.Store.Durability
 	if d.NoLog = !p.appendOnly; d.Save == nil {
@@ -143,7 +143,7 @@ func (p *Plan) planStore() {
 	}
 }
 
-// Outline says where a server listens, and what it keeps.
+// Outline summarizes a server's addresses and persistence settings.
 type Outline struct {
 	Listen     []string `json:"listen"`
 	Password   bool     `json:"password"`
@@ -152,7 +152,7 @@ type Outline struct {
 	SaveRules  int      `json:"save_rules"`
 }
 
-// Outline is that of the plan.
+// Outline returns a summary of the plan.
 func (p *Plan) Outline() Outline {
 	o := Outline{Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save)}
 	for _, d := range p.Endpoints {
@@ -161,7 +161,7 @@ func (p *Plan) Outline() Outline {
 	return o
 }
 
-// String is a sentence.
+// String describes the server in one sentence.
 func (o Outline) String() string {
 	with := map[bool]string{true: "with", false: "without"}
 	kept := "in memory only"

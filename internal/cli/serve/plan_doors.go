@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// planEndpoints makes a door of each host with each port, and of the socket.
+// planEndpoints adds an endpoint for each combination of host and port, and for the UNIX socket.
 func (p *Plan) planEndpoints() error {
 	secure, err := p.planTLS()
 	if err != nil {
@@ -36,7 +36,7 @@ func (p *Plan) planEndpoints() error {
 	return nil
 }
 
-// wildcards are Redis's words for all addresses.
+// wildcards maps the special values of the bind directive to hosts.
 var wildcards = map[string]string{"*": "0.0.0.0", "::*": "::", "": "localhost"}
 
 func (p *Plan) addPort(host string, port int, secure *tls.Config) error {
@@ -64,7 +64,7 @@ func (p *Plan) addPort(host string, port int, secure *tls.Config) error {
 	return nil
 }
 
-// planTLS reads the certificates, and returns the configuration of tls-port, if there is one.
+// planTLS loads the certificates, and returns the TLS configuration for tls-port, or nil if that is not set.
 func (p *Plan) planTLS() (secure *tls.Config, err error) {
 	replication := strings.EqualFold(p.last["tls-replication"].Value(), "yes")
 	switch {

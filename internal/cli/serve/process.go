@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// Run serves as the plan says, until ctx ends or a client says SHUTDOWN.
+// Run runs the configured server until ctx is done or a client sends SHUTDOWN.
 func (p *Plan) Run(ctx context.Context) error {
 	handler, err := p.logHandler()
 	if err != nil {
@@ -40,7 +40,7 @@ func (p *Plan) logHandler() (slog.Handler, error) {
 	var to io.Writer = p.console
 	if p.logFile != "" {
 		if filepath.Dir(p.logFile) == filepath.Clean(p.Dir) {
-			_, _ = vfs.OS(p.Dir) // makes it; Write tells if not
+			_, _ = vfs.OS(p.Dir) // creates the directory; the Write below reports a failure
 		}
 		to = appender(p.logFile)
 		if _, err := to.Write(nil); err != nil {
@@ -55,10 +55,10 @@ func (p *Plan) logHandler() (slog.Handler, error) {
 	return slog.NewTextHandler(to, o), nil
 }
 
-// appender is a file that is opened for each line, so that logrotate may move it.
+// appender is the path of a log file. The file is reopened for each write, so that logrotate can move it.
 type appender string
 
-// Write appends.
+// Write opens the file, appends b and closes the file.
 func (a appender) Write(b []byte) (int, error) {
 	f, err := os.OpenFile(string(a), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 	if err != nil {
@@ -68,14 +68,14 @@ func (a appender) Write(b []byte) (int, error) {
 	return n, errors.Join(err, f.Close())
 }
 
-// prepare sets the parameters, and makes CONFIG REWRITE write those that change afterwards.
+// prepare applies the parameters to srv, and sets up CONFIG REWRITE to write those that change later.
 func (p *Plan) prepare(srv *server.Server) error {
 	if err := p.setParams(srv); err != nil || p.config.File == "" {
 		return err
 	}
 	about := func(l conf.Line) string {
 		if l.Name == "user" && isDefaultUser(l.Args, p.Resp.Password) {
-			return "requirepass" // which it repeats, and would contradict
+			return "requirepass" // the line duplicates requirepass and would contradict a new value
 		}
 		return p.nameOf(l)
 	}
@@ -92,7 +92,7 @@ func (p *Plan) prepare(srv *server.Server) error {
 	return nil
 }
 
-// writePID goes on without the file if need be, as Redis does.
+// writePID writes the PID file and returns a function that removes it. As in Redis, a failure is only logged.
 func (p *Plan) writePID() (remove func()) {
 	if p.pidFile == "" {
 		return func() {}
@@ -102,7 +102,7 @@ func (p *Plan) writePID() (remove func()) {
 		return func() {}
 	}
 	return func() {
-		if file.Size(p.pidFile) > 0 { // it is no device
+		if file.Size(p.pidFile) > 0 { // do not remove a device such as /dev/null
 			_ = os.Remove(p.pidFile)
 		}
 	}

@@ -1,5 +1,5 @@
-// Package serve runs a server as a program does: from its ports and files to its last snapshot.
-// A Plan makes one of a redis.conf.
+// Package serve runs a server process: it opens the listeners and the store, serves clients, and shuts down
+// gracefully. A Plan configures it from a redis.conf.
 package serve
 
 import (
@@ -19,27 +19,27 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Options say what is served, and where.
+// Options configures the store and the addresses of a server.
 type Options struct {
 	Endpoints []Endpoint
-	Dir       string // "" for a store in memory only
+	Dir       string // empty for an in-memory store
 	Store     store.Options
 	Resp      resp.Options
-	Out       io.Writer // gets lines for people
+	Out       io.Writer // receives human-readable status messages
 
-	// The steps that a Plan adds; each may be nil.
-	open      func(context.Context) (*store.Store, error) // instead of Open
+	// Hooks that a Plan sets. Each may be nil.
+	open      func(context.Context) (*store.Store, error) // replaces Open
 	configure func(*server.Server) error
 	ready     func()
 }
 
-// Run serves until ctx ends or a client says SHUTDOWN.
+// Run serves until ctx is done or a client sends SHUTDOWN.
 func (o *Options) Run(ctx context.Context) (err error) {
 	if err := o.Resp.Check(); err != nil {
 		return err
 	}
 	o.Store.Follower = o.Resp.Follows()
-	listeners, err := o.listen() // clients that come while the store is loaded wait
+	listeners, err := o.listen() // listen first, so that clients which connect during recovery wait
 	defer closeAll(listeners)
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (o *Options) Run(ctx context.Context) (err error) {
 	}
 	s, err := o.open(ctx)
 	if err != nil {
-		if ctx.Err() != nil { // it was told to stop
+		if ctx.Err() != nil { // a signal interrupted recovery
 			err = nil
 		}
 		return err
@@ -87,13 +87,13 @@ func (o *Options) serve(ctx context.Context, listeners []net.Listener, srv *serv
 	for {
 		select {
 		case err := <-served:
-			if errors.Is(err, resp.ErrServerClosed) { // by SHUTDOWN
+			if errors.Is(err, resp.ErrServerClosed) { // a client sent SHUTDOWN
 				err = nil
 			}
 			return err
 		case <-stop:
 		}
-		// ctx has ended for good, so after SHUTDOWN ABORT the next signal needs a context of its own.
+		// ctx stays canceled, so after SHUTDOWN ABORT the next signal needs a new context.
 		next, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer release()
 		if err := srv.Terminate(shutdownTimeout); err != server.ErrShutdownAborted {

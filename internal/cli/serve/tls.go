@@ -10,16 +10,16 @@ import (
 	"github.com/residedb/reside/internal/cli/file"
 )
 
-// TLSFiles are what the -tls flags say, with redis-server's names.
+// TLSFiles holds the values of the TLS flags, which are named as in redis-server.
 type TLSFiles struct {
 	Cert, Key, CA string
-	Auth          string // whether clients need a certificate too
+	Auth          string // whether clients need a certificate: yes, no or optional
 }
 
-// authTypes are the words of -tls-auth-clients.
+// authTypes maps the values of -tls-auth-clients to client authentication policies.
 var authTypes = map[string]tls.ClientAuthType{"yes": tls.RequireAndVerifyClientCert, "optional": tls.VerifyClientCertIfGiven, "no": tls.NoClientCert}
 
-// Server reads the files for a server; nil if none are named.
+// Server loads the files and returns a TLS configuration for a server, or nil if no certificate is set.
 func (f TLSFiles) Server() (*tls.Config, error) {
 	c, err := f.own()
 	if err != nil || c.Certificates == nil {
@@ -35,7 +35,7 @@ func (f TLSFiles) Server() (*tls.Config, error) {
 	return c, err
 }
 
-// Client reads them for a client, which needs none.
+// Client loads the files and returns a TLS configuration for a client. All files are optional.
 func (f TLSFiles) Client() (*tls.Config, error) {
 	c, err := f.own()
 	if err == nil && f.CA != "" {
@@ -44,7 +44,7 @@ func (f TLSFiles) Client() (*tls.Config, error) {
 	return c, err
 }
 
-// own is a configuration with the certificate, if one is named.
+// own returns a TLS configuration with the certificate and key from Cert and Key, if they are set.
 func (f TLSFiles) own() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.Cert == "" && f.Key == "" {
@@ -66,7 +66,7 @@ func (f TLSFiles) own() (*tls.Config, error) {
 	return c, nil
 }
 
-// pool reads the certificates of those who sign the other side's.
+// pool reads the CA certificates that verify the peer from the named file.
 func pool(name string) (*x509.CertPool, error) {
 	if name == "" {
 		return nil, errors.New("to check clients -tls-ca-cert-file is needed; -tls-auth-clients no lets in all of them")

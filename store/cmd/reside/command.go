@@ -14,7 +14,8 @@ func onUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
 	return fmt.Errorf("%w; see %s --help", err, c.FullName())
 }
 
-// command makes one of a synopsis: its name and its arguments, which may be [OPTIONAL] or MANY...
+// command returns a subcommand that checks its arguments and calls do. synopsis is the name followed by the
+// arguments, which may be written [OPTIONAL] or REPEATED...
 func (a *app) command(synopsis, usage string, do func(ctx context.Context, args []string) error, flags ...cli.Flag) *cli.Command {
 	name, params, _ := strings.Cut(synopsis, " ")
 	maxArgs := len(strings.Fields(params))
@@ -27,7 +28,7 @@ func (a *app) command(synopsis, usage string, do func(ctx context.Context, args 
 				return errors.New("usage: reside " + synopsis)
 			}
 			for i, param := range strings.Fields(params)[:minArgs] {
-				if c.Args().Get(i) == "" && param != "KEY" { // as of a variable that is not set
+				if c.Args().Get(i) == "" && param != "KEY" { // probably an unset shell variable
 					return errors.New(param + " is empty")
 				}
 			}
@@ -41,7 +42,7 @@ func textFlag(to *string, name, usage string) cli.Flag {
 	return &cli.StringFlag{Name: name, Usage: usage, Value: *to, Destination: to}
 }
 
-// decimal keeps 010 from being eight.
+// decimal makes integer flags base 10, so that 010 is not parsed as octal.
 var decimal = cli.IntegerConfig{Base: 10}
 
 func intFlag(to *int, name, usage string) cli.Flag {

@@ -9,7 +9,8 @@ import (
 	"github.com/residedb/reside/internal/cli/dump"
 )
 
-// dataCommand makes a command that reads data of any kind, with the flags that all of these have.
+// dataCommand returns a subcommand that reads data in any supported format. It adds the flags --skip and
+// --databases.
 func (a *app) dataCommand(o *dump.Options, synopsis, usage string, do func(context.Context, []string) error, flags ...cli.Flag) *cli.Command {
 	o.Console = a.Console
 	return a.command(synopsis, usage, func(ctx context.Context, args []string) error {

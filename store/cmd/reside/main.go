@@ -1,4 +1,4 @@
-// Command reside serves a store to Redis clients, and looks after the files of Reside and of
+// Command reside serves a store to Redis clients, and inspects, converts and repairs the data files of Reside and
 // Redis. "reside help" lists its commands; README.md is the manual.
 package main
 
@@ -19,21 +19,21 @@ import (
 	"github.com/residedb/reside/internal/cli/datadir"
 )
 
-// Exit codes, beside 0.
+// Exit codes other than 0.
 const (
-	exitNo          = 1 // something differs, is missing or is damaged
-	exitUsage       = 2 // the command line or the configuration
-	exitFailure     = 3 // the work could not be done
+	exitNo          = 1 // data differs, is missing or is corrupt
+	exitUsage       = 2 // invalid command line or configuration
+	exitFailure     = 3 // the command failed
 	exitInterrupted = 130
 )
 
 func main() { os.Exit(run(os.Args)) }
 
-// app is a run of the program.
+// app holds the state of one run of the program.
 type app struct {
 	*console.Console
-	argsValid         bool        // the command line was taken
-	keepSignalHandler func() bool // stops a second signal from ending the process
+	argsValid         bool        // the command line was accepted
+	keepSignalHandler func() bool // prevents a second signal from killing the process
 }
 
 func run(args []string) int {
@@ -70,8 +70,8 @@ func (a *app) exitCode(err error) int {
 	return exitFailure
 }
 
-// corruptionAsAnswer makes damage the answer of a command that looks for it. To others it is trouble: a
-// script must not take it for a key that is missing.
+// corruptionAsAnswer converts a corruption error to exit code 1, for the commands that look for corruption. Other
+// commands exit with 3, so that a script cannot mistake corruption for a missing key.
 func corruptionAsAnswer(err error) error {
 	if datadir.IsCorruption(err) {
 		return console.AnswerError(err.Error())

@@ -19,7 +19,8 @@ import (
 	"github.com/residedb/reside/internal/wire/client"
 )
 
-// serve reads its flags itself, as those of redis-server have any number of words.
+// serve returns the serve subcommand. It parses its own flags, because those of redis-server take any number of
+// arguments.
 func (a *app) serve() *cli.Command {
 	var c *cli.Command
 	c = a.command("serve [CONFIG] [--DIRECTIVE...]", "serve a store, with a redis.conf and the flags of redis-server", func(ctx context.Context, args []string) error {
@@ -42,8 +43,8 @@ func (a *app) serve() *cli.Command {
 		if dry {
 			return a.Print(plan.Outline())
 		}
-		a.Out = os.Stdout     // the log waits in no buffer
-		a.keepSignalHandler() // for the last snapshot
+		a.Out = os.Stdout     // do not buffer the log
+		a.keepSignalHandler() // a second signal must not interrupt the final snapshot
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 		return plan.Run(ctx)
 	}, &cli.BoolFlag{Name: "dry-run", Usage: "check the configuration, say what would be served, and end"})

@@ -13,7 +13,7 @@ type version struct {
 	Platform string `json:"platform"`
 }
 
-// buildVersion has the version that the go command has noted.
+// buildVersion returns the module version recorded by the go command, with the Go version and the platform.
 func buildVersion() version {
 	v := version{"(devel)", runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -22,5 +22,5 @@ func buildVersion() version {
 	return v
 }
 
-// String is one line.
+// String returns the version information on one line.
 func (v version) String() string { return fmt.Sprintf("reside %s %s %s", v.Version, v.Go, v.Platform) }
