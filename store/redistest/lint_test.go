@@ -68,15 +68,15 @@ func TestLintFindsMistakes(t *testing.T) {
 		{"a script in a transaction", declared, `MULTI|EVAL "return redis.call('GET', 'b')" 0|EXEC`, "uses the key b,"},
 
 		{"keys in several slots", slots, "MGET a b", "MGET has keys in different cluster slots: a in 15495, b in 3300"},
-		{"a script's keys", slots, `EVAL "return 1" 2 a b`, "EVAL has keys in several slots"},
-		{"what a script calls", slots, `EVAL "return redis.call('DEL', 'a', 'b')" 0`, "DEL has keys in several slots"},
-		{"a queued command", slots, "MULTI|MSET a 1 b 2|EXEC", "MSET has keys in several slots"},
-		{"a source and a destination", slots, "COPY a b", "COPY has keys in several slots"},
+		{"a script's keys", slots, `EVAL "return 1" 2 a b`, "EVAL has keys in different cluster slots"},
+		{"what a script calls", slots, `EVAL "return redis.call('DEL', 'a', 'b')" 0`, "DEL has keys in different cluster slots"},
+		{"a queued command", slots, "MULTI|MSET a 1 b 2|EXEC", "MSET has keys in different cluster slots"},
+		{"a source and a destination", slots, "COPY a b", "COPY has keys in different cluster slots"},
 		{"keys with one tag", slots, "MGET {u}a {u}b|DEL x{u}|MGET a a", ""},
 		{"a transaction is no call", slots, "MULTI|GET a|GET b|EXEC", ""},
 
 		{"KEYS", slow, "KEYS session:*", "KEYS is slow on a large server and blocks all other clients: use SCAN"},
-		{"KEYS in a script", slow, `EVAL "return #redis.call('KEYS', '*')" 0`, "KEYS takes long"},
+		{"KEYS in a script", slow, `EVAL "return #redis.call('KEYS', '*')" 0`, "KEYS is slow"},
 		{"FLUSHALL", slow, "FLUSHALL", "use FLUSHALL ASYNC"},
 		{"FLUSHDB", slow, "FLUSHDB SYNC", "use FLUSHDB ASYNC"},
 		{"SAVE", slow, "SAVE", "use BGSAVE"},
@@ -121,7 +121,7 @@ func TestLintAllowsExceptions(t *testing.T) {
 		allowed     Exception
 		other, want string
 	}{
-		{"a command", "KEYS *", Exception{Command: "Keys"}, "FLUSHALL", "FLUSHALL takes long"},
+		{"a command", "KEYS *", Exception{Command: "Keys"}, "FLUSHALL", "FLUSHALL is slow"},
 		{"a key", "SMEMBERS set", Exception{Key: "s?t"}, "SMEMBERS also", "SMEMBERS may"},
 		{"a command on a key", "SMEMBERS set", Exception{Command: "SMEMBERS", Key: "set"}, "DEL set", "DEL may"},
 		{"a key of several", "MGET a b", Exception{Key: "b"}, "MGET a b c", "a in 15495, c in 7365"},
@@ -217,7 +217,7 @@ func TestForksAreLinted(t *testing.T) {
 	rec := &recorder{TB: t}
 	failed := rec.run(func() { dial(t, s.Fork(rec)).answered("KEYS *|MGET a b") })
 	require.NotContains(t, failed, "KEYS")
-	require.Contains(t, failed, "MGET has keys in several slots")
+	require.Contains(t, failed, "MGET has keys in different cluster slots")
 }
 
 // scriptHook is a hook of the test's own.
@@ -249,6 +249,6 @@ func TestLintInABubble(t *testing.T) {
 			p.do("KEYS *", "*1\r\n$1\r\nk\r\n")
 			time.Sleep(time.Hour)
 		})
-		require.Regexp(t, `^redistest: KEYS takes long .*\n.*\n  sent at \S+/main_test.go:\d+\n$`, failed)
+		require.Regexp(t, `^redistest: KEYS is slow .*\n.*\n  sent at \S+/main_test.go:\d+\n$`, failed)
 	})
 }
