@@ -8,7 +8,6 @@ import (
 
 // arg returns argument n, counting from 1, or nil if it is absent. The check and opt functions below read arguments
 // in the same way, and raise the errors of C Lua's auxiliary library.
-
 func arg(args []value, n int) value {
 	if n <= len(args) {
 		return args[n-1]
