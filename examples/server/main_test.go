@@ -143,7 +143,7 @@ func TestBadFlags(t *testing.T) {
 		"must be a memory value": {"-addr", ":0", "-config", config},
 		"unexpected argument":    {"-addr", ":0", "stray", "-dir", t.TempDir()},
 		"invalid memory size":    {"-maxmemory", "lots"},
-		"no such policy":         {"-maxmemory-policy", "newest"},
+		"valid policies are":     {"-maxmemory-policy", "newest"},
 		"address already in use": {"-addr", taken.Addr().String()},
 		"missing port":           {"-addr", "localhost"},
 	} {

@@ -256,7 +256,7 @@ func TestSenselessFaultsEndTheTest(t *testing.T) {
 		{Fault{Refuse: true, Command: "GET"}, "Refuse cannot be combined"},
 		{Fault{Refuse: true, Delay: 1}, "Refuse cannot be combined"},
 		{Fault{Error: "ERR two\r\nlines"}, `error reply "ERR two\r\nlines" contains a line break`},
-		{Fault{Error: "something"}, "must begin with an upper-case code"},
+		{Fault{Error: "something"}, `error reply "something" must begin with an upper-case code`},
 	} {
 		rec := &recorder{TB: t}
 		require.Contains(t, rec.run(func() { New(rec, Options{}).Fault(c.fault) }), "redistest: Fault: "+c.what)

@@ -41,7 +41,7 @@ func TestLintNamesTheLine(t *testing.T) {
 
 	require.NoError(t, c.Keys(ctx, "*").Err())
 	at := here()
-	require.Contains(t, failed.text.String(), "KEYS takes long")
+	require.Contains(t, failed.text.String(), "KEYS is slow")
 	require.Contains(t, failed.text.String(), lineBefore(at))
 
 	script := redis.NewScript("return redis.call('GET', 'config')")
@@ -53,7 +53,7 @@ func TestLintNamesTheLine(t *testing.T) {
 	_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error { p.MGet(ctx, "a", "b"); return nil })
 	at = here()
 	require.NoError(t, err)
-	require.Contains(t, failed.text.String(), "MGET has keys in several slots")
+	require.Contains(t, failed.text.String(), "MGET has keys in different cluster slots")
 	require.Contains(t, failed.text.String(), lineBefore(at))
 }
 
@@ -80,7 +80,7 @@ func TestLintWithOtherClients(t *testing.T) {
 		fake, failed := lintingFake(t)
 		c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{"fake"}, DialCtxFn: fake.DialCtx, DisableCache: true})
 		require.NoError(t, c.Do(background(t), c.B().Keys().Pattern("*").Build()).Error())
-		require.Contains(t, failed.text.String(), "KEYS takes long")
+		require.Contains(t, failed.text.String(), "KEYS is slow")
 		require.NotContains(t, failed.text.String(), "rueidis@")
 	})
 }
