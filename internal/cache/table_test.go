@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TestKeysOfOneHash: more pass a group than it can count, and around the table's end.
-func TestKeysOfOneHash(t *testing.T) {
+// TestHashCollisions: more pass a group than it can count, and around the table's end.
+func TestHashCollisions(t *testing.T) {
 	const n, hash = 300, 60
 	tb := newTable[int, int](64)
 	for k := range n {

@@ -7,14 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOf(t *testing.T) {
+func TestKeySlot(t *testing.T) {
 	require.Equal(t, 0x31c3, KeySlot([]byte("123456789")))
 	for key, counts := range map[string]string{"x{a}{b}": "a", "{}{a}": "{}{a}", "{{a}}": "{a", "}a{": "}a{", "": ""} {
 		require.Equal(t, int(crc16([]byte(counts))%Count), KeySlot([]byte(key)), key)
 	}
 }
 
-func TestChangesLeaveTheOldMap(t *testing.T) {
+func TestMapIsImmutable(t *testing.T) {
 	old := New([]Node{{Primary: None}, {Primary: None}, {Primary: 0}}).Assign(0, EvenRange(0, 3)).Assign(1, EvenRange(2, 3)).Move(16000, 0).Fail(0, true)
 	next := old.Promote(2)
 	require.Equal(t, map[Range]int{{0, 5460}: 0, {10923, 16383}: 1}, maps.Collect(old.Ranges()))

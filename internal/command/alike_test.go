@@ -29,8 +29,8 @@ var random = strings.Fields("spop srandmember hrandfield zrandmember randomkey")
 // clocked are commands that tell a time.
 var clocked = strings.Fields("ttl pttl expiretime pexpiretime")
 
-// alike reports whether two replies to a line, the oracle's first, say the same.
-func alike(line []string, oracle, subject oracle.Value) bool {
+// equivalentReplies reports whether two replies to a line, the oracle's first, say the same.
+func equivalentReplies(line []string, oracle, subject oracle.Value) bool {
 	if oracle.String() == subject.String() || deviates(line, oracle, subject) {
 		return true
 	}
@@ -39,11 +39,11 @@ func alike(line []string, oracle, subject oracle.Value) bool {
 	case slices.Contains(unordered, name):
 		oracle, subject = sortedReply(name, oracle), sortedReply(name, subject)
 	case strings.HasSuffix(name, "scan") && len(oracle.Kids) == 2 && len(subject.Kids) == 2:
-		return alikePages(name, oracle, subject)
+		return equivalentPages(name, oracle, subject)
 	case slices.Contains(random, name), unsorted(line):
 		return oracle.Kind != '-' && oracle.Kind == subject.Kind && len(oracle.Kids) == len(subject.Kids)
 	case name == "xinfo" || name == "xpending":
-		return equalReply(timeless(oracle), timeless(subject))
+		return equalReply(withoutTimes(oracle), withoutTimes(subject))
 	case slices.Contains(clocked, name) && oracle.Kind == ':' && subject.Kind == ':':
 		return near(oracle.Text, subject.Text)
 	}
@@ -54,16 +54,16 @@ func alike(line []string, oracle, subject oracle.Value) bool {
 // server's own.
 func unsorted(line []string) bool {
 	by := slices.IndexFunc(line, func(w string) bool { return strings.EqualFold(w, "BY") })
-	return strings.HasPrefix(strings.ToLower(line[0]), "sort") && 0 < by && by < len(line)-1 && (!strings.Contains(line[by+1], "*") || has(line, "ALPHA"))
+	return strings.HasPrefix(strings.ToLower(line[0]), "sort") && 0 < by && by < len(line)-1 && (!strings.Contains(line[by+1], "*") || hasArg(line, "ALPHA"))
 }
 
-// has reports whether the line has a word, in any case.
-func has(line []string, word string) bool {
+// hasArg reports whether the line has a word, in any case.
+func hasArg(line []string, word string) bool {
 	return slices.ContainsFunc(line, func(w string) bool { return strings.EqualFold(w, word) })
 }
 
-// alikePages compares what a scan returns when both servers need one step only.
-func alikePages(name string, oracle, subject oracle.Value) bool {
+// equivalentPages compares what a scan returns when both servers need one step only.
+func equivalentPages(name string, oracle, subject oracle.Value) bool {
 	if oracle.Kids[0].Text != "0" || subject.Kids[0].Text != "0" {
 		return true
 	}
@@ -88,11 +88,11 @@ func inPairs(v oracle.Value) oracle.Value {
 	return v
 }
 
-// moments are times in what is told of groups, some of which came with 7.2.
-var moments = strings.Fields("seen-time active-time idle inactive")
+// timeFields are times in what is told of groups, some of which came with 7.2.
+var timeFields = strings.Fields("seen-time active-time idle inactive")
 
-// timeless is a reply that tells of groups without its times.
-func timeless(v oracle.Value) oracle.Value {
+// withoutTimes is a reply that tells of groups without its times.
+func withoutTimes(v oracle.Value) oracle.Value {
 	kids := v.Kids
 	v.Kids = nil
 	if len(kids) >= 3 && kids[0].Kind == '$' && kids[len(kids)-2].Kind == ':' && kids[len(kids)-1].Kind == ':' {
@@ -100,11 +100,11 @@ func timeless(v oracle.Value) oracle.Value {
 		return v
 	}
 	for i := 0; i < len(kids); i++ {
-		if slices.Contains(moments, kids[i].Text) {
+		if slices.Contains(timeFields, kids[i].Text) {
 			i++
 			continue
 		}
-		v.Kids = append(v.Kids, timeless(kids[i]))
+		v.Kids = append(v.Kids, withoutTimes(kids[i]))
 	}
 	return v
 }
@@ -144,7 +144,7 @@ func deviates(line []string, oracle, subject oracle.Value) bool {
 	if oracle.Text == "ERR timeout is negative" && subject.Text == "ERR timeout is out of range" {
 		return true // 7.0 lets it overflow
 	}
-	if has(line[:min(2, len(line))], "GETKEYSANDFLAGS") && oracle.Kind == '*' && len(oracle.Kids[0].Kids[1].Kids) == 0 {
+	if hasArg(line[:min(2, len(line))], "GETKEYSANDFLAGS") && oracle.Kind == '*' && len(oracle.Kids[0].Kids[1].Kids) == 0 {
 		return true // of "1.5 keys" it finds one, and does not know its flags
 	}
 	if name := strings.ToLower(line[0]); (name == "xinfo" || name == "xgroup" || name == "pubsub") && oracle.Kind == '-' && strings.EqualFold(oracle.Text, subject.Text) {
@@ -157,14 +157,14 @@ func deviates(line []string, oracle, subject oracle.Value) bool {
 	return list || oracle.Text == "hashtable" // and small sets
 }
 
-// unlike says why two servers may reply to a line as they like, and do as they
+// skipReason says why two servers may reply to a line as they like, and do as they
 // like with it: it is not sent.
-func unlike(line []string) string {
+func skipReason(line []string) string {
 	name := strings.ToLower(line[0])
 	switch at := slices.Index([]string{"scan", "hscan", "sscan", "zscan"}, name); {
-	case brief(line):
+	case setsShortTTL(line):
 		return "a time to live that ends while the test runs"
-	case has(line, "STORE") && unsorted(line):
+	case hasArg(line, "STORE") && unsorted(line):
 		return "what is alike by the pattern is in no order"
 	case name == "lpos" && slices.Contains(line, "-9223372036854775808"):
 		return "7.0 takes a rank that cannot be negated"
@@ -174,9 +174,9 @@ func unlike(line []string) string {
 		return "an offset whose product with the width does not fit is any other one"
 	case name == "xadd" && slices.Contains(line, "*"):
 		return "an ID that may be the time"
-	case name == "xautoclaim" && has(line, "4294967296"):
+	case name == "xautoclaim" && hasArg(line, "4294967296"):
 		return "Redis asks for memory for so many IDs"
-	case name == "hscan" && has(line, "NOVALUES"):
+	case name == "hscan" && hasArg(line, "NOVALUES"):
 		return "an option of 7.4"
 	case at == 0 && len(line) > 1 && opaque(line[1]), at > 0 && len(line) > 2 && opaque(line[2]):
 		return "a cursor means something only to the server that gave it"
@@ -190,11 +190,11 @@ func overflows(w string) bool {
 	return strings.HasPrefix(w, "#") && err == nil && (n > math.MaxInt64/64 || n < math.MinInt64/64)
 }
 
-// unequal is the sorted set of which a line wants a range of members although their scores
+// mixedScoreLexKey is the sorted set of which a line wants a range of members although their scores
 // may differ, "" for none. What a skiplist finds there depends on chance.
-func unequal(line []string) (key string) {
+func mixedScoreLexKey(line []string) (key string) {
 	name := strings.ToLower(line[0])
-	if !strings.Contains(name, "lex") && !has(line, "BYLEX") {
+	if !strings.Contains(name, "lex") && !hasArg(line, "BYLEX") {
 		return ""
 	}
 	at := 1
@@ -207,8 +207,8 @@ func unequal(line []string) (key string) {
 	return line[at]
 }
 
-// distant is the key where a line stores distances, "" for none.
-func distant(line []string) (key string) {
+// storeDistKey is the key where a line stores distances, "" for none.
+func storeDistKey(line []string) (key string) {
 	for i, w := range line {
 		switch {
 		case !strings.EqualFold(w, "STOREDIST"):
@@ -227,13 +227,13 @@ func opaque(cursor string) bool {
 	return err == nil && strings.Trim(cursor, "+-0") != ""
 }
 
-// brief reports whether the line may give a key or a field moments to live.
-func brief(line []string) bool {
-	if slices.Contains(timed, strings.ToLower(line[0])) && len(line) > 2 && soon(line[2]) {
+// setsShortTTL reports whether the line may give a key or a field moments to live.
+func setsShortTTL(line []string) bool {
+	if slices.Contains(timed, strings.ToLower(line[0])) && len(line) > 2 && isShortTTL(line[2]) {
 		return true
 	}
 	for i, w := range line[1:] {
-		if (strings.EqualFold(w, "EX") || strings.EqualFold(w, "PX")) && i+2 < len(line) && soon(line[i+2]) {
+		if (strings.EqualFold(w, "EX") || strings.EqualFold(w, "PX")) && i+2 < len(line) && isShortTTL(line[i+2]) {
 			return true
 		}
 	}
@@ -243,8 +243,8 @@ func brief(line []string) bool {
 // timed are commands whose second argument is a time to live.
 var timed = strings.Fields("expire pexpire setex psetex hexpire hpexpire")
 
-// soon reports whether a word may be a time to live of moments.
-func soon(w string) bool {
+// isShortTTL reports whether a word may be a time to live of moments.
+func isShortTTL(w string) bool {
 	n, err := strconv.Atoi(w)
 	return err == nil && 0 < n && n < 100000
 }

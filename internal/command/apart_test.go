@@ -12,14 +12,14 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// TestCutsAndForksKeepTheirMoment runs random lines beside a cut, beside a fork, and in the fork:
+// TestSnapshotAndForkIsolation runs random lines beside a cut, beside a fork, and in the fork:
 // nobody sees what the other has done.
-func TestCutsAndForksKeepTheirMoment(t *testing.T) {
+func TestSnapshotAndForkIsolation(t *testing.T) {
 	testenv.Sequential(t)
 	for _, group := range []string{"stream", "bitmap", "hyperloglog", "geo"} {
 		t.Run(group, func(t *testing.T) {
-			clock, l := stillClock{newLeapClock()}, liner{Rand: rand.New(rand.NewPCG(1, 2))}
-			rows := weighed(func(m *command.Info) bool { return m.Group == group && m.Flags.Has(command.Write) })
+			clock, l := frozenClock{newLeapClock()}, commandGen{Rand: rand.New(rand.NewPCG(1, 2))}
+			rows := weightedDefs(func(m *command.Info) bool { return m.Group == group && m.Flags.Has(command.Write) })
 			for range testenv.Short(30, 6) {
 				e := engine.New(engine.Options{Clock: clock, Stripes: 2})
 				e.Configure(func(c *engine.Config) { c.Limits.HyperLogLog, c.Limits.Stream.Entries = 30, 3 })
@@ -49,7 +49,7 @@ func TestCutsAndForksKeepTheirMoment(t *testing.T) {
 }
 
 // change runs some lines as a server does: without a transaction where that is possible.
-func (l *liner) change(t *testing.T, e *engine.Engine, rows []*command.Named) {
+func (l *commandGen) change(t *testing.T, e *engine.Engine, rows []*command.Named) {
 	c := caller{eng: e}
 	for range 1 + l.IntN(200) {
 		row := pick(l, rows)

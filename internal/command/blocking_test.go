@@ -39,15 +39,15 @@ func wait(ctx context.Context, e *engine.Engine, take func(key, v string), keys 
 	})
 }
 
-// withBlocking polls until so many callers are parked.
-func withBlocking(t testing.TB, e *engine.Engine, n int64) {
+// awaitBlocked polls until so many callers are parked.
+func awaitBlocked(t testing.TB, e *engine.Engine, n int64) {
 	t.Helper()
 	require.Eventually(t, func() bool { return e.Stats().Waiting == n }, 10*time.Second, 100*time.Microsecond)
 }
 
-// TestFirstComeFirstServed parks waiters one after another and pushes to them, one
+// TestWaitersServedInOrder parks waiters one after another and pushes to them, one
 // element at a time and all at once.
-func TestFirstComeFirstServed(t *testing.T) {
+func TestWaitersServedInOrder(t *testing.T) {
 	for _, atOnce := range []bool{false, true} {
 		e := engine.New(engine.Options{})
 		const n = 30
@@ -58,7 +58,7 @@ func TestFirstComeFirstServed(t *testing.T) {
 				keys := []engine.Key{listKey("a"), listKey("b%d", i)}
 				_ = wait(context.Background(), e, func(_, v string) { got[i] = v }, keys...)
 			})
-			withBlocking(t, e, int64(i+1))
+			awaitBlocked(t, e, int64(i+1))
 		}
 		var elements []string
 		for i := range n {
@@ -78,9 +78,9 @@ func TestFirstComeFirstServed(t *testing.T) {
 	}
 }
 
-// TestPusherServesBeforeItsAnswer: when a push returns, the element is with the
+// TestPushServesWaiterBeforeReturning: when a push returns, the element is with the
 // waiter already.
-func TestPusherServesBeforeItsAnswer(t *testing.T) {
+func TestPushServesWaiterBeforeReturning(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	for range 50 {
@@ -89,7 +89,7 @@ func TestPusherServesBeforeItsAnswer(t *testing.T) {
 		go func() {
 			done <- wait(context.Background(), e, func(string, string) { served.Store(true) }, listKey("k"))
 		}()
-		withBlocking(t, e, 1)
+		awaitBlocked(t, e, 1)
 		push(t, e, listKey("k"), "v")
 		require.True(t, served.Load())
 		require.NoError(t, <-done)
@@ -217,9 +217,9 @@ func (s *stress) taken() int {
 	return len(s.seen)
 }
 
-// TestChainsAndCycles moves elements along a ring of lists by blocked BLMOVEs, which
+// TestBLMoveRing moves elements along a ring of lists by blocked BLMOVEs, which
 // serve each other, while others take them out. None is lost, none comes twice.
-func TestChainsAndCycles(t *testing.T) {
+func TestBLMoveRing(t *testing.T) {
 	const ring, total = 5, 1000
 	e := engine.New(engine.Options{})
 	defer e.Close()
@@ -281,9 +281,9 @@ func (s *stress) once(v string) {
 	}
 }
 
-// TestCycleOfTwo: two blocked BLMOVEs that feed each other end with the element where
+// TestBLMoveCycleOfTwo: two blocked BLMOVEs that feed each other end with the element where
 // it was pushed.
-func TestCycleOfTwo(t *testing.T) {
+func TestBLMoveCycleOfTwo(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	a, b := listKey("a"), listKey("b")
@@ -293,7 +293,7 @@ func TestCycleOfTwo(t *testing.T) {
 		go func() {
 			done <- command.DoWait(context.Background(), &command.Target{Engine: e}, command.BLMove, m, func([]byte) error { return nil })
 		}()
-		withBlocking(t, e, int64(i+1))
+		awaitBlocked(t, e, int64(i+1))
 	}
 	push(t, e, a, "v")
 	require.NoError(t, <-done)
@@ -303,9 +303,9 @@ func TestCycleOfTwo(t *testing.T) {
 	require.Equal(t, "a", key)
 }
 
-// TestServedThoughCancelled cancels a wait in the moment in which it is served: the
+// TestCancelRacesWithPush cancels a wait in the moment in which it is served: the
 // element is either with the caller or still in the list.
-func TestServedThoughCancelled(t *testing.T) {
+func TestCancelRacesWithPush(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	k := listKey("k")
@@ -330,9 +330,9 @@ func TestServedThoughCancelled(t *testing.T) {
 	require.Zero(t, e.Len(0))
 }
 
-// TestWaiterOfAnotherKind: a list under the key of a waiter for a sorted set wakes
+// TestWaiterIgnoresOtherTypes: a list under the key of a waiter for a sorted set wakes
 // nobody, and the sorted set that comes later does.
-func TestWaiterOfAnotherKind(t *testing.T) {
+func TestWaiterIgnoresOtherTypes(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	k := listKey("k")
@@ -340,9 +340,9 @@ func TestWaiterOfAnotherKind(t *testing.T) {
 	go func() {
 		done <- command.DoWait(context.Background(), &command.Target{Engine: e}, command.BZPopMin, command.BPopArgs{Keys: []engine.Key{k}}, func(command.ZPopped) error { return nil })
 	}()
-	withBlocking(t, e, 1)
+	awaitBlocked(t, e, 1)
 	push(t, e, k, "v")
-	withBlocking(t, e, 1)
+	awaitBlocked(t, e, 1)
 	require.NoError(t, wait(context.Background(), e, func(string, string) {}, k))
 	_, err := command.Value(context.Background(), &command.Target{Engine: e}, command.ZAdd, k, command.ZAddArgs{Key: k, Members: []command.Scored{{Score: 1, Member: []byte("m")}}})
 	require.NoError(t, err)

@@ -61,8 +61,8 @@ func numbered(format string, n int) string {
 	return b.String()
 }
 
-// TestArgumentsDoNotChooseTheMemory runs commands whose arguments ask for much more, or much less, than is stored.
-func TestArgumentsDoNotChooseTheMemory(t *testing.T) {
+// TestArgumentsDoNotInflateAllocations runs commands whose arguments ask for much more, or much less, than is stored.
+func TestArgumentsDoNotInflateAllocations(t *testing.T) {
 	testenv.Sequential(t)
 	const huge = " 1000000000000"
 	s := newCostStore(t)
@@ -93,7 +93,7 @@ func TestArgumentsDoNotChooseTheMemory(t *testing.T) {
 	}
 }
 
-func TestResultsThatRepeatDataAreRefused(t *testing.T) {
+func TestAmplifiedResultsRejected(t *testing.T) {
 	s := newCostStore(t)
 	s.must("RPUSH same" + strings.Repeat(" a", 2000))
 	s.must("SETRANGE value:a 300000 x")

@@ -27,7 +27,7 @@ func TestDiffer(t *testing.T) {
 	testenv.Sequential(t)
 	seed := testenv.SeedOr(t, *differSeed)
 	redis, s := oracle.StartRedis(t), newSubject(t)
-	d := &differ{t: t, rows: differRows(), lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}
+	d := &differ{t: t, rows: differDefs(), lines: commandGen{Rand: rand.New(rand.NewPCG(seed, 0))}}
 	for sent := 0; sent < testenv.Short(*differLines, *differLines/3) && d.failed < 10; sent += d.sent {
 		proto := 2 + d.lines.IntN(2)
 		d.round(dial(t, redis, proto), dial(t, s.addr, proto))
@@ -42,9 +42,9 @@ func dial(t testing.TB, addr string, proto int) *oracle.Client {
 	return c
 }
 
-// differRows are the commands that the oracle has, too.
-func differRows() []*command.Named {
-	return weighed(func(m *command.Info) bool {
+// differDefs are the commands that the oracle has, too.
+func differDefs() []*command.Named {
+	return weightedDefs(func(m *command.Info) bool {
 		return notCompared[m.Name] == "" && !strings.HasPrefix(m.Since, "7.4") && !strings.HasPrefix(m.Since, "8.")
 	})
 }
@@ -53,9 +53,9 @@ func differRows() []*command.Named {
 // little to work on.
 var builders = strings.Fields("lpush rpush sadd zadd hset geoadd xadd xgroup|create xreadgroup")
 
-// weighed are the rows that are wanted, builders many times, and few that throw
+// weightedDefs are the rows that are wanted, builders many times, and few that throw
 // everything away.
-func weighed(want func(*command.Info) bool) (rows []*command.Named) {
+func weightedDefs(want func(*command.Info) bool) (rows []*command.Named) {
 	for _, n := range command.NewTable(command.Defs()).All() {
 		m, times := n.Meta(), 4
 		switch {
@@ -75,7 +75,7 @@ func weighed(want func(*command.Info) bool) (rows []*command.Named) {
 type differ struct {
 	t      *testing.T
 	rows   []*command.Named
-	lines  liner
+	lines  commandGen
 	conns  [2]*oracle.Client
 	log    []string // of the round
 	sent   int      // in the round
@@ -116,17 +116,17 @@ func (d *differ) round(redis, subject *oracle.Client) {
 func (d *differ) step() {
 	n := pick(&d.lines, d.rows)
 	line := d.lines.make(n)
-	for n.Meta().Flags.Has(command.Blocking) && (n.Meta().Group != "stream" || has(line, "BLOCK")) {
+	for n.Meta().Flags.Has(command.Blocking) && (n.Meta().Group != "stream" || hasArg(line, "BLOCK")) {
 		n = pick(&d.lines, d.rows)
 		line = d.lines.make(n)
 	}
 	if n.Meta().Name == "zremrangebylex" {
 		d.same(d.lines.equalScores()...)
 	}
-	if unlike(line) != "" || d.byChance(line) {
+	if skipReason(line) != "" || d.dependsOnSkiplist(line) {
 		return
 	}
-	for _, join := range joins(line) {
+	for _, join := range createConsumers(line) {
 		d.same(join...)
 	}
 	if d.lines.chance(10) && len(line) > 1 { // 7.2 takes a command without arguments
@@ -136,14 +136,14 @@ func (d *differ) step() {
 	if n.Meta().Name == "spop" && len(line) > 1 {
 		d.same("DEL", line[1])
 	}
-	if key := distant(line); key != "" {
+	if key := storeDistKey(line); key != "" {
 		d.same("DEL", key)
 	}
 }
 
-// joins are the lines by which the consumer of another line joins his group beforehand: in 7.0
+// createConsumers are the lines by which the consumer of another line joins his group beforehand: in 7.0
 // one who asks in vain does not.
-func joins(line []string) (lines [][]string) {
+func createConsumers(line []string) (lines [][]string) {
 	name := strings.ToLower(line[0])
 	at := slices.IndexFunc(line, func(w string) bool { return strings.EqualFold(w, "STREAMS") })
 	switch {
@@ -162,9 +162,9 @@ func joins(line []string) (lines [][]string) {
 	return lines
 }
 
-// byChance reports whether the real server's reply depends on the shape of a skiplist.
-func (d *differ) byChance(line []string) bool {
-	key := unequal(line)
+// dependsOnSkiplist reports whether the real server's reply depends on the shape of a skiplist.
+func (d *differ) dependsOnSkiplist(line []string) bool {
+	key := mixedScoreLexKey(line)
 	if key == "" {
 		return false
 	}
@@ -190,10 +190,10 @@ func (d *differ) transaction() {
 			continue
 		}
 		line := d.lines.make(n)
-		if unlike(line) != "" || unequal(line) != "" || distant(line) != "" {
+		if skipReason(line) != "" || mixedScoreLexKey(line) != "" || storeDistKey(line) != "" {
 			continue
 		}
-		for _, line := range append(joins(line), line) {
+		for _, line := range append(createConsumers(line), line) {
 			if a, _ := d.send(line); a.Kind != '-' {
 				queue = append(queue, line)
 			}
@@ -264,10 +264,10 @@ func (d *differ) compare(line []string, redis, subject oracle.Value) {
 	if strings.HasSuffix(subject.Text, "current max_deleted_entry_id") {
 		d.over = true // 7.0 does not look at that
 	}
-	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !alike(line, redis, subject) {
+	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !equivalentReplies(line, redis, subject) {
 		d.over = true // the counts of a group stop at 2^63-1; Redis's wrap around
 	}
-	if d.bad || d.over || isDump(line) && redis.Kind == subject.Kind || alike(line, redis, subject) || d.sorts && ofSkiplist(line, redis, subject) {
+	if d.bad || d.over || isDump(line) && redis.Kind == subject.Kind || equivalentReplies(line, redis, subject) || d.sorts && differsBySkiplist(line, redis, subject) {
 		return
 	}
 	d.bad = true
@@ -280,10 +280,10 @@ func setsGreatestCount(logged string) bool {
 	return strings.Contains(logged, `"entriesadded" "9223372036854775807"`) || strings.Contains(logged, `"entriesread" "9223372036854775807"`)
 }
 
-// ofSkiplist reports whether replies differ because a sorted set is a skiplist on the
+// differsBySkiplist reports whether replies differ because a sorted set is a skiplist on the
 // real server alone: in its encoding, or in the order and the form of what a scan
 // shows.
-func ofSkiplist(line []string, redis, subject oracle.Value) bool {
+func differsBySkiplist(line []string, redis, subject oracle.Value) bool {
 	return redis.Text == "skiplist" && subject.Text == "listpack" ||
 		strings.EqualFold(line[0], "zscan") && redis.Kind == '*' && subject.Kind == '*'
 }
@@ -295,7 +295,7 @@ func (d *differ) values(line []string) string {
 		typ, err := d.conns[0].Do("TYPE", k)
 		require.NoError(d.t, err)
 		if typ.Kind == '+' && typ.Text != "none" {
-			v, err := d.conns[0].Do(reading(typ.Text, k)...)
+			v, err := d.conns[0].Do(readCommand(typ.Text, k)...)
 			require.NoError(d.t, err)
 			fmt.Fprintf(&text, "%s: %s %s\n", k, typ.Text, v)
 		}
@@ -325,7 +325,7 @@ func (d *differ) state() {
 	d.same("DBSIZE")
 	for _, k := range keys.Kids {
 		typ, _ := d.send([]string{"TYPE", k.Text})
-		d.same(reading(typ.Text, k.Text)...)
+		d.same(readCommand(typ.Text, k.Text)...)
 		d.same("PTTL", k.Text)
 		enc, enc2 := d.send([]string{"OBJECT", "ENCODING", k.Text})
 		if typ.Text == "hash" && !d.bad {
@@ -334,8 +334,8 @@ func (d *differ) state() {
 	}
 }
 
-// reading is the line that reads all of a value.
-func reading(kind, key string) []string {
+// readCommand is the line that reads all of a value.
+func readCommand(kind, key string) []string {
 	switch kind {
 	case "string":
 		return []string{"GET", key}
@@ -352,7 +352,7 @@ func reading(kind, key string) []string {
 	return []string{"HGETALL", key}
 }
 
-func (l *liner) keyOf(rows []*command.Named) string {
+func (l *commandGen) keyOf(rows []*command.Named) string {
 	l.row = pick(l, rows)
 	return l.key()
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// TestWhoReadsTogether: commands that only read a collection, and no others.
-func TestWhoReadsTogether(t *testing.T) {
+// TestSharedReadCommands: commands that only read a collection, and no others.
+func TestSharedReadCommands(t *testing.T) {
 	require.True(t, HGet.Base().needs.Has(runner.SharedRead))
 	require.True(t, SIsMember.Base().needs.Has(runner.SharedRead))
 	require.True(t, ZScore.Base().needs.Has(runner.SharedRead))

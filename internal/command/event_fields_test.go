@@ -9,11 +9,11 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestEventsOfFields has the commands of 7.4 and 8.0 that make fields expire, which
+// TestFieldExpiryEvents has the commands of 7.4 and 8.0 that make fields expire, which
 // the oracle does not know: what they tell is read from Redis's source.
-func TestEventsOfFields(t *testing.T) {
+func TestFieldExpiryEvents(t *testing.T) {
 	s := newSubject(t)
-	heard := newHeard(t, s.store)
+	heard := newEventListener(t, s.store)
 	c, err := oracle.Dial(s.addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
@@ -56,7 +56,7 @@ func TestEventsOfFields(t *testing.T) {
 		require.NoError(t, err)
 		require.NotEqual(t, byte('-'), v.Kind, "%s: %s", step.line, v)
 		var got []string
-		for _, line := range heard.sofar(t) {
+		for _, line := range heard.drain(t) {
 			got = append(got, strings.TrimPrefix(line, `0 "h" `))
 		}
 		require.Equal(t, step.want, strings.Join(got, " "), step.line)

@@ -17,27 +17,27 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestEventsAreThoseOfRedis runs every script on a real redis-server that notifies of
+// TestEventsMatchRedis runs every script on a real redis-server that notifies of
 // all it does, and on Reside with a listener and a subscriber: the events of each case are the
 // same, in the same order.
-func TestEventsAreThoseOfRedis(t *testing.T) {
+func TestEventsMatchRedis(t *testing.T) {
 	testenv.Sequential(t)
 	addr := oracle.StartRedis(t)
-	real := newNotified(t, addr)
+	real := newKeyspaceSubscriber(t, addr)
 	ours := newSubject(t)
-	heard, told, seen := newHeard(t, ours.store), newNotified(t, ours.addr), map[string]bool{}
+	heard, told, seen := newEventListener(t, ours.store), newKeyspaceSubscriber(t, ours.addr), map[string]bool{}
 	for _, path := range oracleScripts(t) {
 		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			var want, got [][]string
 			t.Run("redis", func(t *testing.T) {
-				oracle.Run(t, f, addr, 3, func(t *testing.T) { want = append(want, real.sofar(t)) })
+				oracle.Run(t, f, addr, 3, func(t *testing.T) { want = append(want, real.drain(t)) })
 			})
 			t.Run("reside", func(t *testing.T) {
 				oracle.Run(t, f, ours.addr, 3, func(t *testing.T) {
-					messages := told.sofar(t)
-					got = append(got, heard.sofar(t))
+					messages := told.drain(t)
+					got = append(got, heard.drain(t))
 					require.Equal(t, got[len(got)-1], messages)
 				})
 			})
@@ -72,7 +72,7 @@ func compareEvents(t *testing.T, name string, want, got []string, seen map[strin
 func requireAllSeen(t *testing.T, seen map[string]bool) {
 	elsewhere := []event.Name{
 		event.Evicted,                                 // see TestEvictedEvents
-		event.HExpire, event.HPersist, event.HExpired, // of 7.4, see TestEventsOfFields
+		event.HExpire, event.HPersist, event.HExpired, // of 7.4, see TestFieldExpiryEvents
 	}
 	for n := event.New; n <= event.Last; n++ {
 		require.Equal(t, !slices.Contains(elsewhere, n), seen[n.String()], "%s", n)
@@ -94,13 +94,13 @@ func oracleScripts(t *testing.T) (paths []string) {
 	return paths
 }
 
-// marker is the key of an event that ends a case, and lastWord a message that does.
-const marker, lastWord = "marker", "last word"
+// marker is the key of an event that ends a case, and endMessage a message that does.
+const marker, endMessage = "marker", "last word"
 
-// notified is a subscriber of a real server's notifications.
-type notified struct{ admin, sub *oracle.Client }
+// keyspaceSubscriber is a subscriber of a real server's notifications.
+type keyspaceSubscriber struct{ admin, sub *oracle.Client }
 
-func newNotified(t *testing.T, addr string) *notified {
+func newKeyspaceSubscriber(t *testing.T, addr string) *keyspaceSubscriber {
 	admin, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	t.Cleanup(admin.Close)
@@ -112,18 +112,18 @@ func newNotified(t *testing.T, addr string) *notified {
 	require.Equal(t, "+OK", v.String())
 	_, err = sub.Do("PSUBSCRIBE", "__keyevent@*__:*")
 	require.NoError(t, err)
-	return &notified{admin, sub}
+	return &keyspaceSubscriber{admin, sub}
 }
 
-// sofar is what was told since the last call.
-func (n *notified) sofar(t *testing.T) (list []string) {
-	_, err := n.admin.Do("PUBLISH", "__keyevent@0__:set", lastWord)
+// drain is what was told since the last call.
+func (n *keyspaceSubscriber) drain(t *testing.T) (list []string) {
+	_, err := n.admin.Do("PUBLISH", "__keyevent@0__:set", endMessage)
 	require.NoError(t, err)
 	for {
 		v, err := n.sub.Receive()
 		require.NoError(t, err)
 		switch v.Kids[3].Text {
-		case lastWord:
+		case endMessage:
 			return list
 		case marker:
 			continue
@@ -132,19 +132,19 @@ func (n *notified) sofar(t *testing.T) (list []string) {
 		channel := v.Kids[2].Text
 		_, err = fmt.Sscanf(channel, "__keyevent@%d__:", &db)
 		require.NoError(t, err)
-		list = append(list, told(db, v.Kids[3].Text, channel[strings.IndexByte(channel, ':')+1:]))
+		list = append(list, formatEvent(db, v.Kids[3].Text, channel[strings.IndexByte(channel, ':')+1:]))
 	}
 }
 
-func told(db int, key, name string) string { return fmt.Sprintf("%d %q %s", db, key, name) }
+func formatEvent(db int, key, name string) string { return fmt.Sprintf("%d %q %s", db, key, name) }
 
-// heard is a listener to a store.
-type heard struct {
+// eventListener is a listener to a store.
+type eventListener struct {
 	s      *store.Store
 	events *store.Events
 }
 
-func newHeard(t *testing.T, s *store.Store) *heard {
+func newEventListener(t *testing.T, s *store.Store) *eventListener {
 	o := store.EventOptions{AllDatabases: true, Buffer: 1 << 20}
 	for n := event.None + 1; n <= event.Last; n++ {
 		o.Names = append(o.Names, n)
@@ -152,17 +152,17 @@ func newHeard(t *testing.T, s *store.Store) *heard {
 	events, err := s.EventsWith(t.Context(), "*", o)
 	require.NoError(t, err)
 	t.Cleanup(events.Close)
-	return &heard{s, events}
+	return &eventListener{s, events}
 }
 
-func (h *heard) sofar(t *testing.T) (list []string) {
+func (h *eventListener) drain(t *testing.T) (list []string) {
 	require.NoError(t, types.NewString[string](h.s, marker).Set(t.Context(), ""))
 	for {
 		e, err := h.events.Next(t.Context())
 		require.NoError(t, err)
 		switch {
 		case e.Key != marker:
-			list = append(list, told(e.DB, e.Key, e.Name.String()))
+			list = append(list, formatEvent(e.DB, e.Key, e.Name.String()))
 		case e.Name == event.Set:
 			return list
 		}

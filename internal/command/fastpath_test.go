@@ -15,16 +15,16 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// stillClock shows the same time to all who ask.
-type stillClock struct{ *leapClock }
+// frozenClock shows the same time to all who ask.
+type frozenClock struct{ *leapClock }
 
-func (stillClock) Now() time.Time { return time.Unix(1e9, 0) }
+func (frozenClock) Now() time.Time { return time.Unix(1e9, 0) }
 
-// TestQuickCallsAreThoseOfOps runs random lines on an engine without a transaction, where that
+// TestFastPathsMatchOps runs random lines on an engine without a transaction, where that
 // is possible, and on another one always with one.
-func TestQuickCallsAreThoseOfOps(t *testing.T) {
+func TestFastPathsMatchOps(t *testing.T) {
 	testenv.Sequential(t)
-	clock := stillClock{newLeapClock()}
+	clock := frozenClock{newLeapClock()}
 	quick := caller{eng: engine.New(engine.Options{Clock: clock, Seed: 1})}
 	plain := caller{eng: engine.New(engine.Options{Clock: clock, Seed: 1})}
 	defer quick.eng.Close()
@@ -35,7 +35,7 @@ func TestQuickCallsAreThoseOfOps(t *testing.T) {
 			l.List.Size, l.Hash.Packed, l.Set.Packed, l.HyperLogLog = 4, 4, 4, 30
 		})
 	}
-	l, quickly := liner{Rand: rand.New(rand.NewPCG(1, 2))}, map[string]int{}
+	l, quickly := commandGen{Rand: rand.New(rand.NewPCG(1, 2))}, map[string]int{}
 	rows := command.NewTable(command.Defs()).All()
 	rows = slices.DeleteFunc(rows, func(row *command.Named) bool {
 		m := row.Meta()

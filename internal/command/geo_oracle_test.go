@@ -13,17 +13,17 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestPlacesNearbyAreRedis asks Reside and a real server for the places in many areas, in all
+// TestGeoSearchMatchesRedis asks Reside and a real server for the places in many areas, in all
 // orders and numbers: the replies are the same. Some sets are small and packed.
-func TestPlacesNearbyAreRedis(t *testing.T) {
+func TestGeoSearchMatchesRedis(t *testing.T) {
 	testenv.Sequential(t)
 	// In places of the first seed smaller circles than the one that is asked for leave out what it has.
 	for _, seed := range []uint64{16598986011410361264, testenv.Seed(t)} {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { placesNearby(t, rand.New(rand.NewPCG(seed, 0))) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareGeoSearch(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }
 
-func placesNearby(t *testing.T, r *rand.Rand) {
+func compareGeoSearch(t *testing.T, r *rand.Rand) {
 	redis, subject := dial(t, oracle.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)
 	defer redis.Close()
 	defer subject.Close()

@@ -18,8 +18,8 @@ var hitsFixture = []string{"FLUSHALL", "SET s value", "SET n 5", "SET t v EX 100
 	"ZADD z 1 a 2 b 3 c", "ZADD z2 4 d", "PFADD p a b c", "PFADD p2 c d", "HSET h f 1 g v", "DEL x", "XADD x 1-0 f v", "XADD x 2-0 f v", "XADD x 3-0 f v",
 	"XGROUP CREATE x g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS x >"}
 
-// encodePayload is a string as DUMP has it, without a byte that would end a word.
-const encodePayload = "\x00\x01v\x06\x00\a\xe5\xa62\xecm\xb6]"
+// dumpPayload is a string as DUMP has it, without a byte that would end a word.
+const dumpPayload = "\x00\x01v\x06\x00\a\xe5\xa62\xecm\xb6]"
 
 // hitsLines are calls of every command on data: of keys that are there, that are not
 // ("no", "new"), and that hold something else; some do nothing.
@@ -95,8 +95,8 @@ var hitsLines = []string{
 	"DEL s no", "DEL no", "UNLINK s l no", "EXISTS s no", "EXISTS s s", "TOUCH s no", "TOUCH s s", "TYPE s", "TYPE no", "RENAME s new", "RENAME s n", "RENAME s s", "RENAME no new",
 	"RENAME l new", "RENAME l s", "RENAMENX s new", "RENAMENX s n", "RENAMENX s s", "RENAMENX no new", "RENAMENX s l", "COPY s new", "COPY s n", "COPY no new", "COPY l new",
 	"COPY l s", "COPY s new REPLACE", "COPY s n REPLACE", "COPY l set REPLACE", "MOVE s 1", "MOVE no 1",
-	"DUMP s", "DUMP l", "DUMP no", "RESTORE s 0 " + encodePayload, "RESTORE new 0 " + encodePayload, "RESTORE s 0 " + encodePayload + " REPLACE", "RESTORE new 0 " + encodePayload + " REPLACE",
-	"RESTORE s 1 " + encodePayload + " ABSTTL REPLACE", "RESTORE new 0 " + encodePayload + " FREQ 77", "RESTORE s 0 " + encodePayload + " REPLACE FREQ 77", "RESTORE l 0 " + encodePayload + " REPLACE",
+	"DUMP s", "DUMP l", "DUMP no", "RESTORE s 0 " + dumpPayload, "RESTORE new 0 " + dumpPayload, "RESTORE s 0 " + dumpPayload + " REPLACE", "RESTORE new 0 " + dumpPayload + " REPLACE",
+	"RESTORE s 1 " + dumpPayload + " ABSTTL REPLACE", "RESTORE new 0 " + dumpPayload + " FREQ 77", "RESTORE s 0 " + dumpPayload + " REPLACE FREQ 77", "RESTORE l 0 " + dumpPayload + " REPLACE",
 	"RESTORE s 0 bad REPLACE", "KEYS *", "RANDOMKEY", "SCAN 0", "SCAN 0 TYPE list", "EXPIRE s 100", "EXPIRE no 100", "EXPIRE t 100 NX", "EXPIRE l 100", "EXPIRE s -1",
 	"PEXPIRE s 9000", "EXPIREAT s 9999999999", "PEXPIREAT s 9999999999000", "PERSIST t", "PERSIST s", "PERSIST no", "TTL s", "TTL t", "TTL no", "PTTL t", "PTTL no",
 	"EXPIRETIME t", "EXPIRETIME no", "PEXPIRETIME t", "SORT l ALPHA", "SORT no", "SORT s", "SORT_RO l ALPHA", "SORT l ALPHA BY no* GET s GET #", "SORT l ALPHA BY l* GET n*",
@@ -139,9 +139,9 @@ const (
 	copiesAnew = "Redis deletes the key and adds another one; here the copy takes its place, as whatever is stored does"
 )
 
-// TestHitsAndUsesAreRedis: each command counts as many hits and misses as in Redis, and
+// TestHitsAndFrequenciesMatchRedis: each command counts as many hits and misses as in Redis, and
 // as many uses of each key.
-func TestHitsAndUsesAreRedis(t *testing.T) {
+func TestHitsAndFrequenciesMatchRedis(t *testing.T) {
 	testenv.Sequential(t)
 	redis := dial(t, oracle.StartRedis(t), 2)
 	defer redis.Close()
@@ -149,11 +149,11 @@ func TestHitsAndUsesAreRedis(t *testing.T) {
 	defer subject.Close()
 	for _, c := range []*oracle.Client{redis, subject} {
 		// Each use counts and none is forgotten; with a limit no integers are shared.
-		tell(t, c, "CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0 maxmemory 1gb")
+		doCommand(t, c, "CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0 maxmemory 1gb")
 	}
 	for _, line := range hitsLines {
 		t.Run(line, func(t *testing.T) {
-			want, got := replyInt(t, redis, line), replyInt(t, subject, line)
+			want, got := accessCounts(t, redis, line), accessCounts(t, subject, line)
 			if reason := countedOtherwise[line]; reason != "" {
 				require.NotEqual(t, want, got, "is not so any more: %s", reason)
 				return
@@ -163,8 +163,8 @@ func TestHitsAndUsesAreRedis(t *testing.T) {
 	}
 }
 
-// TestHitsAreComparedForEveryCommand: who adds a row is told to add lines.
-func TestHitsAreComparedForEveryCommand(t *testing.T) {
+// TestHitsCoverEveryCommand: who adds a row is told to add lines.
+func TestHitsCoverEveryCommand(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	for _, n := range table.All() {
 		m := n.Meta()
@@ -176,30 +176,30 @@ func TestHitsAreComparedForEveryCommand(t *testing.T) {
 	}
 }
 
-// replyInt is what a line counts: hits, misses, and uses of each key.
-func replyInt(t *testing.T, c *oracle.Client, line string) string {
+// accessCounts is what a line counts: hits, misses, and uses of each key.
+func accessCounts(t *testing.T, c *oracle.Client, line string) string {
 	for _, l := range hitsFixture {
-		tell(t, c, l)
+		doCommand(t, c, l)
 	}
-	tell(t, c, "CONFIG RESETSTAT")
+	doCommand(t, c, "CONFIG RESETSTAT")
 	for l := range strings.SplitSeq(line, "; ") {
-		tell(t, c, l)
+		doCommand(t, c, l)
 	}
 	var told []string
-	for l := range strings.SplitSeq(tell(t, c, "INFO stats").Text, "\r\n") {
+	for l := range strings.SplitSeq(doCommand(t, c, "INFO stats").Text, "\r\n") {
 		if strings.HasPrefix(l, "keyspace_") {
 			told = append(told, l)
 		}
 	}
 	for k := range strings.FieldsSeq("s n t l l2 set set2 z z2 h p p2 x new") {
-		if v := tell(t, c, "OBJECT FREQ "+k); v.Kind == ':' {
+		if v := doCommand(t, c, "OBJECT FREQ "+k); v.Kind == ':' {
 			told = append(told, fmt.Sprintf("%s:%s", k, v.Text))
 		}
 	}
 	return strings.Join(told, "\n")
 }
 
-func tell(t *testing.T, c *oracle.Client, line string) oracle.Value {
+func doCommand(t *testing.T, c *oracle.Client, line string) oracle.Value {
 	words := strings.Fields(strings.ReplaceAll(line, `""`, "\x00"))
 	for i, w := range words {
 		words[i] = strings.ReplaceAll(w, "\x00", "")

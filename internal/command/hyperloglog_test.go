@@ -13,10 +13,10 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestHyperLogLogsAreThoseOfRedis gives the same elements to both servers: after each call
+// TestHyperLogLogMatchesRedis gives the same elements to both servers: after each call
 // the bytes of the values are the same, and so are the estimates. In the end each server takes
 // what the other has dumped.
-func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
+func TestHyperLogLogMatchesRedis(t *testing.T) {
 	testenv.Sequential(t)
 	both := [2]*oracle.Client{dial(t, oracle.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)}
 	for _, c := range both {
@@ -71,8 +71,8 @@ func TestHyperLogLogsAreThoseOfRedis(t *testing.T) {
 	}
 }
 
-// TestFollowersCountAndWriteNothing: a primary keeps what PFCOUNT finds, a follower cannot.
-func TestFollowersCountAndWriteNothing(t *testing.T) {
+// TestPFCountOnFollowerDoesNotWrite: a primary keeps what PFCOUNT finds, a follower cannot.
+func TestPFCountOnFollowerDoesNotWrite(t *testing.T) {
 	ctx, k := t.Context(), engine.KeyOf([]byte("k"))
 	primary, follower := engine.New(engine.Options{}), engine.New(engine.Options{Replica: true})
 	defer primary.Close()

@@ -16,12 +16,12 @@ import (
 // tooLong has one byte too many. Nothing looks at its bytes, so they take no memory.
 var tooLong = make([]byte, engine.MaxString+1)
 
-// TestNoArgumentIsTooLong puts a value that is too long in the place of each argument of
+// TestOversizedArgumentsRejected puts a value that is too long in the place of each argument of
 // random lines of every row: none of them stores anything.
-func TestNoArgumentIsTooLong(t *testing.T) {
+func TestOversizedArgumentsRejected(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
-	l, w := liner{Rand: rand.New(rand.NewPCG(1, 2))}, new(arg.Walker)
+	l, w := commandGen{Rand: rand.New(rand.NewPCG(1, 2))}, new(arg.Walker)
 	refused := map[string]bool{}
 	rows := command.NewTable(command.Defs()).All()
 	for _, row := range rows {
@@ -36,7 +36,7 @@ func TestNoArgumentIsTooLong(t *testing.T) {
 			for i := range words {
 				was := words[i]
 				words[i] = tooLong
-				refused[row.Meta().Name] = refuses(t, e, row, w, words) || refused[row.Meta().Name]
+				refused[row.Meta().Name] = rejectsAsTooLong(t, e, row, w, words) || refused[row.Meta().Name]
 				words[i] = was
 			}
 		}
@@ -47,8 +47,8 @@ func TestNoArgumentIsTooLong(t *testing.T) {
 	}
 }
 
-// refuses runs a line if it can be decoded, and reports whether it is refused as too long.
-func refuses(t *testing.T, e *engine.Engine, row *command.Named, w *arg.Walker, words [][]byte) bool {
+// rejectsAsTooLong runs a line if it can be decoded, and reports whether it is refused as too long.
+func rejectsAsTooLong(t *testing.T, e *engine.Engine, row *command.Named, w *arg.Walker, words [][]byte) bool {
 	call, ok := row.NewCall().(command.Keyed)
 	require.True(t, ok)
 	err := call.Decode(w, words, 0)
@@ -67,8 +67,8 @@ func bytesOf(words []string) (b [][]byte) {
 	return b
 }
 
-// TestHandlesRefuseWhatIsTooLong: keys, and strings that would become so.
-func TestHandlesRefuseWhatIsTooLong(t *testing.T) {
+// TestHandlesRejectOversizedValues: keys, and strings that would become so.
+func TestHandlesRejectOversizedValues(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	at, k, long := &command.Target{Engine: e}, engine.KeyOf([]byte("k")), engine.Key{B: tooLong}

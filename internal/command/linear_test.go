@@ -44,7 +44,7 @@ func TestLinearizable(t *testing.T) {
 					c := caller{eng: e}
 					clients = append(clients, func(line []string) string { return c.perform(table, line) })
 				}
-				explain(t, seed, c.byKey, record(seed, c.lines, c.each, clients))
+				requireLinearizable(t, seed, c.byKey, record(seed, c.lines, c.each, clients))
 				counted, accounted := e.Recount()
 				require.Equal(t, counted, accounted)
 				e.Close()
@@ -76,8 +76,8 @@ func severalKeys(_ int, r *rand.Rand) []string {
 	return lines[r.IntN(len(lines))]
 }
 
-// explain holds that there is an order in which the twin gives the same replies.
-func explain(t *testing.T, seed uint64, byKey bool, history []porcupine.Operation) {
+// requireLinearizable holds that there is an order in which the twin gives the same replies.
+func requireLinearizable(t *testing.T, seed uint64, byKey bool, history []porcupine.Operation) {
 	t.Helper()
 	result := porcupine.CheckOperationsTimeout(model(byKey), history, 20*time.Second)
 	require.Equal(t, porcupine.Ok, result, "seed %d", seed)
@@ -115,11 +115,11 @@ func record(seed uint64, lines func(int, *rand.Rand) []string, each int, clients
 func (c *caller) perform(table *command.Table, line []string) string {
 	switch line[0] {
 	case "TRANSFER":
-		return c.several(table, []string{"DECR", line[1]}, []string{"INCR", line[2]})
+		return c.performMulti(table, []string{"DECR", line[1]}, []string{"INCR", line[2]})
 	case "BOTH":
-		return c.several(table, []string{"LRANGE", "l0", "0", "-1"}, []string{"LRANGE", "l1", "0", "-1"})
+		return c.performMulti(table, []string{"LRANGE", "l0", "0", "-1"}, []string{"LRANGE", "l1", "0", "-1"})
 	case "GET":
-		if reply, ok := c.glance(line[1]); ok {
+		if reply, ok := c.getOptimistic(line[1]); ok {
 			return reply
 		}
 	}
@@ -134,8 +134,8 @@ func (c *caller) perform(table *command.Table, line []string) string {
 	return reply
 }
 
-// glance is GET without a lock, as a typed handle does it.
-func (c *caller) glance(key string) (reply string, ok bool) {
+// getOptimistic is GET without a lock, as a typed handle does it.
+func (c *caller) getOptimistic(key string) (reply string, ok bool) {
 	ctx, k := context.Background(), engine.KeyOf([]byte(key)).In(c.db)
 	value, at, version, seen := c.eng.ReadOptimistic(ctx, k.DB, string(k.B), k.Hash)
 	if seen == engine.NeedsLock {
@@ -151,7 +151,7 @@ func (c *caller) glance(key string) (reply string, ok bool) {
 	return string(out.Buf), ok
 }
 
-func (c *caller) several(table *command.Table, lines ...[]string) string {
+func (c *caller) performMulti(table *command.Table, lines ...[]string) string {
 	var list []prepared
 	for _, line := range lines {
 		p, _ := c.prepare(table.Find(strings.ToLower(line[0])), line)

@@ -42,7 +42,7 @@ func TestLinearizableOverTheWire(t *testing.T) {
 				srv := server.New(e, nil, server.Options{})
 				history := record(seed, c.lines, c.each, dialAll(t, srv, 6))
 				require.NoError(t, srv.Shutdown(context.Background()))
-				explain(t, seed, c.byKey, history)
+				requireLinearizable(t, seed, c.byKey, history)
 				counted, accounted := e.Recount()
 				require.Equal(t, counted, accounted)
 				e.Close()
@@ -97,7 +97,7 @@ func dialAll(t *testing.T, srv *server.Server, n int) (clients []client) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	go func() { _ = srv.Serve(&mixed{Listener: l}) }()
+	go func() { _ = srv.Serve(&mixedListener{Listener: l}) }()
 	for range n {
 		nc, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
@@ -108,14 +108,14 @@ func dialAll(t *testing.T, srv *server.Server, n int) (clients []client) {
 	return clients
 }
 
-// mixed is a listener every other connection of which is of a kind that gets a goroutine of its own,
+// mixedListener is a listener every other connection of which is of a kind that gets a goroutine of its own,
 // while the rest may share one: then scripts and transactions run at once.
-type mixed struct {
+type mixedListener struct {
 	net.Listener
 	n int
 }
 
-func (l *mixed) Accept() (net.Conn, error) {
+func (l *mixedListener) Accept() (net.Conn, error) {
 	nc, err := l.Listener.Accept()
 	if l.n++; err != nil || l.n%2 == 0 {
 		return nc, err

@@ -33,12 +33,12 @@ func TestMetamorphic(t *testing.T) {
 	defer e.Close()
 	var log recorder
 	e.Attach(e.Tap(log.sink))
-	rows := weighed(func(*command.Info) bool { return true })
+	rows := weightedDefs(func(*command.Info) bool { return true })
 
 	var all sync.WaitGroup
 	for i := range uint64(4) {
 		all.Go(func() {
-			m := &meta{liner: liner{Rand: rand.New(rand.NewPCG(seed, i))}, caller: caller{eng: e}, rows: rows, clock: clock}
+			m := &meta{commandGen: commandGen{Rand: rand.New(rand.NewPCG(seed, i))}, caller: caller{eng: e}, rows: rows, clock: clock}
 			for range testenv.Short(*metaLines, *metaLines/4) {
 				m.step()
 			}
@@ -55,7 +55,7 @@ func TestMetamorphic(t *testing.T) {
 
 // meta is one of the goroutines.
 type meta struct {
-	liner
+	commandGen
 	caller
 	rows  []*command.Named
 	clock *leapClock
@@ -84,7 +84,7 @@ func (m *meta) step() {
 
 // next is a line that decodes. Those that empty a database are rare.
 func (m *meta) next() (prepared, bool) {
-	row := pick(&m.liner, m.rows)
+	row := pick(&m.commandGen, m.rows)
 	flags := row.Meta().Flags
 	if len(row.Subs) > 0 || flags.Has(command.WholeStore) && flags.Has(command.Write) && m.chance(80) {
 		return prepared{}, false

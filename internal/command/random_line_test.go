@@ -10,32 +10,32 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 )
 
-// liner makes up command lines from what the rows say of their arguments: most
+// commandGen makes up command lines from what the rows say of their arguments: most
 // are right, some have an edge for a value, some are broken on purpose.
-type liner struct {
+type commandGen struct {
 	*rand.Rand
 	row  *command.Named
 	line []string
 }
 
 // make is a line for the row.
-func (l *liner) make(n *command.Named) []string {
+func (l *commandGen) make(n *command.Named) []string {
 	l.row, l.line = n, nil
 	name := strings.Split(n.Meta().Name, "|")
 	l.arguments(n.Spec.Arguments)
 	if l.chance(8) {
-		l.spoil()
+		l.corrupt()
 	}
 	return append(name, l.line...)
 }
 
 // chance is true in so many of a hundred cases.
-func (l *liner) chance(percent int) bool { return l.IntN(100) < percent }
+func (l *commandGen) chance(percent int) bool { return l.IntN(100) < percent }
 
-func pick[T any](l *liner, from []T) T { return from[l.IntN(len(from))] }
+func pick[T any](l *commandGen, from []T) T { return from[l.IntN(len(from))] }
 
-// spoil breaks the line in one place.
-func (l *liner) spoil() {
+// corrupt breaks the line in one place.
+func (l *commandGen) corrupt() {
 	if len(l.line) == 0 {
 		l.line = []string{"extra"}
 		return
@@ -56,7 +56,7 @@ func (l *liner) spoil() {
 }
 
 // arguments writes a list of them; neighbouring options come in any order.
-func (l *liner) arguments(list []arg.Argument) {
+func (l *commandGen) arguments(list []arg.Argument) {
 	for i := 0; i < len(list); {
 		if !list[i].Optional {
 			i += l.one(list[i:])
@@ -77,7 +77,7 @@ func (l *liner) arguments(list []arg.Argument) {
 
 // one writes the first argument of the list, or a count and what it counts, and
 // says how many arguments that were.
-func (l *liner) one(list []arg.Argument) int {
+func (l *commandGen) one(list []arg.Argument) int {
 	a := list[0]
 	if !strings.HasPrefix(a.Name, "num") || len(list) == 1 || !list[1].Multiple {
 		l.times(a)
@@ -95,7 +95,7 @@ func (l *liner) one(list []arg.Argument) int {
 }
 
 // times writes an argument, its token before it, once or more often.
-func (l *liner) times(a arg.Argument) {
+func (l *commandGen) times(a arg.Argument) {
 	if a.Token != "" {
 		l.line = append(l.line, l.word(a.Token))
 	}
@@ -109,7 +109,7 @@ func (l *liner) times(a arg.Argument) {
 }
 
 // word is a token in some case.
-func (l *liner) word(token string) string {
+func (l *commandGen) word(token string) string {
 	if l.chance(30) {
 		return strings.ToLower(token)
 	}
@@ -117,7 +117,7 @@ func (l *liner) word(token string) string {
 }
 
 // value writes what stands for an argument.
-func (l *liner) value(a arg.Argument) {
+func (l *commandGen) value(a arg.Argument) {
 	switch a.Type {
 	case "pure-token":
 		if a.Token == "" {
@@ -146,7 +146,7 @@ func (l *liner) value(a arg.Argument) {
 }
 
 // streams writes some streams, and an ID for each.
-func (l *liner) streams() {
+func (l *commandGen) streams() {
 	n := 1 + l.IntN(2)*l.IntN(3)
 	for range n {
 		l.line = append(l.line, l.key())
@@ -161,7 +161,7 @@ func (l *liner) streams() {
 }
 
 // key is a name out of a few; most of a command's keys hold what it works on.
-func (l *liner) key() string {
+func (l *commandGen) key() string {
 	group := l.row.Meta().Group
 	if l.lex() && l.chance(50) {
 		return equalKey
@@ -177,13 +177,13 @@ const equalKey = "equal"
 
 // lex reports whether the line asks for a range of members, which are in order where
 // all have the same score.
-func (l *liner) lex() bool {
+func (l *commandGen) lex() bool {
 	name := l.row.Meta().Name
 	return strings.Contains(name, "lex") || name == "zrange" && l.chance(30)
 }
 
 // equalScores is a line that adds to the set.
-func (l *liner) equalScores() []string {
+func (l *commandGen) equalScores() []string {
 	line := []string{"ZADD", equalKey}
 	for range 1 + l.IntN(8) {
 		line = append(line, "0", pick(l, texts))
@@ -192,11 +192,11 @@ func (l *liner) equalScores() []string {
 }
 
 // text is the value of an argument by its name and type.
-func (l *liner) text(a arg.Argument) string {
+func (l *commandGen) text(a arg.Argument) string {
 	name := l.row.Meta().Name
 	if l.row.Meta().Group == "stream" && slices.Contains(idNames, a.Name) {
 		if slices.Contains(exactIDs, name) && l.chance(90) {
-			return pick(l, theirIDs)
+			return pick(l, commonIDs)
 		}
 		return pick(l, entryIDs)
 	}
@@ -244,7 +244,7 @@ func (l *liner) text(a arg.Argument) string {
 
 // degrees is a longitude or latitude: often on an edge of the map, or near others. Places are
 // seldom exactly as far away as others, as those have no order that is sure.
-func (l *liner) degrees(most float64) string {
+func (l *commandGen) degrees(most float64) string {
 	if l.chance(20) {
 		return pick(l, edges)
 	}
@@ -256,7 +256,7 @@ func (l *liner) degrees(most float64) string {
 }
 
 // pattern is one for names: a usual one, or any mixture of what means something.
-func (l *liner) pattern() string {
+func (l *commandGen) pattern() string {
 	if l.chance(50) {
 		return pick(l, patterns)
 	}
@@ -268,7 +268,7 @@ func (l *liner) pattern() string {
 }
 
 // time is a time to live that does not end while the test runs, or has ended.
-func (l *liner) time(name string) string {
+func (l *commandGen) time(name string) string {
 	if l.chance(15) {
 		return pick(l, []string{"0", "-1", "-100", "abc", "9223372036854775807", "-9223372036854775808", "9223372036854775", "9223372036854776", "1.5"})
 	}
@@ -283,7 +283,7 @@ func (l *liner) time(name string) string {
 }
 
 // bound is an end of a range: an index, a score or a member, as the command has it.
-func (l *liner) bound(name string) string {
+func (l *commandGen) bound(name string) string {
 	kinds := [][]string{ints, scoreBounds, lexBounds}
 	switch {
 	case strings.Contains(name, "lex"):
@@ -297,7 +297,7 @@ func (l *liner) bound(name string) string {
 }
 
 // integer is a number; those that would make a command fill the memory are left out.
-func (l *liner) integer(name string) string {
+func (l *commandGen) integer(name string) string {
 	if strings.HasSuffix(name, "randmember") || name == "hrandfield" {
 		return pick(l, []string{"0", "1", "2", "5", "-1", "-3", "100", "-9223372036854775808", "9223372036854775807", "4611686018427387904", "abc", "01"})
 	}

@@ -10,20 +10,20 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestReplayOfRandomLines replays the effects of random lines of every row, those
+// TestReplayOfRandomCommands replays the effects of random lines of every row, those
 // that the oracle does not have included, into an engine that must be equal
 // afterwards. -differ.seed replays it.
-func TestReplayOfRandomLines(t *testing.T) {
+func TestReplayOfRandomCommands(t *testing.T) {
 	testenv.Sequential(t)
 	seed := testenv.SeedOr(t, *differSeed)
-	s, l := newSubject(t), liner{Rand: rand.New(rand.NewPCG(seed, 1))}
-	rows := weighed(func(m *command.Info) bool { return !m.Flags.Has(command.Blocking) })
+	s, l := newSubject(t), commandGen{Rand: rand.New(rand.NewPCG(seed, 1))}
+	rows := weightedDefs(func(m *command.Info) bool { return !m.Flags.Has(command.Blocking) })
 	c := dial(t, s.addr, 3)
 	defer c.Close()
 	for range 30 {
 		for range 200 {
 			line := l.make(pick(&l, rows))
-			if brief(line) {
+			if setsShortTTL(line) {
 				continue
 			}
 			_, err := c.Do(line...)

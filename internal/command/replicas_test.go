@@ -40,7 +40,7 @@ func TestReplicasAfterCuts(t *testing.T) {
 			seed := testenv.Seed(t)
 			c := newChain(t, strings.Fields(names), seed)
 			for i := range *replicaCuts {
-				if c.cut(); i%4 == 3 {
+				if c.breakLink(); i%4 == 3 {
 					c.compare()
 				}
 			}
@@ -61,16 +61,16 @@ type chain struct {
 	names []string
 	nodes []*oracle.Node
 	links []*oracle.Proxy
-	lines liner
+	lines commandGen
 	rows  []*command.Named
 	log   []string
 }
 
 func newChain(t *testing.T, names []string, seed uint64) *chain {
-	c := &chain{t: t, names: names, lines: liner{Rand: rand.New(rand.NewPCG(seed, 0))}}
+	c := &chain{t: t, names: names, lines: commandGen{Rand: rand.New(rand.NewPCG(seed, 0))}}
 	t.Cleanup(func() { t.Log(strings.Join(c.log, "\n")) })
 	upTo := min(commandsUpTo[names[0]], commandsUpTo[names[1]])
-	c.rows = weighed(func(m *command.Info) bool { return m.Flags.Has(command.Write) && m.Since < upTo })
+	c.rows = weightedDefs(func(m *command.Info) bool { return m.Flags.Has(command.Write) && m.Since < upTo })
 	for i, name := range names {
 		n := oracle.NodeAt(t, startByName(t, name))
 		n.Must("CONFIG SET repl-diskless-sync-delay 0")
@@ -132,15 +132,15 @@ func (c *chain) write(n int) {
 // extreme are numbers that overflow in some versions: 8.0 takes LSET of 4294967296 for that of 0.
 var extreme = regexp.MustCompile(`^[-#]?(\d{14,}|42949672\d\d|21474836\d\d)$`)
 
-// untold reports whether a real server may make a key for a line that fails, of which no replica hears.
-func untold(line []string) bool {
+// createsUnreplicatedKey reports whether a real server may make a key for a line that fails, of which no replica hears.
+func createsUnreplicatedKey(line []string) bool {
 	infinite := func(w string) bool { return strings.Contains(strings.ToLower(w), "inf") }
-	return line[0] == "bitfield" && has(line, "FAIL") || line[0] == "hincrbyfloat" && slices.ContainsFunc(line, infinite)
+	return line[0] == "bitfield" && hasArg(line, "FAIL") || line[0] == "hincrbyfloat" && slices.ContainsFunc(line, infinite)
 }
 
 // send leaves out what a real server passes on as it is, though two servers may not do the same for it.
 func (c *chain) send(line ...string) {
-	if c.names[0] != "reside" && (unlike(line) != "" || unequal(line) != "" || distant(line) != "" || slices.ContainsFunc(line, extreme.MatchString) || untold(line)) {
+	if c.names[0] != "reside" && (skipReason(line) != "" || mixedScoreLexKey(line) != "" || storeDistKey(line) != "" || slices.ContainsFunc(line, extreme.MatchString) || createsUnreplicatedKey(line)) {
 		return
 	}
 	if c.names[0] == "redis-8.0" && strings.HasPrefix(line[0], "flush") { // a replica of 8.0 that is cut off while it waits for one forgets its place
@@ -152,8 +152,8 @@ func (c *chain) send(line ...string) {
 	}
 }
 
-// cut cuts one of the links while there are writes, and waits until all have these.
-func (c *chain) cut() {
+// breakLink cuts one of the links while there are writes, and waits until all have these.
+func (c *chain) breakLink() {
 	link := pick(&c.lines, c.links)
 	before := link.Cuts()
 	link.CutAfter(c.lines.IntN(4000))

@@ -20,8 +20,8 @@ func TestDecodeEncodeDecode(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	decoded := map[string]int{}
 	try := func(line []string) {
-		n, words := found(table, line)
-		if n != nil && n.Spec.CheckArity(len(line)) && stable(t, n, words) {
+		n, words := findCommand(table, line)
+		if n != nil && n.Spec.CheckArity(len(line)) && checkRoundTrip(t, n, words) {
 			decoded[n.Meta().Name]++
 		}
 	}
@@ -36,7 +36,7 @@ func TestDecodeEncodeDecode(t *testing.T) {
 			}
 		}
 	}
-	l := liner{Rand: rand.New(rand.NewPCG(1, 2))}
+	l := commandGen{Rand: rand.New(rand.NewPCG(1, 2))}
 	for _, n := range table.All() {
 		for range 300 {
 			try(l.make(n))
@@ -47,8 +47,8 @@ func TestDecodeEncodeDecode(t *testing.T) {
 	}
 }
 
-// found is the row of a line and the words behind its name.
-func found(table *command.Table, line []string) (*command.Named, [][]byte) {
+// findCommand is the row of a line and the words behind its name.
+func findCommand(table *command.Table, line []string) (*command.Named, [][]byte) {
 	if len(line) == 0 {
 		return nil, nil
 	}
@@ -66,11 +66,11 @@ func found(table *command.Table, line []string) (*command.Named, [][]byte) {
 	return n, words
 }
 
-// stable decodes the words, encodes, decodes again and compares. It reports whether
+// checkRoundTrip decodes the words, encodes, decodes again and compares. It reports whether
 // the words decode at all.
-func stable(t *testing.T, n *command.Named, words [][]byte) bool {
+func checkRoundTrip(t *testing.T, n *command.Named, words [][]byte) bool {
 	first, second := n.NewCall(), n.NewCall()
-	if first.Decode(new(arg.Walker), words, 0) != nil || spoilt(first) {
+	if first.Decode(new(arg.Walker), words, 0) != nil || hasArgErr(first) {
 		return false
 	}
 	again := command.Encode(new(arg.Walker), first)
@@ -79,8 +79,8 @@ func stable(t *testing.T, n *command.Named, words [][]byte) bool {
 	return true
 }
 
-// spoilt reports whether the arguments hold an error for the op to return.
-func spoilt(c command.Call) bool {
+// hasArgErr reports whether the arguments hold an error for the op to return.
+func hasArgErr(c command.Call) bool {
 	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("argErr")
 	return bad.IsValid() && !bad.IsNil()
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-func TestAFloodEndsWithItsLastWord(t *testing.T) {
+func TestRateLimitLogsLastRecord(t *testing.T) {
 	for _, end := range []func(*Log){(*Log).Close, func(*Log) { time.Sleep(period); synctest.Wait() }} {
 		synctest.Test(t, func(t *testing.T) {
 			var h oracle.Heard
@@ -35,7 +35,7 @@ func TestAFloodEndsWithItsLastWord(t *testing.T) {
 	}
 }
 
-func TestAHandlerThatHangsHoldsUpNobody(t *testing.T) {
+func TestBlockedHandlerDoesNotBlockEmit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
 		l := New(slog.New(slog.NewTextHandler(w, nil)), 0)
@@ -53,7 +53,7 @@ func TestAHandlerThatHangsHoldsUpNobody(t *testing.T) {
 	})
 }
 
-func TestCauseShowsOnlyWhatIsKnown(t *testing.T) {
+func TestCauseWithholdsUnknownErrors(t *testing.T) {
 	known := errors.New("known")
 	l := New(slog.Default(), 0, known)
 	for want, err := range map[string]error{

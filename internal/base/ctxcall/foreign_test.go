@@ -44,8 +44,8 @@ func TestWait(t *testing.T) {
 	}
 }
 
-// TestACallThatDoesNotReturn is over all the same, and its panic comes to who has waited.
-func TestACallThatDoesNotReturn(t *testing.T) {
+// TestDoPropagatesGoexitAndPanic is over all the same, and its panic comes to who has waited.
+func TestDoPropagatesGoexitAndPanic(t *testing.T) {
 	require.ErrorIs(t, Do(t.Context(), func() error {
 		runtime.Goexit()
 		return nil
@@ -53,7 +53,7 @@ func TestACallThatDoesNotReturn(t *testing.T) {
 	defer func() {
 		p := recover().(*PanicError)
 		require.ErrorIs(t, p, errOwn)
-		require.Contains(t, p.Error(), "TestACallThatDoesNotReturn")
+		require.Contains(t, p.Error(), "TestDoPropagatesGoexitAndPanic")
 	}()
 	_ = Do(t.Context(), func() error { panic(errOwn) })
 }
@@ -66,8 +66,8 @@ func TestReaderReadsAll(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-// TestReaderEndsWithItsContext, and does not use the buffer any more that a Read has.
-func TestReaderEndsWithItsContext(t *testing.T) {
+// TestReaderStopsWhenContextDone, and does not use the buffer any more that a Read has.
+func TestReaderStopsWhenContextDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

@@ -31,8 +31,8 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestAppendLeavesWhatIsThere before the words and their bytes.
-func TestAppendLeavesWhatIsThere(t *testing.T) {
+// TestAppendPreservesPrefix before the words and their bytes.
+func TestAppendPreservesPrefix(t *testing.T) {
 	list, room, ok := Append([][]byte{[]byte("GET")}, []byte("room"), []byte(`a "b c"`))
 	require.True(t, ok)
 	require.Equal(t, "roomab c", string(room))

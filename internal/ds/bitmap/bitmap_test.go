@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAsByteByByte tries every short length and a long one, at odd addresses, with vectors and
+// TestOpsMatchBytewiseReference tries every short length and a long one, at odd addresses, with vectors and
 // without. What is around the string stays as it is.
-func TestAsByteByByte(t *testing.T) {
+func TestOpsMatchBytewiseReference(t *testing.T) {
 	r, lengths := rand.NewChaCha8([32]byte{}), []int{600_001}
 	for n := range 300 {
 		lengths = append(lengths, n)

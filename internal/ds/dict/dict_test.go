@@ -175,7 +175,7 @@ func checkSegments(t *testing.T, d *Dict) {
 	}
 }
 
-func TestDictIsAMap(t *testing.T) {
+func TestDictMatchesMap(t *testing.T) {
 	for i, l := range layouts {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for seed := range uint64(40) {
@@ -201,10 +201,10 @@ func FuzzDict(f *testing.F) {
 
 func name(i int) []byte { return binary.BigEndian.AppendUint32([]byte("key"), uint32(i)) }
 
-// TestManyComeAndGo lets a dict grow over many segments, and most of it go.
-// TestTagsThatBeginAlike fills words with tags that no split parts: memory stays in
+// TestGrowAndShrink lets a dict grow over many segments, and most of it go.
+// TestTagsWithCommonPrefix fills words with tags that no split parts: memory stays in
 // proportion, and all are found.
-func TestTagsThatBeginAlike(t *testing.T) {
+func TestTagsWithCommonPrefix(t *testing.T) {
 	for _, same := range []int{16, 20, 24, 32} {
 		var x Index
 		for i := range uint64(8000) {
@@ -230,7 +230,7 @@ func TestTagsThatBeginAlike(t *testing.T) {
 	}
 }
 
-func TestManyComeAndGo(t *testing.T) {
+func TestGrowAndShrink(t *testing.T) {
 	const n = 60_000
 	d, w := &Dict{Layout: Layout{Values: true, Meta: 1}}, twin{}
 	for i := range n {
@@ -312,8 +312,8 @@ func TestGrowthHasNoPause(t *testing.T) {
 	require.Less(t, slices.Max(least), time.Millisecond)
 }
 
-// TestMeetIsACommonPart compares dicts of many sizes with what lookups say.
-func TestMeetIsACommonPart(t *testing.T) {
+// TestJoin compares dicts of many sizes with what lookups say.
+func TestJoin(t *testing.T) {
 	for _, hash := range []func([]byte) uint64{Hash, clash, crowd} {
 		for _, size := range []struct{ a, b, shared int }{{0, 5, 0}, {5, 0, 0}, {1, 1, 1}, {10, 700, 4}, {700, 10, 4}, {300, 300, 100}, {9000, 20_000, 5000}} {
 			if hash(name(1)) != Hash(name(1)) && size.a > 1000 {
@@ -390,7 +390,7 @@ func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 	return s.Dict.Scan(cursor, func(name, _, _ []byte) { emit(slices.Clone(name)) })
 }
 
-func TestScanKeeps(t *testing.T) {
+func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return new(scanned) })
 }
 
@@ -413,9 +413,9 @@ func TestPickIsUniform(t *testing.T) {
 	}
 }
 
-// TestWhatChangesNothingMovesNothing puts a key that is there into a dict whose heap
+// TestNoOpPutDoesNotCompact puts a key that is there into a dict whose heap
 // should move: its owner would not learn that the memory is another.
-func TestWhatChangesNothingMovesNothing(t *testing.T) {
+func TestNoOpPutDoesNotCompact(t *testing.T) {
 	var d Dict
 	key := func(i int) []byte { return fmt.Appendf(nil, "member-%0100d", i) }
 	const n = 30_000
@@ -436,9 +436,9 @@ func TestWhatChangesNothingMovesNothing(t *testing.T) {
 	require.Less(t, d.Bytes(), before)
 }
 
-// TestTagsThatComeInOrder: a dict is filled in the order in which one of 8 million is scanned, so for long all
+// TestInsertTagsInOrder: a dict is filled in the order in which one of 8 million is scanned, so for long all
 // its tags begin alike. Words find room, and a search does not go through all that stand before them.
-func TestTagsThatComeInOrder(t *testing.T) {
+func TestInsertTagsInOrder(t *testing.T) {
 	const n, step = 1 << 17, 1 << 9
 	fill := func(tagOf func(i uint32) uint32) time.Duration {
 		var x Index

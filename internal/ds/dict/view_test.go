@@ -9,10 +9,10 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// TestViewsFindWhatWordsDo holds a view that is made anew when Viewed says so to the words
+// TestViewMatchesIndex holds a view that is made anew when Viewed says so to the words
 // themselves, while these come and go. Few tags make many of them begin alike, so that some
 // words find no room.
-func TestViewsFindWhatWordsDo(t *testing.T) {
+func TestViewMatchesIndex(t *testing.T) {
 	for _, tags := range []uint64{1 << 32, 1 << 16, 300} {
 		r := rand.New(rand.NewPCG(1, tags))
 		var x Index

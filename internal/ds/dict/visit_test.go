@@ -90,7 +90,7 @@ func runVisits(t *testing.T, program []byte) {
 	check(t, d, w, Hash)
 }
 
-func TestAVisitSeesTheEntriesOfItsBeginning(t *testing.T) {
+func TestVisitSeesInitialEntries(t *testing.T) {
 	dstest.Each(t, 100, 4000, runVisits)
 }
 
@@ -99,9 +99,9 @@ func FuzzVisits(f *testing.F) {
 	f.Fuzz(runVisits)
 }
 
-// TestAVisitGoesOnWhileADictGrowsAndShrinks visits a large dict, all of which is
+// TestVisitSurvivesGrowAndShrink visits a large dict, all of which is
 // written, doubled and nearly emptied meanwhile.
-func TestAVisitGoesOnWhileADictGrowsAndShrinks(t *testing.T) {
+func TestVisitSurvivesGrowAndShrink(t *testing.T) {
 	const n = 20_000
 	key := func(i int) []byte { return fmt.Appendf(nil, "key:%d", i) }
 	d, w := &Dict{Layout: Layout{Values: true}}, twin{}

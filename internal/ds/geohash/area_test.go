@@ -18,9 +18,9 @@ func TestValid(t *testing.T) {
 // TestNarrow: what is left out of an area is farther away than was said, and most of that is.
 func TestNarrow(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	list := places(r, 2000)
+	list := randomPoints(r, 2000)
 	far, left := 0, 0
-	for _, center := range places(r, 300) {
+	for _, center := range randomPoints(r, 300) {
 		a, _ := anyArea(r, center)
 		narrow, radius := a, r.Float64()*1e6
 		narrow.Narrow(radius)
@@ -43,8 +43,8 @@ func TestNarrow(t *testing.T) {
 	require.Less(t, left, far/4)
 }
 
-// TestCircleOfNothing: a place is in the area that is no larger than it.
-func TestCircleOfNothing(t *testing.T) {
+// TestZeroRadiusCircle: a place is in the area that is no larger than it.
+func TestZeroRadiusCircle(t *testing.T) {
 	p := geohash.Point{Lon: 13.4, Lat: 52.5}
 	score := p.Score()
 	a := geohash.Circle(geohash.At(score), 0, 1)

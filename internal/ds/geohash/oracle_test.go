@@ -16,15 +16,15 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// place is a member of the set that both sides have.
-type place struct {
+// location is a member of the set that both sides have.
+type location struct {
 	name  string
 	score float64
 }
 
-// places are random ones, many of them near the poles, the 180th meridian or each other, and
+// randomPoints are random ones, many of them near the poles, the 180th meridian or each other, and
 // some on the edges of the map.
-func places(r *rand.Rand, n int) (list []geohash.Point) {
+func randomPoints(r *rand.Rand, n int) (list []geohash.Point) {
 	for _, lon := range []float64{-180, 0, 180} {
 		for _, lat := range []float64{-geohash.MaxLat, 0, geohash.MaxLat} {
 			list = append(list, geohash.Point{Lon: lon, Lat: lat})
@@ -48,13 +48,13 @@ func places(r *rand.Rand, n int) (list []geohash.Point) {
 func text(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
 
 // fill stores random places in a real server.
-func fill(t *testing.T, c *oracle.Client, r *rand.Rand, n int) (list []place) {
-	for i, p := range places(r, n) {
+func fill(t *testing.T, c *oracle.Client, r *rand.Rand, n int) (list []location) {
+	for i, p := range randomPoints(r, n) {
 		name := fmt.Sprint("p", i)
 		v, err := c.Do("GEOADD", "k", text(p.Lon), text(p.Lat), name)
 		require.NoError(t, err)
 		require.Equal(t, ":1", v.String())
-		list = append(list, place{name, p.Score()})
+		list = append(list, location{name, p.Score()})
 	}
 	return list
 }
@@ -79,8 +79,8 @@ func position(t *testing.T, v oracle.Value) geohash.Point {
 	return geohash.Point{Lon: number(t, at[0].Text), Lat: number(t, at[1].Text)}
 }
 
-// shown is a place as Redis shows it, with 17 digits behind the point.
-func shown(p geohash.Point) geohash.Point {
+// rounded is a place as Redis shows it, with 17 digits behind the point.
+func rounded(p geohash.Point) geohash.Point {
 	cut := func(f float64) float64 {
 		f, _ = strconv.ParseFloat(strconv.FormatFloat(f, 'f', 17, 64), 64)
 		return f
@@ -88,8 +88,8 @@ func shown(p geohash.Point) geohash.Point {
 	return geohash.Point{Lon: cut(p.Lon), Lat: cut(p.Lat)}
 }
 
-// TestPlacesAreRedis holds scores, positions, geohashes and distances to a real server.
-func TestPlacesAreRedis(t *testing.T) {
+// TestPointsMatchRedis holds scores, positions, geohashes and distances to a real server.
+func TestPointsMatchRedis(t *testing.T) {
 	c, r := startOracle(t)
 	list := fill(t, c, r, 2000)
 	for i, p := range list {
@@ -98,7 +98,7 @@ func TestPlacesAreRedis(t *testing.T) {
 		require.Equal(t, number(t, v.Text), p.score, p.name)
 		v, err = c.Do("GEOPOS", "k", p.name)
 		require.NoError(t, err)
-		require.Equal(t, position(t, v), shown(geohash.At(p.score)), p.name)
+		require.Equal(t, position(t, v), rounded(geohash.At(p.score)), p.name)
 		v, err = c.Do("GEOHASH", "k", p.name)
 		require.NoError(t, err)
 		hash := geohash.Text(p.score)
@@ -110,18 +110,18 @@ func TestPlacesAreRedis(t *testing.T) {
 	}
 }
 
-// near is how far a distance may be from Redis's, as a part of it: C's library rounds the
+// tolerance is how far a distance may be from Redis's, as a part of it: C's library rounds the
 // last digit of a sine the wrong way at times, and that counts the more the farther two places
 // are, up to the other side of the earth.
-func near(meters float64) float64 {
+func tolerance(meters float64) float64 {
 	half := meters / 2 / 6372797.560856
 	return 2e-15 + 1e-15*math.Abs(math.Tan(half))/half
 }
 
-// TestDistancesAreRedis: Redis can store distances, with every digit.
-func TestDistancesAreRedis(t *testing.T) {
+// TestDistancesMatchRedis: Redis can store distances, with every digit.
+func TestDistancesMatchRedis(t *testing.T) {
 	c, r := startOracle(t)
-	list, centers := fill(t, c, r, 2000), places(r, 15)
+	list, centers := fill(t, c, r, 2000), randomPoints(r, 15)
 	same := 0
 	for _, center := range centers {
 		_, err := c.Do("GEORADIUS", "k", text(center.Lon), text(center.Lat), "30000000", "m", "STOREDIST", "far")
@@ -135,7 +135,7 @@ func TestDistancesAreRedis(t *testing.T) {
 		for _, p := range list {
 			meters := geohash.Distance(center, geohash.At(p.score))
 			if want, ok := far[p.name]; ok && want != meters {
-				require.InEpsilon(t, want, meters, near(want), "%s from %v", p.name, center)
+				require.InEpsilon(t, want, meters, tolerance(want), "%s from %v", p.name, center)
 			} else {
 				same++
 			}
@@ -158,8 +158,8 @@ func anyArea(r *rand.Rand, center geohash.Point) (a geohash.Area, words []string
 	return geohash.Circle(center, radius, meters), []string{"BYRADIUS", text(radius), unit}
 }
 
-// found are the members in an area, as a search through the ranges meets them.
-func found(list []place, a geohash.Area) (names []string) {
+// search are the members in an area, as a search through the ranges meets them.
+func search(list []location, a geohash.Area) (names []string) {
 	for _, part := range a.AppendRanges(nil) {
 		for _, p := range list {
 			if _, _, in := a.Find(p.score); in && part.From <= p.score && p.score < part.To {
@@ -170,15 +170,15 @@ func found(list []place, a geohash.Area) (names []string) {
 	return names
 }
 
-// TestAreasAreRedis: a search finds what a real server's finds, in the same order.
-func TestAreasAreRedis(t *testing.T) {
+// TestAreasMatchRedis: a search finds what a real server's finds, in the same order.
+func TestAreasMatchRedis(t *testing.T) {
 	c, r := startOracle(t)
 	list := fill(t, c, r, 2000)
-	slices.SortFunc(list, func(a, b place) int {
+	slices.SortFunc(list, func(a, b location) int {
 		return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.name, b.name))
 	})
 	some := 0
-	for _, center := range places(r, 1500) {
+	for _, center := range randomPoints(r, 1500) {
 		a, words := anyArea(r, center)
 		line := append([]string{"GEOSEARCH", "k", "FROMLONLAT", text(center.Lon), text(center.Lat)}, words...)
 		v, err := c.Do(line...)
@@ -187,7 +187,7 @@ func TestAreasAreRedis(t *testing.T) {
 		for _, kid := range v.Kids {
 			want = append(want, kid.Text)
 		}
-		require.Equal(t, want, found(list, a), line)
+		require.Equal(t, want, search(list, a), line)
 		if len(want) > 0 {
 			some++
 		}
@@ -195,14 +195,14 @@ func TestAreasAreRedis(t *testing.T) {
 	require.Greater(t, some, 500)
 }
 
-// TestScoresThatAreNoPlaces: a sorted set may have any score, and each means some place.
-func TestScoresThatAreNoPlaces(t *testing.T) {
+// TestOutOfRangeScores: a sorted set may have any score, and each means some place.
+func TestOutOfRangeScores(t *testing.T) {
 	c, _ := startOracle(t)
 	for _, score := range []float64{-1, 0.5, -0.5, 1 << 52, 1 << 53, 1 << 54, 1 << 62, 1 << 63, 1 << 64, 1.5e19, -1 << 63, -1e19, 1e300, -1e300, math.Inf(1), math.Inf(-1), 123456789} {
 		_, err := c.Do("ZADD", "odd", text(score), "m")
 		require.NoError(t, err)
 		v, err := c.Do("GEOPOS", "odd", "m")
 		require.NoError(t, err)
-		require.Equal(t, position(t, v), shown(geohash.At(score)), score)
+		require.Equal(t, position(t, v), rounded(geohash.At(score)), score)
 	}
 }

@@ -163,7 +163,7 @@ func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 	return s.Hash.Scan(cursor, func(f, _ []byte) { emit(f) })
 }
 
-func TestScanKeeps(t *testing.T) {
+func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return scanned{new(Hash)} })
 }
 

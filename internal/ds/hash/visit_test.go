@@ -9,24 +9,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fielded is a field's value and deadline.
-type fielded struct {
+// fieldState is a field's value and deadline.
+type fieldState struct {
 	value string
 	at    int64
 }
 
-func contents(h *Hash) map[string]fielded {
-	all := map[string]fielded{}
+func contents(h *Hash) map[string]fieldState {
+	all := map[string]fieldState{}
 	h.Each(func(f, v []byte) bool {
-		all[string(f)] = fielded{string(v), h.Deadline(f)}
+		all[string(f)] = fieldState{string(v), h.Deadline(f)}
 		return true
 	})
 	return all
 }
 
-// TestAVisitSeesTheDeadlinesOfItsBeginning changes values and deadlines of fields, and
+// TestVisitSeesInitialDeadlines changes values and deadlines of fields, and
 // which there are, while a visit reads some at a time.
-func TestAVisitSeesTheDeadlinesOfItsBeginning(t *testing.T) {
+func TestVisitSeesInitialDeadlines(t *testing.T) {
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		h, lim := new(Hash), Limits{Packed: 4, MaxSize: 64}
@@ -50,7 +50,7 @@ func TestAVisitSeesTheDeadlinesOfItsBeginning(t *testing.T) {
 			change()
 		}
 		for round := range 4 {
-			want, got := contents(h), map[string]fielded{}
+			want, got := contents(h), map[string]fieldState{}
 			fixed := round == 3
 			v := h.Visit(fixed)
 			if fixed {
@@ -65,7 +65,7 @@ func TestAVisitSeesTheDeadlinesOfItsBeginning(t *testing.T) {
 				if r.IntN(2) == 0 {
 					change() // before they are handed on
 				}
-				v.Each(func(f, value []byte, at int64) { got[string(f)] = fielded{string(value), at} })
+				v.Each(func(f, value []byte, at int64) { got[string(f)] = fieldState{string(value), at} })
 			}
 			v.Close()
 			require.Equal(t, want, got, "seed %d", seed)
@@ -74,8 +74,8 @@ func TestAVisitSeesTheDeadlinesOfItsBeginning(t *testing.T) {
 	}
 }
 
-// TestAVisitTakesNoMemoryForAllDeadlines but for those that it reads.
-func TestAVisitTakesNoMemoryForAllDeadlines(t *testing.T) {
+// TestVisitDoesNotCopyAllDeadlines but for those that it reads.
+func TestVisitDoesNotCopyAllDeadlines(t *testing.T) {
 	h := new(Hash)
 	for i := range 20_000 {
 		f := fmt.Appendf(nil, "field:%d", i)

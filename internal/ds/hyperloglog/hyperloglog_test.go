@@ -35,8 +35,8 @@ func (m *model) requireSame(t *testing.T, s Sketch) {
 	}
 }
 
-// TestSketchHasItsRegisters adds elements to sketches that become dense sooner or later.
-func TestSketchHasItsRegisters(t *testing.T) {
+// TestSketchMatchesModel adds elements to sketches that become dense sooner or later.
+func TestSketchMatchesModel(t *testing.T) {
 	for _, limit := range []int{0, 50, 500, DefaultLimit, 20_000} {
 		s, m := New(), new(model)
 		for i := range 20_000 {
@@ -56,9 +56,9 @@ func TestSketchHasItsRegisters(t *testing.T) {
 	}
 }
 
-// TestEqualNeighboursAreOneRun sets registers to few ranks, so that there is much to split
+// TestSparseMergesEqualRuns sets registers to few ranks, so that there is much to split
 // and to join.
-func TestEqualNeighboursAreOneRun(t *testing.T) {
+func TestSparseMergesEqualRuns(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	s, m := New(), new(model)
 	for range 2000 {
