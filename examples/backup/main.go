@@ -102,11 +102,11 @@ func (o *options) flags(command string) {
 		o.set.StringVar(&o.output, "o", "", "`file` to write")
 	case "past":
 		o.set.StringVar(&o.output, "o", "", "`file` to write")
-		o.set.StringVar(&o.archive, "archive", "", "`directory` with older parts of the log")
+		o.set.StringVar(&o.archive, "archive", "", "`directory` with archived log segments")
 		o.set.StringVar(&o.base, "base", "", "backup `file` to start from; by default a snapshot of the store")
-		o.set.Int64Var(&o.position, "position", 0, "the `number` of the last transaction that is wanted")
-		o.set.StringVar(&o.time, "time", "", "the `time` after which nothing is wanted, as 2026-11-29T12:00:00Z")
+		o.set.Int64Var(&o.position, "position", 0, "the `number` of the last transaction to include")
+		o.set.StringVar(&o.time, "time", "", "include transactions up to this `time`, such as 2026-11-29T12:00:00Z")
 	case "log":
-		o.set.Int64Var(&o.after, "after", 0, "`position` behind which records are shown")
+		o.set.Int64Var(&o.after, "after", 0, "show only records after this `position`")
 	}
 }

@@ -123,7 +123,7 @@ func (l *Log) Begin(history string, position int64) error {
 }
 
 // errNotBegun is returned when the log is used before Begin, or after a failed Append or Close.
-var errNotBegun = errors.New("blobs: the log has not begun")
+var errNotBegun = errors.New("blobs: log is not open for writing: call Begin first")
 
 // Append writes records as one object. After an error the caller must call Begin again.
 func (l *Log) Append(records []persist.Record) error {

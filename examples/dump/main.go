@@ -69,11 +69,11 @@ func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) e
 func flags(command string, o *dump.Options) *flag.FlagSet {
 	set := flag.NewFlagSet(command, flag.ContinueOnError)
 	set.SetOutput(o.Err)
-	set.StringVar(&o.Match, "match", "", "a `pattern` of keys, as KEYS takes it; others are left out")
-	set.StringVar(&o.Type, "type", "", "the `type` of values; others are left out")
-	set.BoolVar(&o.Skip, "skip", false, "leave out what Reside does not have, such as values of modules, instead of failing")
-	set.StringVar(&o.As, "as", "", "the `form` to convert to: rdb, jsonl, json or backup; by default the name of the file says it")
-	set.IntVar(&o.Databases, "databases", 0, "how many databases there are; if 0, as many as a file needs, and 16 at least")
-	set.IntVar(&o.Top, "top", 10, "how many of the biggest keys a summary shows")
+	set.StringVar(&o.Match, "match", "", "select only keys that match this glob `pattern`")
+	set.StringVar(&o.Type, "type", "", "select only keys of this `type`")
+	set.BoolVar(&o.Skip, "skip", false, "skip unsupported data, such as module values, instead of failing")
+	set.StringVar(&o.As, "as", "", "output `format`: rdb, jsonl, json or backup; by default the file extension decides")
+	set.IntVar(&o.Databases, "databases", 0, "number of databases; 0 means as many as the file needs, but at least 16")
+	set.IntVar(&o.Top, "top", 10, "number of biggest keys to show in a summary")
 	return set
 }

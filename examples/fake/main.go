@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	addr := flag.String("addr", "", "`host:port` of a Redis; a store in this process without one")
+	addr := flag.String("addr", "", "`host:port` of a Redis server; by default an in-process store is used")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := runOn(ctx, *addr, os.Stdout)

@@ -26,7 +26,7 @@ import (
 
 func main() {
 	addr := flag.String("addr", "localhost:6379", "`host:port` of the server")
-	key := flag.String("key", "leaderboard", "`name` of a sorted set there")
+	key := flag.String("key", "leaderboard", "`name` of a sorted set on the server")
 	flag.Parse()
 	if err := run(context.Background(), *addr, os.Getenv("REDISCLI_AUTH"), *key, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "livecopy:", err)

@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	dir := flag.String("dir", "", "`directory` that the orders are kept in, made if need be; in memory only if empty")
+	dir := flag.String("dir", "", "`directory` for the orders, created if needed; in memory if empty")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := runIn(ctx, *dir, os.Stdout)

@@ -74,12 +74,12 @@ func (p *Pipeline) Work(ctx context.Context, worker string) error {
 	return nil
 }
 
-var errTaken = errors.New("another worker has it")
+var errTaken = errors.New("order was claimed by another worker")
 
 // handle processes an order. It records the sale and acknowledges the message in one transaction.
 func (p *Pipeline) handle(ctx context.Context, order types.Message[Order]) error {
 	if order.V.Pieces <= 0 {
-		return fmt.Errorf("nobody can pack %d pieces", order.V.Pieces)
+		return fmt.Errorf("invalid number of pieces: %d", order.V.Pieces)
 	}
 	if err := pause(ctx, workTime); err != nil {
 		return err

@@ -54,7 +54,7 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 		}
 	}
 	if lines.Err() == bufio.ErrTooLong {
-		return fmt.Errorf("line %d: it is too long", n)
+		return fmt.Errorf("line %d: line too long", n)
 	}
 	return lines.Err()
 }
@@ -63,7 +63,7 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 // installed libc6:amd64 2.36-9" or "... install libc6:amd64 <none> 2.36-9".
 func (j *journal) addLine(ctx context.Context, words []string) error {
 	if len(words) < 4 || len(words) > 6 {
-		return fmt.Errorf("it has %d words, and not 4 to 6", len(words))
+		return fmt.Errorf("got %d words, want 4 to 6", len(words))
 	}
 	at, err := time.Parse(time.DateTime, words[0]+" "+words[1])
 	if err != nil {
@@ -72,7 +72,7 @@ func (j *journal) addLine(ctx context.Context, words []string) error {
 	action, rest := words[2], words[3:]
 	if action == "status" {
 		if len(rest) < 2 {
-			return errors.New("it ends before the name of the package")
+			return errors.New("missing package name")
 		}
 		action, rest = rest[0], rest[1:]
 	}

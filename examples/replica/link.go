@@ -140,7 +140,7 @@ func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 	}
 }
 
-var errNoSnapshot = errors.New("no snapshot has begun")
+var errNoSnapshot = errors.New("no snapshot in progress")
 
 // serve applies one request to f. *w is the snapshot in progress, or nil.
 func serve(ctx context.Context, f replicate.Follower, w *persist.SnapshotWriter, r request) (at replicate.State, err error) {
@@ -166,5 +166,5 @@ func serve(ctx context.Context, f replicate.Follower, w *persist.SnapshotWriter,
 	case "abort":
 		return at, (*w).Abort()
 	}
-	return at, fmt.Errorf("there is no call %q", r.Call)
+	return at, fmt.Errorf("unknown call %q", r.Call)
 }

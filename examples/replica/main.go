@@ -55,7 +55,7 @@ func demo(ctx context.Context, out io.Writer, primary, follower *store.Store) er
 		fmt.Fprintf(out, "the follower has %d visits, by %s\n", n, page)
 	}
 	if err := types.NewCounter(follower, "visits").Set(ctx, 0); !errors.Is(err, store.ErrReplica) {
-		return fmt.Errorf("a follower took a write: %w", err)
+		return fmt.Errorf("write to a follower did not fail with ErrReplica: %w", err)
 	}
 	if err := follower.Promote(ctx); err != nil {
 		return err

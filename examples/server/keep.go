@@ -20,16 +20,16 @@ type persistFlags struct {
 
 // define defines the persistence flags in f. All except -dir store their values in d.
 func (k *persistFlags) define(f *flag.FlagSet, d *store.Durability) {
-	f.StringVar(&k.dir, "dir", "", "`directory` that the store is kept in, made if need be; in memory only if empty")
+	f.StringVar(&k.dir, "dir", "", "data `directory`, created if needed; the store is in memory if empty")
 	needsDir := func(name, usage string, set func(string) error) {
 		f.Func(name, usage, func(s string) error {
 			k.needDir = true
 			return set(s)
 		})
 	}
-	needsDir("appendonly", "whether every write goes to a log: `yes or no`; yes by default", func(s string) error {
+	needsDir("appendonly", "whether to log every write: `yes or no`; yes by default", func(s string) error {
 		if s != "yes" && s != "no" {
-			return errors.New("it is yes or no")
+			return errors.New("must be yes or no")
 		}
 		d.NoLog = s == "no"
 		return nil

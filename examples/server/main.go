@@ -57,32 +57,32 @@ func main() {
 // parse parses the flags in args. It exits the program if they are invalid.
 func parse(args []string) (o options) {
 	f := flag.NewFlagSet("server", flag.ExitOnError)
-	f.StringVar(&o.addr, "addr", ":6379", "`host:port` to listen on; only this machine can reach it without a host; no port if empty")
+	f.StringVar(&o.addr, "addr", ":6379", "`host:port` to listen on; loopback only if the host is omitted; no TCP port if empty")
 	f.StringVar(&o.socket, "unixsocket", "", "`path` of a UNIX socket to listen on too")
 	o.perm = resp.SocketPerm
 	f.Func("unixsocketperm", "octal `permissions` of the UNIX socket; 700 by default", func(s string) error {
 		n, err := strconv.ParseUint(s, 8, 9)
 		if err != nil {
-			return errors.New("permissions are octal, from 0 to 777")
+			return errors.New("permissions must be octal, from 0 to 777")
 		}
 		o.perm = fs.FileMode(n)
 		return nil
 	})
-	f.StringVar(&o.tls.cert, "tls-cert-file", "", "`file` with the server's certificate; with one the port speaks TLS only")
+	f.StringVar(&o.tls.cert, "tls-cert-file", "", "`file` with the server's certificate; if set, the port accepts only TLS")
 	f.StringVar(&o.tls.key, "tls-key-file", "", "`file` with the key of that certificate")
-	f.StringVar(&o.tls.ca, "tls-ca-cert-file", "", "`file` with the certificates of those who sign the clients'")
+	f.StringVar(&o.tls.ca, "tls-ca-cert-file", "", "`file` with the CA certificates that verify clients")
 	f.StringVar(&o.tls.auth, "tls-auth-clients", "yes", "whether clients need a certificate: `yes, no or optional`")
 	f.StringVar(&o.resp.Password, "requirepass", "", "`password` that clients must give")
 	f.IntVar(&o.resp.MaxClients, "maxclients", 10000, "`number` of clients that may be connected at a time")
 	f.BoolVar(&o.resp.Debug, "enable-debug-command", false, "allow the command DEBUG")
 	f.TextVar(&o.store.Eviction, "maxmemory-policy", store.NoEviction, "`policy` by which keys are evicted once maxmemory is reached")
-	f.Func("maxmemory", "limit of the `bytes` that keys take, as 100mb; none by default", func(s string) (err error) {
+	f.Func("maxmemory", "memory limit in `bytes`, such as 100mb; none by default", func(s string) (err error) {
 		o.store.MaxMemory, err = resp.ParseMemory(s)
 		return err
 	})
-	f.StringVar(&o.resp.ReplicaOf, "replicaof", "", "`host:port` of the server whose replica this one is")
-	f.StringVar(&o.resp.PrimaryUser, "masteruser", "", "`name` that this server gives to its primary")
-	f.StringVar(&o.resp.PrimaryPassword, "masterauth", "", "`password` that this server gives to its primary")
+	f.StringVar(&o.resp.ReplicaOf, "replicaof", "", "`host:port` of the primary to replicate")
+	f.StringVar(&o.resp.PrimaryUser, "masteruser", "", "user `name` for authenticating to the primary")
+	f.StringVar(&o.resp.PrimaryPassword, "masterauth", "", "`password` for authenticating to the primary")
 	f.StringVar(&o.resp.ConfigFile, "config", "", "`file` with parameters of CONFIG SET, which CONFIG REWRITE and sentinel write to")
 	o.persist.define(f, &o.store.Durability)
 	_ = f.Parse(args)

@@ -17,7 +17,7 @@ const shutdownTimeout = 5 * time.Second
 // run serves until ctx is done or a client sends SHUTDOWN.
 func run(ctx context.Context, o options, out io.Writer) (err error) {
 	if o.persist.needDir && o.persist.dir == "" {
-		return errors.New("-appendonly, -appendfsync and -save need -dir, which says where")
+		return errors.New("-appendonly, -appendfsync and -save need -dir")
 	}
 	if o.resp.TLS, err = o.tls.config(); err != nil {
 		return err
@@ -53,7 +53,7 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 // listen opens the port and the UNIX socket. The caller must close the listeners, even if there is an error.
 func listen(o options) (listeners []net.Listener, err error) {
 	if o.addr == "" && o.socket == "" {
-		return nil, errors.New("nowhere to listen: neither a port nor a UNIX socket")
+		return nil, errors.New("nowhere to listen: set a port or a UNIX socket")
 	}
 	if o.addr != "" {
 		l, err := resp.Listen(o.addr)

@@ -20,11 +20,11 @@ func (f tlsFiles) config() (*tls.Config, error) {
 	}
 	certPEM, err := readPEM(f.cert)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate: %w", err)
+		return nil, fmt.Errorf("read TLS certificate: %w", err)
 	}
 	keyPEM, err := readPEM(f.key)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate's key: %w", err)
+		return nil, fmt.Errorf("read TLS key: %w", err)
 	}
 	cert, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
@@ -39,7 +39,7 @@ func (f tlsFiles) config() (*tls.Config, error) {
 	case "optional":
 		c.ClientAuth = tls.VerifyClientCertIfGiven
 	default:
-		return nil, fmt.Errorf("-tls-auth-clients is yes, no or optional, not %q", f.auth)
+		return nil, fmt.Errorf("-tls-auth-clients must be yes, no or optional, not %q", f.auth)
 	}
 	c.ClientCAs, err = readCAs(f.ca)
 	return c, err
@@ -48,7 +48,7 @@ func (f tlsFiles) config() (*tls.Config, error) {
 // readCAs reads the certificates of the authorities that sign client certificates.
 func readCAs(name string) (*x509.CertPool, error) {
 	if name == "" {
-		return nil, errors.New("to check clients -tls-ca-cert-file is needed; -tls-auth-clients no lets in all of them")
+		return nil, errors.New("verifying client certificates requires -tls-ca-cert-file; set it, or use -tls-auth-clients no")
 	}
 	text, err := readPEM(name)
 	if err != nil {

@@ -74,9 +74,9 @@ func Check(sources ...Source) error {
 		id := [2]string{s.label, s.name}
 		switch {
 		case s.label == "":
-			return errors.New("metrics: a source was not made by Store or Cache")
+			return errors.New("metrics: source was not created by metrics.Store or metrics.Cache")
 		case s.name == "" || !utf8.ValidString(s.name):
-			return fmt.Errorf("metrics: a %s needs a name in UTF-8, and has %q", s.label, s.name)
+			return fmt.Errorf("metrics: invalid %s name %q: must be non-empty UTF-8", s.label, s.name)
 		case s.isNil:
 			return fmt.Errorf("metrics: the %s %q is nil", s.label, s.name)
 		case seen[id]:

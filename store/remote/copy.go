@@ -176,7 +176,7 @@ func (c *copier) copyKeysOf(ctx context.Context, s *store.Store) error {
 func (c *copier) copyKeys(ctx context.Context, names []string) error {
 	err := inParallel(names, func(name string) error {
 		if err := c.copyKey(ctx, name); err != nil {
-			return fmt.Errorf("remote: the key %q cannot be copied: %w", name, err)
+			return fmt.Errorf("remote: copy key %q: %w", name, err)
 		}
 		return nil
 	})

@@ -21,7 +21,7 @@ func writes(q *command.Request) bool {
 func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
 	for _, k := range q.Keys {
 		if k.DB != q.DB {
-			return reply.Value{}, fmt.Errorf("%w: a server takes keys of one database in a call", store.ErrRemote)
+			return reply.Value{}, fmt.Errorf("%w: all keys of a call must be in the same database", store.ErrRemote)
 		}
 	}
 	if s.near != nil && q.Info.Flags.Has(command.Write) {

@@ -90,7 +90,7 @@ func (o *Options) setParameter(name, value string) error {
 	case "db":
 		db, err := strconv.Atoi(value)
 		if err != nil || db < 0 {
-			return errors.New("the database must be a number from 0")
+			return errors.New("the database must be a non-negative integer")
 		}
 		return setOnce(&o.Database, db, "Database")
 	case "timeout":
@@ -113,7 +113,7 @@ func (o *Options) setParameter(name, value string) error {
 func setOnce[T comparable](option *T, value T, name string) error {
 	var zero T
 	if value != zero && *option != zero && *option != value {
-		return fmt.Errorf("it contradicts Options.%s", name)
+		return fmt.Errorf("it conflicts with Options.%s", name)
 	}
 	*option = cmp.Or(value, *option)
 	return nil

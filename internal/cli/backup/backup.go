@@ -35,7 +35,7 @@ type Source struct {
 // ParsePoint returns the recovery point for a position or for the time when. Exactly one of them must be set.
 func ParsePoint(position int64, when string) (p store.Point, err error) {
 	if position < 0 || (position == 0) == (when == "") {
-		return p, console.UsageError("either -position, from 1 on, or -time says which point is wanted")
+		return p, console.UsageError("specify exactly one of -position (1 or greater) and -time")
 	}
 	if p.Position = position; when != "" {
 		p.Time, err = ParseTime(when)
@@ -50,7 +50,7 @@ func ParseTime(s string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339, strings.Replace(s, " ", "T", 1))
 	if err != nil {
-		return t, console.Usagef("%q is neither a time with its zone, as 2026-11-29T12:00:00Z, nor seconds since 1970", s)
+		return t, console.Usagef("invalid time %q: use RFC 3339, such as 2026-11-29T12:00:00Z, or Unix seconds", s)
 	}
 	return t, nil
 }

@@ -27,7 +27,7 @@ func open(c *console.Console, name string) (*file.Input, error) {
 	const begin = "RSNAP\n"
 	if got, err := in.Peek(len(begin)); string(got) != begin {
 		if err == nil || err == io.EOF {
-			err = console.AnswerError(name + " is no backup: reside convert makes one of other files")
+			err = console.AnswerError(name + " is not a Reside backup; use reside convert to create one from other formats")
 		}
 		return nil, errors.Join(err, in.Close())
 	}
@@ -80,7 +80,7 @@ func checkEmpty(dir string) error {
 	for _, f := range files {
 		own := []string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}
 		if name := f.Name(); !strings.HasPrefix(name, ".") && !slices.Contains(own, name) {
-			return fmt.Errorf("%s is not empty: it has %s", dir, name)
+			return fmt.Errorf("%s is not empty: it contains %s", dir, name)
 		}
 	}
 	return err

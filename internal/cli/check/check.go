@@ -63,7 +63,7 @@ func Fix(ctx context.Context, c *console.Console, path string, until time.Time) 
 	case until.IsZero():
 		r, err = fixStore(ctx, c, path)
 	default:
-		err = console.UsageError("--until is for the data of Redis; reside past goes back in a store")
+		err = console.UsageError("--until applies only to a Redis AOF; for a Reside store use reside past")
 	}
 	return printResult(c, r, err)
 }
@@ -73,7 +73,7 @@ func printResult(c *console.Console, r Result, err error) error {
 		err = c.Print(r)
 	}
 	if err == nil && !r.OK {
-		err = console.AnswerError("it is damaged")
+		err = console.AnswerError("the data is corrupt")
 	}
 	return err
 }

@@ -44,9 +44,9 @@ func checkRedis(ctx context.Context, c *console.Console, path string, until time
 	case v.Damage != nil:
 		r.Problem = v.Damage.Error()
 	case v.Stopped != nil && v.Truncate == nil:
-		return r, fmt.Errorf("that time is in %s, and only the last file can be cut", v.Stopped.File)
+		return r, fmt.Errorf("cannot truncate at that time: it falls in %s, which is not the last file of the AOF", v.Stopped.File)
 	case !until.IsZero() && v.Time.IsZero():
-		return r, errors.New("the data has no timestamp up to then; Redis writes them with aof-timestamp-enabled")
+		return r, errors.New("the AOF has no timestamp at or before that time; Redis writes them with aof-timestamp-enabled")
 	case v.Stopped != nil:
 		r.Problem = "there are commands after " + until.UTC().Format(time.RFC3339)
 	default:
@@ -61,7 +61,7 @@ func checkRedis(ctx context.Context, c *console.Console, path string, until time
 func fixRedis(ctx context.Context, c *console.Console, path string, until time.Time) (r Result, err error) {
 	err = withPlainFile(c, path, func(plain string) error {
 		if plain != path {
-			return console.Usagef("%s is packed or a pipe, and cannot be cut: unpack it first", path)
+			return console.Usagef("cannot truncate %s, which is compressed or a pipe: save it as an uncompressed file first", path)
 		}
 		r, err = checkRedis(ctx, c, path, until)
 		return err

@@ -111,7 +111,7 @@ func (c *Config) read(name string, stdin io.Reader, depth int) error {
 	for i, text := range lines {
 		l, ok := parse(text)
 		if l.Location = fmt.Sprintf("%s:%d", name, i+1); !ok {
-			return console.Usagef("%s: its quotes do not close, or it is no text", l.Location)
+			return console.Usagef("%s: unbalanced quotes, or not a text file", l.Location)
 		}
 		if err := c.add(l, depth); err != nil {
 			return err
@@ -126,11 +126,11 @@ func (c *Config) add(l Line, depth int) error {
 	case l.Name != "dir" && l.Name != "include":
 		c.Lines = append(c.Lines, l)
 	case len(l.Args) != 1 || l.Args[0] == "" || l.Args[0] == "-":
-		return l.Invalid("it takes one path")
+		return l.Invalid("requires exactly one path")
 	case l.Name == "dir":
 		c.Dir = c.Path(l.Args[0])
 	case depth == maxDepth:
-		return l.Invalid("files include each other")
+		return l.Invalid("include cycle, or includes nested too deeply")
 	default:
 		return c.include(l, depth+1)
 	}

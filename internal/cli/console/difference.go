@@ -6,7 +6,7 @@ import (
 )
 
 // ErrDifferent is returned when a comparison has found at least one Difference.
-var ErrDifferent = AnswerError("they differ")
+var ErrDifferent = AnswerError("differences found")
 
 // The sides of a comparison.
 const (

@@ -64,7 +64,7 @@ func move(from, to string) error {
 	}
 	defer func() { _ = lock.Close() }()
 	if IsStore(to) {
-		return fmt.Errorf("%s has a store by now", to)
+		return fmt.Errorf("%s already contains a store", to)
 	}
 	entries, err := os.ReadDir(from)
 	if err != nil {

@@ -53,7 +53,7 @@ func (v *View) Verify(ctx context.Context) (r Report, err error) {
 		r.Snapshots = append(r.Snapshots, s)
 	}
 	if err != nil {
-		return r, fmt.Errorf("the newest snapshot: %w", err)
+		return r, fmt.Errorf("verify the newest snapshot: %w", err)
 	}
 	segments, err := appendlog.Verify(ctx, v, newest.About.History, newest.About.Position)
 	r.OK, r.Position = err == nil, newest.About.Position

@@ -27,11 +27,11 @@ type Options struct {
 // Check validates the options, and converts Type to lower case.
 func (o *Options) Check() error {
 	if o.Databases < 0 || o.Databases > file.MaxDatabases {
-		return console.Usagef("-databases is %d, and not between 0 and %d", o.Databases, file.MaxDatabases)
+		return console.Usagef("invalid -databases %d: must be between 0 and %d", o.Databases, file.MaxDatabases)
 	}
 	known := []store.Type{store.StringType, store.ListType, store.SetType, store.HashType, store.ZSetType, store.StreamType}
 	if o.Type = strings.ToLower(o.Type); o.Type != "" && !slices.Contains(known, store.Type(o.Type)) {
-		return console.Usagef("-type is %q, and none of %v", o.Type, known)
+		return console.Usagef("invalid -type %q: must be one of %v", o.Type, known)
 	}
 	return nil
 }

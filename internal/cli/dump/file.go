@@ -62,7 +62,7 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, store.ErrDB) || strings.Contains(err.Error(), "the store has"):
-		err = fmt.Errorf("%w (-databases says how many databases there are)", err)
+		err = fmt.Errorf("%w (set the number of databases with -databases)", err)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
@@ -78,7 +78,7 @@ func isLog(name string, in *file.Input) bool {
 }
 
 // errUnknown is returned for a file whose format is not recognized.
-var errUnknown = errors.New("it is no dump of Redis, no append-only data, no backup and no JSON")
+var errUnknown = errors.New("unknown file format: not RDB, AOF, a Reside backup or JSON")
 
 // readFile detects the format of the named file and reads it into s.
 func (o *Options) readFile(ctx context.Context, s *store.Store, name string) error {
@@ -106,7 +106,7 @@ func (o *Options) readFile(ctx context.Context, s *store.Store, name string) err
 
 // errEmpty is returned for an empty input. That usually means that the program which wrote it failed, because even
 // a store without keys produces a non-empty file.
-var errEmpty = errors.New("it is empty")
+var errEmpty = errors.New("file is empty")
 
 // readText reads JSON into s. It returns errUnknown if the input does not look like JSON.
 func (o *Options) readText(ctx context.Context, s *store.Store, in *file.Input) error {

@@ -39,7 +39,7 @@ func (o *Options) outputFormat(name string) (format, error) {
 	case "backup":
 		return o.backup, nil
 	}
-	return nil, console.Usagef("%s: there is no form %q to write: rdb is a dump of Redis, jsonl are lines of JSON, json is an array of them, and backup is one of Reside (-as says which, whatever the name is)", name, kind)
+	return nil, console.Usagef("%s: unknown output format %q: use the extension .rdb, .jsonl, .json or .backup, or choose the format with -as", name, kind)
 }
 
 func (o *Options) linesIn(f frame) format {

@@ -18,7 +18,7 @@ func (o *Options) Get(ctx context.Context, from string, db int, key string) erro
 		return err
 	}
 	defer func() { _ = s.Close() }()
-	var missing error = console.AnswerError(fmt.Sprintf("there is no key %q in database %d", key, db))
+	var missing error = console.AnswerError(fmt.Sprintf("key %q does not exist in database %d", key, db))
 	if db >= file.NumDatabases(s) {
 		return missing
 	}

@@ -85,7 +85,7 @@ func valueOf(ctx context.Context, in *store.Store, key string, l record) (any, e
 	case store.StreamType:
 		return streamOf(ctx, in, l.DB, key)
 	}
-	return nil, fmt.Errorf("the key %q has the type %s, which lines of JSON do not have", key, l.Type)
+	return nil, fmt.Errorf("cannot write key %q as JSON: unsupported type %s", key, l.Type)
 }
 
 // fieldsOf returns the sorted fields of h, each as [name, value] or [name, value, expiration time].

@@ -26,7 +26,7 @@ const (
 // resolves it by rule.
 func (o *Options) Merge(ctx context.Context, from []string, to string, rule Rule) error {
 	if !slices.Contains([]Rule{Fail, First, Last}, rule) {
-		return console.Usagef("--on-conflict is fail, first or last, not %q", rule)
+		return console.Usagef("--on-conflict must be fail, first or last, not %q", rule)
 	}
 	reading := *o
 	if to == "-" { // keep conflict messages out of the data on standard output
@@ -152,12 +152,12 @@ func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name stri
 // Fail.
 func (m *merger) finish(ctx context.Context) error {
 	if m.conflicts > 0 && m.rule == Fail {
-		return console.AnswerError(fmt.Sprintf("%d conflicts, so nothing is written; --on-conflict first or last decides them", m.conflicts))
+		return console.AnswerError(fmt.Sprintf("%d conflicts, nothing written; resolve them with --on-conflict first or last", m.conflicts))
 	}
 	return asClient(m.all, 0, func(c *client.Conn) error {
 		for name, code := range m.libraries {
 			if _, err := c.Do(ctx, "FUNCTION", "LOAD", code); err != nil {
-				return fmt.Errorf("the library %q: %w", name, err)
+				return fmt.Errorf("load function library %q: %w", name, err)
 			}
 		}
 		return nil

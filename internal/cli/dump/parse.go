@@ -35,7 +35,7 @@ func (p *parser) next() (l record, at int, err error) {
 	}
 	at = p.text.at(p.json.InputOffset() - int64(len(object)))
 	if object[0] != '{' {
-		return l, at, fmt.Errorf("an object is expected, and not %s", kindOf(object))
+		return l, at, fmt.Errorf("expected a JSON object, got %s", kindOf(object))
 	}
 	if err = checkUnambiguous(object); err == nil {
 		err = unmarshal(object, &l)

@@ -31,13 +31,13 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 		switch {
 		case err == io.EOF:
 			o.noteSkipped(left.Report)
-			o.noteCount(left.fields, "fields whose time has come")
+			o.noteCount(left.fields, "expired fields")
 			o.noteCount(left.pending, "pending messages whose entries are deleted")
 			return nil
 		case at == 0:
 			return err
 		case err == nil && l.Key == nil:
-			err = errors.New("there is no key")
+			err = errors.New(`missing "key"`)
 		case err == nil:
 			err = o.put(ctx, s, l, &left)
 		}
@@ -53,7 +53,7 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 // put creates the key of record l in s. If the key is expired or empty, it counts that in left instead.
 func (o *Options) put(ctx context.Context, s *store.Store, l record, left *skipCounts) error {
 	if l.DB < 0 || l.DB >= file.NumDatabases(s) {
-		return fmt.Errorf("there is no database %d, as the store has %d", l.DB, file.NumDatabases(s))
+		return fmt.Errorf("database %d is out of range: the store has %d", l.DB, file.NumDatabases(s))
 	}
 	if l.Expires != nil && l.Expires.Before(time.Now()) {
 		left.Expired++
@@ -61,7 +61,7 @@ func (o *Options) put(ctx context.Context, s *store.Store, l record, left *skipC
 	}
 	in, key := s.Select(l.DB), string(*l.Key)
 	if n, err := in.Exists(ctx, key); err != nil || n > 0 {
-		return errors.Join(err, errors.New("it is there twice"))
+		return errors.Join(err, errors.New("duplicate key"))
 	}
 	if err := putValue(ctx, in, key, l, left); err != nil {
 		return err
@@ -94,16 +94,16 @@ func putValue(ctx context.Context, in *store.Store, key string, l record, left *
 	case store.StreamType:
 		return putStream(ctx, in, l.DB, key, l.Value, left)
 	}
-	return fmt.Errorf("the type %q is unknown", l.Type)
+	return fmt.Errorf("unknown type %q", l.Type)
 }
 
 // decode unmarshals value into v. A missing or null value is an error.
 func decode(value json.RawMessage, v any) error {
 	if value == nil || value[0] == 'n' {
-		return errors.New("there is no value")
+		return errors.New("missing or null value")
 	}
 	if err := unmarshal(value, v); err != nil {
-		return fmt.Errorf("the value: %w", err)
+		return fmt.Errorf("invalid value: %w", err)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMess
 	}
 	for _, entry := range v {
 		if len(entry) < 2 || len(entry) > 3 {
-			return errors.New("a field is not [name, value] or [name, value, time]")
+			return errors.New("a hash field must be [name, value] or [name, value, time]")
 		}
 		var name, value text
 		var due timestamp
@@ -155,7 +155,7 @@ func putField(ctx context.Context, h types.Hash[text, text], name, value text, d
 	}
 	added, err := h.Set(ctx, name, value)
 	if err == nil && !added {
-		err = fmt.Errorf("the field %q is there twice", name)
+		err = fmt.Errorf("duplicate field %q", name)
 	}
 	if err == nil && !due.IsZero() {
 		_, err = h.ExpireFieldsAt(ctx, due, store.Anyway, name)
@@ -170,15 +170,15 @@ func putScores(ctx context.Context, z types.ZSet[text], value json.RawMessage) e
 	}
 	for _, entry := range v {
 		if len(entry) != 2 {
-			return errors.New("a member is not [name, score]")
+			return errors.New("a sorted set member must be [name, score]")
 		}
 		score, err := strconv.ParseFloat(string(entry[1]), 64)
 		if err != nil {
-			return fmt.Errorf("the score of %q: %w", entry[0], err)
+			return fmt.Errorf("invalid score of member %q: %w", entry[0], err)
 		}
 		added, err := z.Add(ctx, entry[0], score)
 		if err == nil && !added {
-			err = fmt.Errorf("the member %q is there twice", entry[0])
+			err = fmt.Errorf("duplicate member %q", entry[0])
 		}
 		if err != nil {
 			return err

@@ -33,11 +33,11 @@ func (o *Options) noteSkipped(report rdb.Report) {
 		o.Notef("left out: %s, key %q of database %d", skipped.What, skipped.Key, skipped.DB)
 	}
 	o.noteCount(report.SkippedMore, "more of this kind")
-	o.noteCount(report.Expired, "keys whose time has come")
-	o.noteCount(report.Empty, "keys without an element")
+	o.noteCount(report.Expired, "expired keys")
+	o.noteCount(report.Empty, "empty keys")
 	o.noteCount(report.Uses, "idle times and use counts")
 	if report.Unchecked {
-		o.Notef("the file has no checksum: damage may have gone unnoticed")
+		o.Notef("the file has no checksum: corruption cannot be detected")
 	}
 }
 

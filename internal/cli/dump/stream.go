@@ -96,11 +96,11 @@ func putStream(ctx context.Context, in *store.Store, db int, key string, value j
 		return err
 	}
 	if v.Entries == nil {
-		return errors.New("there are no entries")
+		return errors.New(`stream has no "entries"`)
 	}
 	for _, entry := range v.Entries {
 		if len(entry) < 3 || len(entry)%2 == 0 {
-			return errors.New("an entry is not [ID, name, value, ...]")
+			return errors.New("a stream entry must be [ID, name, value, ...]")
 		}
 	}
 	return asClient(in, db, func(c *client.Conn) error {

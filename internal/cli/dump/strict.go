@@ -36,9 +36,9 @@ func jsonError(err error) error {
 	}
 	what, isNumber := strings.CutPrefix(e.Value, "number ")
 	if !isNumber {
-		what = "of the kind " + what
+		what = "JSON " + what
 	}
-	return errors.New(strings.TrimPrefix(e.Field+": it cannot be "+what, ": "))
+	return errors.New(strings.TrimPrefix(e.Field+": unexpected "+what, ": "))
 }
 
 // kinds maps the first byte of a JSON value to the name of its type.

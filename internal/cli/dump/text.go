@@ -33,12 +33,12 @@ func (t *text) UnmarshalJSON(b []byte) error {
 			return err
 		}
 		if e.Base64 == nil {
-			return errors.New(`an object without "base64"`)
+			return errors.New(`object has no "base64" member`)
 		}
 		*t = text(e.Base64)
 		return nil
 	default:
-		return fmt.Errorf(`neither a string nor {"base64":"..."}, but %s`, kindOf(b))
+		return fmt.Errorf(`expected a string or {"base64":"..."}, got %s`, kindOf(b))
 	}
 }
 
@@ -65,7 +65,7 @@ func (m *timestamp) UnmarshalJSON(b []byte) error {
 		return m.Time.UnmarshalJSON(bytes.Replace(b, []byte(" "), []byte("T"), 1))
 	}
 	if m.Time = time.UnixMilli(millis); m.UTC().Year() <= lastYear {
-		return fmt.Errorf("a number where %q is expected", time.Unix(millis, 0).UTC().Format(time.RFC3339))
+		return fmt.Errorf("a time must be an RFC 3339 string such as %q, not a number", time.Unix(millis, 0).UTC().Format(time.RFC3339))
 	}
 	return nil
 }

@@ -86,5 +86,5 @@ func (u decompressor) explain(err error) error {
 	if err == nil || err == io.EOF || errors.As(err, new(*fs.PathError)) {
 		return err
 	}
-	return fmt.Errorf("%w: %s cannot be unpacked: %w", persist.ErrCorrupt, u.name, err)
+	return fmt.Errorf("%w: cannot decompress %s: %w", persist.ErrCorrupt, u.name, err)
 }

@@ -19,12 +19,12 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 	left := p.redisFiles()
 	if len(left) == 0 || datadir.IsStore(p.Dir) {
 		for _, path := range left {
-			p.console.Notef("%s is not read: the directory has a store of Reside, which comes first", path)
+			p.console.Notef("%s is not read: the directory has a Reside store, which takes precedence", path)
 		}
 		return p.Open(ctx)
 	}
 	for _, path := range left[1:] {
-		p.console.Notef("%s is not read: %s comes first", path, left[0])
+		p.console.Notef("%s is not read: %s takes precedence", path, left[0])
 	}
 	o := p.Store
 	o.Follower, o.Durability = false, store.Durability{NoLog: !p.appendOnly} // writable for the import, and saved once

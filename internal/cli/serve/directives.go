@@ -87,7 +87,7 @@ func (p *Plan) path(to *string) directive {
 func number(to *int, low, high int) directive {
 	return func(v string) (err error) {
 		if *to, err = strconv.Atoi(v); err != nil || *to < low || *to > high {
-			return fmt.Errorf("it is a number from %d to %d", low, high)
+			return fmt.Errorf("must be a number from %d to %d", low, high)
 		}
 		return nil
 	}
@@ -97,7 +97,7 @@ func choice[T any](to *T, of map[string]T) directive {
 	return func(v string) error {
 		var ok bool
 		if *to, ok = of[strings.ToLower(v)]; !ok {
-			return errors.New("it is one of " + strings.Join(slices.Sorted(maps.Keys(of)), ", "))
+			return errors.New("must be one of " + strings.Join(slices.Sorted(maps.Keys(of)), ", "))
 		}
 		return nil
 	}
@@ -119,7 +119,7 @@ func (p *Plan) replicaOf(v string) error {
 	case v == "" || strings.EqualFold(v, "no one"):
 		p.Resp.ReplicaOf = ""
 	case len(words) != 2 || number(new(int), 1, math.MaxUint16)(words[1]) != nil:
-		return errors.New("it is a host and a port, with a space between")
+		return errors.New("must be a host and a port, separated by a space")
 	default:
 		p.Resp.ReplicaOf = net.JoinHostPort(words[0], words[1])
 	}

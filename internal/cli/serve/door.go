@@ -50,7 +50,7 @@ func (o *Options) listen() (listeners []net.Listener, err error) {
 		}
 	}
 	if len(listeners) == 0 {
-		return nil, errors.New("nowhere to listen: neither a port nor a UNIX socket")
+		return nil, errors.New("nowhere to listen: set a port or a UNIX socket")
 	}
 	return listeners, nil
 }
@@ -71,7 +71,7 @@ func closeAll(listeners []net.Listener) {
 func ParsePerm(s string) (fs.FileMode, error) {
 	n, err := strconv.ParseUint(s, 8, 9)
 	if err != nil {
-		return 0, errors.New("they are octal, from 0 to 777")
+		return 0, errors.New("permissions must be octal, from 0 to 777")
 	}
 	return fs.FileMode(n), nil
 }

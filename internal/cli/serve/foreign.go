@@ -12,14 +12,14 @@ import (
 var ignoredDirectives = map[string]string{
 	"the program stays in the foreground, and logs to one place": `daemonize syslog-* log-format log-timestamp-format hide-user-data-from-log
 		crash-* always-show-logo set-proc-title proc-title-template ignore-warnings`,
-	"Go and the system look after threads, memory and sockets": `hz dynamic-hz io-threads* events-per-io-thread prefetch-batch-max-size *cpulist activerehashing
+	"Go and the operating system manage threads, memory and sockets": `hz dynamic-hz io-threads* events-per-io-thread prefetch-batch-max-size *cpulist activerehashing
 		activedefrag active-* jemalloc-* disable-thp oom-score-adj* *-lazy-flush maxmemory-eviction-tenacity tcp-backlog max-new-*-per-cycle
 		tls-session-* tls-dh-params-file tls-prefer-server-ciphers`,
-	"Reside has files and transfers of its own, and always checks them": `rdbcompression rdbchecksum rdb-* aof-use-rdb-preamble aof-timestamp-enabled
+	"Reside uses its own file and transfer formats, and always verifies them": `rdbcompression rdbchecksum rdb-* aof-use-rdb-preamble aof-timestamp-enabled
 		aof-rewrite-incremental-fsync aof-disable-auto-gc sanitize-dump-payload repl-disable-tcp-nodelay repl-diskless-sync-max-replicas
 		replica-full-sync-buffer-limit dual-channel-replication-enabled list-max-ziplist-entries list-max-ziplist-value`,
 	"there is no such log or monitor": `slowlog-* commandlog-* latency-* acllog-max-len`,
-	"it is about something that is off": `cluster-* tls-cluster acl-pubsub-default enable-module-command enable-protected-configs
+	"the feature is disabled": `cluster-* tls-cluster acl-pubsub-default enable-module-command enable-protected-configs
 		extended-redis-compatibility availability-zone`,
 }
 
@@ -39,26 +39,26 @@ func ignoreReason(name string) string {
 type limit struct{ only, why string }
 
 const (
-	whyUsers   = "there is one user, who may do everything, with the password of requirepass"
-	whyCiphers = "Go chooses the ciphers"
-	whyKey     = "a key has to be without a passphrase"
-	whySignal  = "a signal ends the server as SHUTDOWN without options does"
-	whySource  = "connections to other servers take the system's route"
+	whyUsers   = "ACL users are not supported: there is only the default user, whose password is set by requirepass"
+	whyCiphers = "not supported: Go chooses the ciphers"
+	whyKey     = "encrypted private keys are not supported"
+	whySignal  = "only \"default\" is supported: a signal acts like SHUTDOWN without options"
+	whySource  = "not supported: outgoing connections use the system's default route"
 )
 
 var limits = map[string]limit{
 	"aclfile":                          {"", whyUsers},
-	"rename-command":                   {"", "the command would still be there under its name"},
-	"loadmodule":                       {"", "modules cannot be loaded, so its commands and data would be missing"},
-	"sentinel":                         {"no", "this is no sentinel; redis-sentinel can watch it"},
-	"cluster-enabled":                  {"no", "it would not join the cluster; resp.Options.Cluster has one with a fixed map"},
-	"aof-load-truncated":               {"yes", "a torn end of the log is always cut off; reside check finds one before the start"},
-	"maxmemory-clients":                {"0", "clients are limited one by one, by client-query-buffer-limit and client-output-buffer-limit"},
-	"replica-ignore-maxmemory":         {"yes", "a replica leaves eviction to its primary"},
-	"replica-ignore-disk-write-errors": {"no", "errors of the disk are never ignored"},
-	"propagation-error-behavior":       {"ignore", "a replica does not end the process for a command that fails"},
-	"locale-collate":                   {"", "strings are sorted by their bytes"},
-	"unixsocketgroup":                  {"", "the socket gets the group of the process or of its directory"},
+	"rename-command":                   {"", "renaming or disabling commands is not supported"},
+	"loadmodule":                       {"", "modules are not supported"},
+	"sentinel":                         {"no", "Sentinel mode is not supported; redis-sentinel can monitor this server"},
+	"cluster-enabled":                  {"no", "joining a cluster is not supported; resp.Options.Cluster provides a static slot map"},
+	"aof-load-truncated":               {"yes", "a torn log tail is always truncated; run reside check before starting to detect one"},
+	"maxmemory-clients":                {"0", "not supported: limit each client with client-query-buffer-limit and client-output-buffer-limit"},
+	"replica-ignore-maxmemory":         {"yes", "only \"yes\" is supported: a replica leaves eviction to its primary"},
+	"replica-ignore-disk-write-errors": {"no", "only \"no\" is supported: disk errors are never ignored"},
+	"propagation-error-behavior":       {"ignore", "only \"ignore\" is supported: a replica does not exit when a command fails"},
+	"locale-collate":                   {"", "not supported: strings are sorted bytewise"},
+	"unixsocketgroup":                  {"", "not supported: the socket gets the group of the process or of its directory"},
 	"bind-source-addr":                 {"", whySource},
 	"socket-mark-id":                   {"0", whySource},
 	"shutdown-on-sigint":               {"default", whySignal},
@@ -67,7 +67,7 @@ var limits = map[string]limit{
 	"tls-ciphersuites":                 {"", whyCiphers},
 	"tls-key-file-pass":                {"", whyKey},
 	"tls-client-key-file-pass":         {"", whyKey},
-	"tls-ca-cert-dir":                  {"", "certificates are read from tls-ca-cert-file alone"},
+	"tls-ca-cert-dir":                  {"", "not supported: use tls-ca-cert-file"},
 }
 
 // aliases maps alternative names of directives to their usual names, in addition to those that the server knows.

@@ -82,14 +82,14 @@ func (p *Plan) applyLine(l conf.Line) error {
 	switch known := own != nil || p.settable[l.Name] != ""; {
 	case limits[l.Name].why != "" || l.Name == "user": // see checkLimits
 	case !known && why == "":
-		return l.Invalid("there is no such directive")
+		return l.Invalid("unknown directive")
 	case !known && !again:
 		p.ignored[why] = append(p.ignored[why], l.Name)
 	case !known:
 	case len(l.Args) == 0 && l.Name != "save":
-		return l.Invalid("it has no value")
+		return l.Invalid("missing value")
 	case len(l.Args) > 1 && !slices.Contains(multiArg, l.Name):
-		return l.Invalid("it takes one value, in quotes if that has spaces, and no comment behind it")
+		return l.Invalid("too many arguments: quote a value that has spaces, and put comments on their own line")
 	case own == nil:
 		p.params = append(p.params, l)
 	default:

@@ -59,7 +59,7 @@ func (p *Plan) addPort(host string, port int, secure *tls.Config) error {
 	case p.protected && p.Resp.Password == "":
 		return p.last["bind"].Invalid(host + " would let other machines in without a password; set requirepass, or protected-mode no")
 	case strings.EqualFold(allow.Value(), "local"):
-		return allow.Invalid("DEBUG would be open to other machines too")
+		return allow.Invalid("\"local\" requires binding only to loopback addresses, or other machines could run DEBUG")
 	}
 	return nil
 }
@@ -72,9 +72,9 @@ func (p *Plan) planTLS() (secure *tls.Config, err error) {
 		return nil, nil
 	case p.tlsPort == 0:
 	case p.files.Cert == "" || p.files.Key == "":
-		return nil, p.last["tls-port"].Invalid("it needs tls-cert-file and tls-key-file")
+		return nil, p.last["tls-port"].Invalid("requires tls-cert-file and tls-key-file")
 	case p.port != 0 && replication:
-		return nil, p.last["tls-replication"].Invalid("others would be told of the plain port; set port 0")
+		return nil, p.last["tls-replication"].Invalid("the server would announce its non-TLS port to other servers; set port 0")
 	default:
 		if secure, err = p.files.Server(); err != nil {
 			return nil, p.last["tls-port"].Invalid(err)

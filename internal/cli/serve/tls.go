@@ -27,7 +27,7 @@ func (f TLSFiles) Server() (*tls.Config, error) {
 	}
 	var known bool
 	if c.ClientAuth, known = authTypes[f.Auth]; !known {
-		return nil, fmt.Errorf("-tls-auth-clients is yes, no or optional, not %q", f.Auth)
+		return nil, fmt.Errorf("-tls-auth-clients must be yes, no or optional, not %q", f.Auth)
 	}
 	if c.ClientAuth != tls.NoClientCert {
 		c.ClientCAs, err = pool(f.CA)
@@ -52,11 +52,11 @@ func (f TLSFiles) own() (*tls.Config, error) {
 	}
 	cert, err := file.ReadText(f.Cert, os.Stdin)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate: %w", err)
+		return nil, fmt.Errorf("read TLS certificate: %w", err)
 	}
 	key, err := file.ReadText(f.Key, os.Stdin)
 	if err != nil {
-		return nil, fmt.Errorf("the certificate's key: %w", err)
+		return nil, fmt.Errorf("read TLS key: %w", err)
 	}
 	own, err := tls.X509KeyPair(cert, key)
 	if err != nil {
@@ -69,7 +69,7 @@ func (f TLSFiles) own() (*tls.Config, error) {
 // pool reads the CA certificates that verify the peer from the named file.
 func pool(name string) (*x509.CertPool, error) {
 	if name == "" {
-		return nil, errors.New("to check clients -tls-ca-cert-file is needed; -tls-auth-clients no lets in all of them")
+		return nil, errors.New("verifying client certificates requires -tls-ca-cert-file; set it, or use -tls-auth-clients no")
 	}
 	text, err := file.ReadText(name, os.Stdin)
 	if err != nil {

@@ -59,7 +59,7 @@ func durationFlag(to *time.Duration, name, usage string) cli.Flag {
 
 func notNegative[N ~int | ~int64](n N) error {
 	if n < 0 {
-		return errors.New("it is negative")
+		return errors.New("must not be negative")
 	}
 	return nil
 }

@@ -19,20 +19,20 @@ func (a *app) dataCommand(o *dump.Options, synopsis, usage string, do func(conte
 		}
 		return do(ctx, args)
 	}, append(flags,
-		&cli.BoolFlag{Name: "skip", Usage: "leave out what Reside does not have, such as values of modules", Destination: &o.Skip},
-		intFlag(&o.Databases, "databases", "the `number` of databases to read a file into; 0 is as many as it needs"))...)
+		&cli.BoolFlag{Name: "skip", Usage: "skip unsupported data, such as module values", Destination: &o.Skip},
+		intFlag(&o.Databases, "databases", "the `number` of databases to read a file into; 0 means as many as it needs"))...)
 }
 
 func matchFlag(to *string) cli.Flag {
-	return textFlag(to, "match", "only the keys of a `pattern`, as KEYS takes it")
+	return textFlag(to, "match", "select only keys that match this glob `pattern`")
 }
 
-func typeFlag(to *string) cli.Flag { return textFlag(to, "type", "only the values of a `type`") }
+func typeFlag(to *string) cli.Flag { return textFlag(to, "type", "select only keys of this `type`") }
 
 func dbFlag(to *int) cli.Flag { return intFlag(to, "db", "the `number` of the database") }
 
 func asFlag(to *string) cli.Flag {
-	return textFlag(to, "as", "the `form` to write, whatever the name says: rdb, backup, jsonl or json")
+	return textFlag(to, "as", "output `format`, overriding the file extension: rdb, backup, jsonl or json")
 }
 
 func (a *app) get() *cli.Command {
@@ -56,7 +56,7 @@ func (a *app) keys() *cli.Command {
 
 func (a *app) convert() *cli.Command {
 	var o dump.Options
-	return a.dataCommand(&o, "convert DATA FILE", "make a dump of Redis, a backup or JSON of any data", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "convert DATA FILE", "convert data to a Redis RDB file, a backup or JSON", func(ctx context.Context, args []string) error {
 		return o.Convert(ctx, args[0], args[1])
 	}, matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As))
 }
@@ -64,14 +64,14 @@ func (a *app) convert() *cli.Command {
 func (a *app) merge() *cli.Command {
 	var o dump.Options
 	to, rule := "", string(dump.Fail)
-	return a.dataCommand(&o, "merge DATA...", "make one file of the data of several shards", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "merge DATA...", "merge the data of several shards into one file", func(ctx context.Context, args []string) error {
 		if to == "" {
-			return console.UsageError("--output says which file to write")
+			return console.UsageError("--output is required")
 		}
 		return o.Merge(ctx, args, to, dump.Rule(rule))
 	},
 		&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "the `file` to write", Destination: &to},
-		textFlag(&rule, "on-conflict", "the `rule` for a key that shards have differently: fail, first or last"),
+		textFlag(&rule, "on-conflict", "the `rule` for a key that differs between shards: fail, first or last"),
 		matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As))
 }
 
@@ -84,7 +84,7 @@ func (a *app) summary() *cli.Command {
 
 func (a *app) diff() *cli.Command {
 	var o dump.Options
-	return a.dataCommand(&o, "diff DATA DATA", "show the keys that two stores or files do not have alike", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "diff DATA DATA", "show the keys that differ between two stores or files", func(ctx context.Context, args []string) error {
 		return o.Diff(ctx, args[0], args[1])
 	}, matchFlag(&o.Match), typeFlag(&o.Type))
 }

@@ -81,8 +81,8 @@ func corruptionAsAnswer(err error) error {
 
 func (a *app) root() *cli.Command {
 	return &cli.Command{
-		Name: "reside", Usage: "serve a store to Redis clients, and look after its files and those of Redis", Version: buildVersion().Version,
-		Description: "Exit codes: 0 all is well; 1 it differs, is missing or is damaged; 2 bad usage or configuration; 3 trouble.",
+		Name: "reside", Usage: "serve a store to Redis clients, and manage Reside and Redis data files", Version: buildVersion().Version,
+		Description: "Exit codes: 0 success; 1 data differs, is missing or is corrupt; 2 invalid usage or configuration; 3 other failure.",
 		Flags:       []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "show each result as a line of JSON", Destination: &a.JSON}},
 		Commands: []*cli.Command{
 			a.serve(), a.get(), a.keys(), a.inspect(), a.backup(), a.verify(), a.restore(), a.past(), a.log(),
@@ -91,9 +91,9 @@ func (a *app) root() *cli.Command {
 		},
 		Action: func(_ context.Context, c *cli.Command) error {
 			if c.NArg() == 0 {
-				return cmp.Or(cli.ShowRootCommandHelp(c), errors.New("a command is needed"))
+				return cmp.Or(cli.ShowRootCommandHelp(c), errors.New("no command given"))
 			}
-			return fmt.Errorf("there is no such command; the nearest is %q, and reside help lists all", cli.SuggestCommand(c.Commands, c.Args().First()))
+			return fmt.Errorf("unknown command; did you mean %q? See reside help", cli.SuggestCommand(c.Commands, c.Args().First()))
 		},
 		Writer:                          console.Escaping(os.Stdout),
 		ErrWriter:                       console.Escaping(os.Stderr),

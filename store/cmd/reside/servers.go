@@ -47,7 +47,7 @@ func (a *app) serve() *cli.Command {
 		a.keepSignalHandler() // a second signal must not interrupt the final snapshot
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 		return plan.Run(ctx)
-	}, &cli.BoolFlag{Name: "dry-run", Usage: "check the configuration, say what would be served, and end"})
+	}, &cli.BoolFlag{Name: "dry-run", Usage: "validate the configuration, print a summary and exit"})
 	c.SkipFlagParsing = true
 	c.Description = `Each line of a redis.conf can be a flag, and flags come after the file:
 
@@ -65,7 +65,7 @@ reside serve redis.conf --replicaof 127.0.0.1 6379`
 func (a *app) compare() *cli.Command {
 	o := compare.Options{Tolerance: time.Second, Recheck: 500 * time.Millisecond, Timeout: 30 * time.Second}
 	var files serve.TLSFiles
-	c := a.command("compare SERVER SERVER", "show the keys that two running servers do not have alike", func(ctx context.Context, args []string) (err error) {
+	c := a.command("compare SERVER SERVER", "show the keys that differ between two running servers", func(ctx context.Context, args []string) (err error) {
 		var both [2]client.Address
 		for i, side := range []string{console.First, console.Second} {
 			if both[i], err = client.ParseAddress(args[i]); err != nil {
@@ -74,7 +74,7 @@ func (a *app) compare() *cli.Command {
 			both[i].Password = cmp.Or(both[i].Password, os.Getenv("RESIDE_AUTH_"+strings.ToUpper(side)))
 		}
 		if files != (serve.TLSFiles{}) && !both[0].TLS && !both[1].TLS {
-			return console.UsageError("certificates are for a server at rediss://")
+			return console.UsageError("--cacert, --cert and --key require a rediss:// address")
 		}
 		if o.TLS, err = files.Client(); err != nil {
 			return err
@@ -82,12 +82,12 @@ func (a *app) compare() *cli.Command {
 		return compare.Run(ctx, a.Console, both[0], both[1], o)
 	},
 		matchFlag(&o.Match),
-		durationFlag(&o.Tolerance, "tolerance", "by how much deadlines may differ"),
-		durationFlag(&o.Recheck, "recheck", "how long to wait before keys that differ are read once more"),
-		durationFlag(&o.Timeout, "timeout", "how long a server may be silent"),
+		durationFlag(&o.Tolerance, "tolerance", "the allowed difference between expiration times"),
+		durationFlag(&o.Recheck, "recheck", "how long to wait before keys that differ are read again"),
+		durationFlag(&o.Timeout, "timeout", "how long to wait for a reply"),
 		textFlag(&files.CA, "cacert", "a `file` with the certificates to trust, instead of the system's"),
 		textFlag(&files.Cert, "cert", "a `file` with the client's certificate"),
-		textFlag(&files.Key, "key", "a `file` with its key"))
+		textFlag(&files.Key, "key", "a `file` with the client's private key"))
 	c.Description = `A server is host:port, unix:path or redis[s]://[user:password@]host[:port][/db].
 RESIDE_AUTH_FIRST and RESIDE_AUTH_SECOND keep passwords off the command line.`
 	return c

@@ -33,7 +33,7 @@ func (a *app) verify() *cli.Command {
 }
 
 func (a *app) restore() *cli.Command {
-	return a.command("restore FILE DIR", "make a store of a backup, in a new or empty directory", func(ctx context.Context, args []string) error {
+	return a.command("restore FILE DIR", "restore a backup into a new or empty directory", func(ctx context.Context, args []string) error {
 		return backup.Restore(ctx, a.Console, args[0], args[1])
 	})
 }
@@ -42,7 +42,7 @@ func (a *app) past() *cli.Command {
 	var from backup.Source
 	var position int64
 	var when string
-	return a.command("past DIR FILE", "write a backup of what a store was at a position or a time", func(ctx context.Context, args []string) error {
+	return a.command("past DIR FILE", "write a backup of a store as of an earlier position or time", func(ctx context.Context, args []string) error {
 		at, err := backup.ParsePoint(position, when)
 		if err != nil {
 			return err
@@ -50,9 +50,9 @@ func (a *app) past() *cli.Command {
 		from.Dir = args[0]
 		return backup.Past(ctx, a.Console, from, at, args[1])
 	},
-		positionFlag(&position, "position", "the `number` of the last transaction that is wanted"),
-		textFlag(&when, "time", "the `time` after which nothing is wanted, as 2026-11-29T12:00:00Z"),
-		textFlag(&from.Archive, "archive", "a `directory` with older parts of the log"),
+		positionFlag(&position, "position", "the `number` of the last transaction to include"),
+		textFlag(&when, "time", "include transactions up to this `time`, such as 2026-11-29T12:00:00Z"),
+		textFlag(&from.Archive, "archive", "a `directory` with archived log segments"),
 		textFlag(&from.Base, "base", "a `backup` to start from, instead of a snapshot in DIR"))
 }
 
@@ -60,21 +60,21 @@ func (a *app) log() *cli.Command {
 	var after int64
 	return a.command("log DIR", "show the transactions in the log of a store", func(ctx context.Context, args []string) error {
 		return corruptionAsAnswer(backup.Log(ctx, a.Console, args[0], after))
-	}, positionFlag(&after, "after", "the `position` behind which they are shown"))
+	}, positionFlag(&after, "after", "show only transactions after this `position`"))
 }
 
 func (a *app) check() *cli.Command {
-	return a.command("check PATH", "check append-only data of Redis, or the log of a store", func(ctx context.Context, args []string) error {
+	return a.command("check PATH", "check a Redis append-only file (AOF) or the log of a store", func(ctx context.Context, args []string) error {
 		return corruptionAsAnswer(check.Check(ctx, a.Console, args[0]))
 	})
 }
 
 func (a *app) fix() *cli.Command {
 	var until time.Time
-	return a.command("fix PATH", "cut off what check finds, and keep it in a file beside", func(ctx context.Context, args []string) error {
+	return a.command("fix PATH", "truncate a corrupt AOF or log, and save the removed data next to it", func(ctx context.Context, args []string) error {
 		return check.Fix(ctx, a.Console, args[0], until)
 	}, &cli.StringFlag{
-		Name: "until", Usage: "cut off what Redis wrote after a `time` too, as 2026-11-29T12:00:00Z or in seconds",
+		Name: "until", Usage: "also remove Redis commands after this `time`, such as 2026-11-29T12:00:00Z or Unix seconds",
 		Validator: func(s string) (err error) { until, err = backup.ParseTime(s); return err },
 	})
 }
