@@ -9,7 +9,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TestHashCollisions: more pass a group than it can count, and around the table's end.
+// TestHashCollisions inserts enough keys with one hash to saturate a group's overflow count and wrap around the
+// table.
 func TestHashCollisions(t *testing.T) {
 	const n, hash = 300, 60
 	tb := newTable[int, int](64)
@@ -41,7 +42,7 @@ func TestTablesShrink(t *testing.T) {
 	}
 }
 
-// TestReadsNeedNoLock would wait for ever.
+// TestReadsNeedNoLock calls Get while holding the policy and shard locks. It deadlocks if Get takes either.
 func TestReadsNeedNoLock(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()

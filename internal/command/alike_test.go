@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// notCompared are commands that random lines leave out, with the reason.
+// notCompared maps the commands that are excluded from the random comparison with Redis to the reason.
 var notCompared = map[string]string{
 	"memory":          "what a value weighs is each server's own",
 	"memory|usage":    "what a value weighs is each server's own",
@@ -20,16 +20,16 @@ var notCompared = map[string]string{
 	"object|refcount": "Redis shares small integers",
 }
 
-// unordered are commands whose elements come in no order.
+// unordered lists the commands whose reply order is unspecified.
 var unordered = strings.Fields("smembers sinter sunion sdiff hgetall hkeys hvals keys")
 
-// random are commands that pick at random: only kind and number are compared.
+// random lists the commands that pick at random. Only the type and length of their replies are compared.
 var random = strings.Fields("spop srandmember hrandfield zrandmember randomkey")
 
-// clocked are commands that tell a time.
+// clocked lists the commands that return a TTL or an expiration time.
 var clocked = strings.Fields("ttl pttl expiretime pexpiretime")
 
-// equivalentReplies reports whether two replies to a line, the oracle's first, say the same.
+// equivalentReplies reports whether the oracle's and Reside's replies to the command line are equivalent.
 func equivalentReplies(line []string, oracle, subject oracle.Value) bool {
 	if oracle.String() == subject.String() || deviates(line, oracle, subject) {
 		return true
@@ -50,19 +50,19 @@ func equivalentReplies(line []string, oracle, subject oracle.Value) bool {
 	return equalReply(oracle, subject)
 }
 
-// unsorted reports whether the line asks SORT for no order: that of a set is each
-// server's own.
+// unsorted reports whether line is a SORT whose result order may differ between servers.
 func unsorted(line []string) bool {
 	by := slices.IndexFunc(line, func(w string) bool { return strings.EqualFold(w, "BY") })
 	return strings.HasPrefix(strings.ToLower(line[0]), "sort") && 0 < by && by < len(line)-1 && (!strings.Contains(line[by+1], "*") || hasArg(line, "ALPHA"))
 }
 
-// hasArg reports whether the line has a word, in any case.
+// hasArg reports whether line contains word, ignoring case.
 func hasArg(line []string, word string) bool {
 	return slices.ContainsFunc(line, func(w string) bool { return strings.EqualFold(w, word) })
 }
 
-// equivalentPages compares what a scan returns when both servers need one step only.
+// equivalentPages compares two scan replies. It reports true unless both scans finished in one call and their
+// elements differ.
 func equivalentPages(name string, oracle, subject oracle.Value) bool {
 	if oracle.Kids[0].Text != "0" || subject.Kids[0].Text != "0" {
 		return true
@@ -80,7 +80,7 @@ func sortedReply(name string, v oracle.Value) oracle.Value {
 	return v.Sorted()
 }
 
-// inPairs takes the elements of an array as keys and values of a map.
+// inPairs reinterprets an array of alternating keys and values as a map.
 func inPairs(v oracle.Value) oracle.Value {
 	if len(v.Kids)%2 == 0 {
 		v.Kind = '%'
@@ -88,15 +88,15 @@ func inPairs(v oracle.Value) oracle.Value {
 	return v
 }
 
-// timeFields are times in what is told of groups, some of which came with 7.2.
+// timeFields lists the time fields of XINFO replies. Some were added in Redis 7.2.
 var timeFields = strings.Fields("seen-time active-time idle inactive")
 
-// withoutTimes is a reply that tells of groups without its times.
+// withoutTimes returns an XINFO or XPENDING reply with its time fields removed.
 func withoutTimes(v oracle.Value) oracle.Value {
 	kids := v.Kids
 	v.Kids = nil
 	if len(kids) >= 3 && kids[0].Kind == '$' && kids[len(kids)-2].Kind == ':' && kids[len(kids)-1].Kind == ':' {
-		v.Kids = append(slices.Clone(kids[:len(kids)-2]), kids[len(kids)-1]) // a pending entry: when, and how often it was given
+		v.Kids = append(slices.Clone(kids[:len(kids)-2]), kids[len(kids)-1]) // a pending entry: drop the time, keep the delivery count
 		return v
 	}
 	for i := 0; i < len(kids); i++ {
@@ -109,15 +109,15 @@ func withoutTimes(v oracle.Value) oracle.Value {
 	return v
 }
 
-// near reports whether two times are a moment apart.
+// near reports whether two times are positive and differ by less than 5000.
 func near(a, b string) bool {
 	x, _ := strconv.ParseInt(a, 10, 64)
 	y, _ := strconv.ParseInt(b, 10, 64)
 	return x > 0 && y > 0 && math.Abs(float64(x-y)) < 5000
 }
 
-// equalReply compares replies; Redis 7.2 writes doubles with as few digits as
-// they need, 7.0 with 17.
+// equalReply reports whether two replies are equal, allowing for double formatting: Redis 7.2 writes the shortest
+// representation, and 7.0 writes 17 digits.
 func equalReply(a, b oracle.Value) bool {
 	if a.Kind != b.Kind || len(a.Kids) != len(b.Kids) {
 		return false
@@ -132,23 +132,23 @@ func equalReply(a, b oracle.Value) bool {
 
 func sameDouble(oracle, subject string) bool {
 	if oracle == "-0" && subject == "0" {
-		return true // SORT made a skiplist of the sorted set, which keeps the sign
+		return true // SORT converted the sorted set to a skiplist, which preserves the sign
 	}
 	x, err := strconv.ParseFloat(oracle, 64)
 	return err == nil && oracle == strconv.FormatFloat(x, 'g', 17, 64) && subject == string(wire.AppendDouble(nil, x))
 }
 
-// deviates reports whether Redis 7.2, which is right, is known to reply other than
-// the oracle, 7.0.15.
+// deviates reports whether the replies show a known difference between Redis 7.2, which Reside follows, and the
+// oracle, 7.0.15.
 func deviates(line []string, oracle, subject oracle.Value) bool {
 	if oracle.Text == "ERR timeout is negative" && subject.Text == "ERR timeout is out of range" {
 		return true // 7.0 lets it overflow
 	}
 	if hasArg(line[:min(2, len(line))], "GETKEYSANDFLAGS") && oracle.Kind == '*' && len(oracle.Kids[0].Kids[1].Kids) == 0 {
-		return true // of "1.5 keys" it finds one, and does not know its flags
+		return true // with numkeys "1.5", 7.0 finds one key but no flags for it
 	}
 	if name := strings.ToLower(line[0]); (name == "xinfo" || name == "xgroup" || name == "pubsub") && oracle.Kind == '-' && strings.EqualFold(oracle.Text, subject.Text) {
-		return true // it names the subcommand as the client wrote it
+		return true // 7.0 echoes the subcommand in the client's case
 	}
 	if strings.ToLower(line[0]) != "object" || subject.Text != "listpack" {
 		return false
@@ -157,8 +157,7 @@ func deviates(line []string, oracle, subject oracle.Value) bool {
 	return list || oracle.Text == "hashtable" // and small sets
 }
 
-// skipReason says why two servers may reply to a line as they like, and do as they
-// like with it: it is not sent.
+// skipReason returns the reason why two servers may legitimately handle line differently, or "" if they must agree.
 func skipReason(line []string) string {
 	name := strings.ToLower(line[0])
 	switch at := slices.Index([]string{"scan", "hscan", "sscan", "zscan"}, name); {
@@ -184,14 +183,14 @@ func skipReason(line []string) string {
 	return ""
 }
 
-// overflows reports whether a word counts integers that no string has room for.
+// overflows reports whether w is a BITFIELD "#" offset that may overflow when multiplied by the field width.
 func overflows(w string) bool {
 	n, err := strconv.ParseInt(strings.TrimPrefix(w, "#"), 10, 64)
 	return strings.HasPrefix(w, "#") && err == nil && (n > math.MaxInt64/64 || n < math.MinInt64/64)
 }
 
-// mixedScoreLexKey is the sorted set of which a line wants a range of members although their scores
-// may differ, "" for none. What a skiplist finds there depends on chance.
+// mixedScoreLexKey returns the key of a lexicographic range command on a sorted set whose scores may differ, or ""
+// for other commands. On a skiplist, the result of such a command depends on the random node levels.
 func mixedScoreLexKey(line []string) (key string) {
 	name := strings.ToLower(line[0])
 	if !strings.Contains(name, "lex") && !hasArg(line, "BYLEX") {
@@ -207,7 +206,7 @@ func mixedScoreLexKey(line []string) (key string) {
 	return line[at]
 }
 
-// storeDistKey is the key where a line stores distances, "" for none.
+// storeDistKey returns the key in which line stores distances (STOREDIST), or "" if there is none.
 func storeDistKey(line []string) (key string) {
 	for i, w := range line {
 		switch {
@@ -221,13 +220,13 @@ func storeDistKey(line []string) (key string) {
 	return key
 }
 
-// opaque reports whether a word is a cursor in the midst of a scan.
+// opaque reports whether cursor is a nonzero scan cursor, which is meaningful only to the server that returned it.
 func opaque(cursor string) bool {
 	_, err := strconv.ParseUint(strings.TrimLeft(cursor, "+-"), 10, 64)
 	return err == nil && strings.Trim(cursor, "+-0") != ""
 }
 
-// setsShortTTL reports whether the line may give a key or a field moments to live.
+// setsShortTTL reports whether line may give a key or field a TTL that could end during the test.
 func setsShortTTL(line []string) bool {
 	if slices.Contains(timed, strings.ToLower(line[0])) && len(line) > 2 && isShortTTL(line[2]) {
 		return true
@@ -240,10 +239,10 @@ func setsShortTTL(line []string) bool {
 	return false
 }
 
-// timed are commands whose second argument is a time to live.
+// timed lists the commands whose second argument is a TTL.
 var timed = strings.Fields("expire pexpire setex psetex hexpire hpexpire")
 
-// isShortTTL reports whether a word may be a time to live of moments.
+// isShortTTL reports whether w, read as a TTL, could end during the test.
 func isShortTTL(w string) bool {
 	n, err := strconv.Atoi(w)
 	return err == nil && 0 < n && n < 100000

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// TestSnapshotAndForkIsolation runs random lines beside a cut, beside a fork, and in the fork:
-// nobody sees what the other has done.
+// TestSnapshotAndForkIsolation runs random commands during a snapshot, in the parent of a fork, and in the fork,
+// and checks that the other side sees none of the changes.
 func TestSnapshotAndForkIsolation(t *testing.T) {
 	testenv.Sequential(t)
 	for _, group := range []string{"stream", "bitmap", "hyperloglog", "geo"} {
@@ -48,7 +48,7 @@ func TestSnapshotAndForkIsolation(t *testing.T) {
 	}
 }
 
-// change runs some lines as a server does: without a transaction where that is possible.
+// change runs random commands from rows on e. Like a server, it uses the fast path where possible.
 func (l *commandGen) change(t *testing.T, e *engine.Engine, rows []*command.Named) {
 	c := caller{eng: e}
 	for range 1 + l.IntN(200) {

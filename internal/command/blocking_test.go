@@ -31,7 +31,7 @@ func push(t testing.TB, e *engine.Engine, k engine.Key, elements ...string) {
 	require.NoError(t, err)
 }
 
-// wait runs a BLPOP and hands what it got to take, in the order of the commits.
+// wait runs BLPOP on keys and passes the result to take. Calls to take occur in commit order.
 func wait(ctx context.Context, e *engine.Engine, take func(key, v string), keys ...engine.Key) error {
 	return command.DoWait(ctx, &command.Target{Engine: e}, command.BLPop, command.BPopArgs{Keys: keys}, func(p command.Popped) error {
 		take(string(p.Key), string(p.Items[0]))
@@ -39,14 +39,14 @@ func wait(ctx context.Context, e *engine.Engine, take func(key, v string), keys 
 	})
 }
 
-// awaitBlocked polls until so many callers are parked.
+// awaitBlocked polls until n callers are blocked.
 func awaitBlocked(t testing.TB, e *engine.Engine, n int64) {
 	t.Helper()
 	require.Eventually(t, func() bool { return e.Stats().Waiting == n }, 10*time.Second, 100*time.Microsecond)
 }
 
-// TestWaitersServedInOrder parks waiters one after another and pushes to them, one
-// element at a time and all at once.
+// TestWaitersServedInOrder blocks waiters one after another and checks that they are served in FIFO order, whether
+// the elements are pushed singly or in one command.
 func TestWaitersServedInOrder(t *testing.T) {
 	for _, atOnce := range []bool{false, true} {
 		e := engine.New(engine.Options{})
@@ -78,8 +78,6 @@ func TestWaitersServedInOrder(t *testing.T) {
 	}
 }
 
-// TestPushServesWaiterBeforeReturning: when a push returns, the element is with the
-// waiter already.
 func TestPushServesWaiterBeforeReturning(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
@@ -96,9 +94,9 @@ func TestPushServesWaiterBeforeReturning(t *testing.T) {
 	}
 }
 
-// TestBlockingStress pushes 20,000 elements to several lists while waiters with short
-// timeouts, others that are cancelled, and movers from list to list take them. No
-// element is lost, none comes twice, and each list keeps the order of each producer.
+// TestBlockingStress pushes 20,000 elements to several lists while waiters pop them with short timeouts and
+// cancellations. It checks that no element is lost or duplicated and that each list preserves each producer's
+// order.
 func TestBlockingStress(t *testing.T) {
 	const producers, consumers, lists = 4, 8, 3
 	total := 20_000
@@ -131,14 +129,14 @@ func TestBlockingStress(t *testing.T) {
 	log.check(t, e, newLeapClock())
 }
 
-// stress is what the goroutines of a test share.
+// stress is the state shared by the goroutines of a stress test.
 type stress struct {
 	eng  *engine.Engine
 	keys []engine.Key
 
 	mu    sync.Mutex
 	seen  map[string]int    // elements that were taken
-	last  map[[2]string]int // by list and producer: the number taken last
+	last  map[[2]string]int // last number popped, by list and producer
 	wrong []string
 	late  int // waits that ended without an element
 }
@@ -157,7 +155,7 @@ func (s *stress) produce(t *testing.T, producer, n int) {
 	}
 }
 
-// pushBoth is a transaction.
+// pushBoth pushes v to the first key and w to the second in one transaction.
 func (s *stress) pushBoth(t *testing.T, keys [2]engine.Key, v, w string) {
 	tx := s.eng.Begin(keys[:1], false, true)
 	for {
@@ -174,7 +172,7 @@ func (s *stress) pushBoth(t *testing.T, keys [2]engine.Key, v, w string) {
 	}
 }
 
-// consume waits on some of the lists, again and again, until ctx ends.
+// consume repeatedly blocks on a random subset of the lists until ctx is done.
 func (s *stress) consume(ctx context.Context, r *rand.Rand) {
 	for ctx.Err() == nil {
 		var keys []engine.Key
@@ -183,7 +181,7 @@ func (s *stress) consume(ctx context.Context, r *rand.Rand) {
 		}
 		limited, cancel := context.WithTimeout(ctx, 2*time.Millisecond)
 		if r.IntN(4) == 0 {
-			go cancel() // at once, while it parks or is served
+			go cancel() // races with blocking and being served
 		}
 		err := wait(limited, s.eng, s.take, keys...)
 		cancel()
@@ -195,7 +193,7 @@ func (s *stress) consume(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// take notes an element; the list is locked.
+// take records that v was popped from key and checks for duplicates and reordering. It runs with the list locked.
 func (s *stress) take(key, v string) {
 	var producer, i int
 	_, _ = fmt.Sscanf(v, "%d:%d", &producer, &i)
@@ -217,8 +215,8 @@ func (s *stress) taken() int {
 	return len(s.seen)
 }
 
-// TestBLMoveRing moves elements along a ring of lists by blocked BLMOVEs, which
-// serve each other, while others take them out. None is lost, none comes twice.
+// TestBLMoveRing moves elements around a ring of lists with blocked BLMOVEs that serve each other, while other
+// clients pop them. It checks that no element is lost or duplicated.
 func TestBLMoveRing(t *testing.T) {
 	const ring, total = 5, 1000
 	e := engine.New(engine.Options{})
@@ -258,7 +256,7 @@ func TestBLMoveRing(t *testing.T) {
 	require.Equal(t, counted, accounted)
 }
 
-// move runs one BLMOVE after another.
+// move runs BLMOVE repeatedly until ctx is done.
 func (s *stress) move(ctx context.Context, a command.MoveArgs) {
 	for ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, 2*time.Millisecond)
@@ -272,7 +270,7 @@ func (s *stress) move(ctx context.Context, a command.MoveArgs) {
 	}
 }
 
-// once notes an element that has no order.
+// once records that v was popped and checks for duplicates, but not for order.
 func (s *stress) once(v string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -281,8 +279,8 @@ func (s *stress) once(v string) {
 	}
 }
 
-// TestBLMoveCycleOfTwo: two blocked BLMOVEs that feed each other end with the element where
-// it was pushed.
+// TestBLMoveCycleOfTwo checks that two blocked BLMOVEs that feed each other leave the element in the list it was
+// pushed to.
 func TestBLMoveCycleOfTwo(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
@@ -303,8 +301,8 @@ func TestBLMoveCycleOfTwo(t *testing.T) {
 	require.Equal(t, "a", key)
 }
 
-// TestCancelRacesWithPush cancels a wait in the moment in which it is served: the
-// element is either with the caller or still in the list.
+// TestCancelRacesWithPush cancels a BLPOP concurrently with a push and checks that the element is either returned
+// or still in the list.
 func TestCancelRacesWithPush(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
@@ -330,8 +328,8 @@ func TestCancelRacesWithPush(t *testing.T) {
 	require.Zero(t, e.Len(0))
 }
 
-// TestWaiterIgnoresOtherTypes: a list under the key of a waiter for a sorted set wakes
-// nobody, and the sorted set that comes later does.
+// TestWaiterIgnoresOtherTypes checks that BZPOPMIN stays blocked when its key becomes a list and is served when the
+// key becomes a sorted set.
 func TestWaiterIgnoresOtherTypes(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()

@@ -15,20 +15,20 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// caller runs command lines on an engine, without a server: what one client does.
+// caller acts as one client that runs commands directly on an engine, without a server.
 type caller struct {
 	eng *engine.Engine
 	db  int
 }
 
-// prepared is a line that was decoded, with the keys it names.
+// prepared is a decoded command and its keys.
 type prepared struct {
 	row  *command.Named
 	call command.Keyed
 	keys []engine.Key
 }
 
-// prepare decodes a line; it reports false if there is something wrong with it.
+// prepare decodes line as a call of the command row. It reports false if the arguments are invalid.
 func (c *caller) prepare(row *command.Named, line []string) (p prepared, ok bool) {
 	call := row.NewCall().(command.Keyed)
 	if !row.Spec.CheckArity(len(line)) {
@@ -43,8 +43,8 @@ func (c *caller) prepare(row *command.Named, line []string) (p prepared, ok bool
 	return prepared{row, call, w.Keys}, err == nil
 }
 
-// run runs a line by itself. A blocking one waits as long as wait says, or until the
-// context ends. The reply is in RESP2.
+// run runs p in its own transaction and returns the RESP2 reply. A blocking command waits for at most wait, or
+// until ctx is done.
 func (c *caller) run(ctx context.Context, p prepared, wait time.Duration) (reply string, err error) {
 	var out wire.Writer
 	out.Proto = 2
@@ -81,7 +81,7 @@ func (c *caller) park(ctx context.Context, tx *engine.Tx, p prepared, wait time.
 	return string(out.Buf), result
 }
 
-// transaction runs lines as one transaction, as EXEC does, and commits or rolls
+// transaction runs the commands in one transaction, as EXEC does. It commits if commit is set and otherwise rolls
 // back.
 func (c *caller) transaction(lines []prepared, commit bool) (replies string, errs []error) {
 	var keys []engine.Key

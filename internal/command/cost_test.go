@@ -29,7 +29,7 @@ func newCostStore(t *testing.T) *costStore {
 	return &costStore{caller{eng: e}, t, command.NewTable(command.Defs()), wire.Writer{Proto: 2, Buf: make([]byte, 0, 16<<20)}}
 }
 
-// do runs a command and returns the bytes that it has allocated. The reply is in s.out, which has room for it.
+// do runs a command and returns the number of bytes it allocated. The reply goes to the preallocated s.out.
 func (s *costStore) do(line string) (allocated uint64, err error) {
 	words := strings.Fields(line)
 	row, _ := s.table.FindCalled(bytesOf(words))
@@ -52,7 +52,7 @@ func (s *costStore) must(line string) string {
 	return string(s.out.Buf)
 }
 
-// numbered returns n copies of a format, which is given the numbers from 0 on.
+// numbered formats the numbers 0 to n-1 with format and concatenates the results, each preceded by a space.
 func numbered(format string, n int) string {
 	var b strings.Builder
 	for i := range n {
@@ -61,7 +61,8 @@ func numbered(format string, n int) string {
 	return b.String()
 }
 
-// TestArgumentsDoNotInflateAllocations runs commands whose arguments ask for much more, or much less, than is stored.
+// TestArgumentsDoNotInflateAllocations checks that commands allocate under 1 MiB when their arguments request much
+// more, or much less, data than is stored.
 func TestArgumentsDoNotInflateAllocations(t *testing.T) {
 	testenv.Sequential(t)
 	const huge = " 1000000000000"

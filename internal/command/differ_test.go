@@ -20,9 +20,8 @@ var (
 	differSeed  = flag.Uint64("differ.seed", 0, "seed of TestDiffer, in place of RESIDE_SEED")
 )
 
-// TestDiffer sends the same random command lines to Reside and to a real
-// redis-server and compares every reply, and after each round everything that
-// is stored. The seed is printed: -differ.seed replays it.
+// TestDiffer sends the same random commands to Reside and to a real redis-server. It compares every reply and,
+// after each round, all stored data. Pass the printed seed to -differ.seed to reproduce a run.
 func TestDiffer(t *testing.T) {
 	testenv.Sequential(t)
 	seed := testenv.SeedOr(t, *differSeed)
@@ -42,19 +41,18 @@ func dial(t testing.TB, addr string, proto int) *oracle.Client {
 	return c
 }
 
-// differDefs are the commands that the oracle has, too.
+// differDefs returns the weighted definitions of the commands that can be compared with the oracle.
 func differDefs() []*command.Named {
 	return weightedDefs(func(m *command.Info) bool {
 		return notCompared[m.Name] == "" && !strings.HasPrefix(m.Since, "7.4") && !strings.HasPrefix(m.Since, "8.")
 	})
 }
 
-// builders are commands that make values grow; without many of them there would be
-// little to work on.
+// builders lists the commands that grow values. They run often so that the other commands have data to work on.
 var builders = strings.Fields("lpush rpush sadd zadd hset geoadd xadd xgroup|create xreadgroup")
 
-// weightedDefs are the rows that are wanted, builders many times, and few that throw
-// everything away.
+// weightedDefs returns the command definitions that satisfy want, each repeated by its weight. Builders are
+// frequent; generic and whole-store commands, which may delete data, are rare.
 func weightedDefs(want func(*command.Info) bool) (rows []*command.Named) {
 	for _, n := range command.NewTable(command.Defs()).All() {
 		m, times := n.Meta(), 4
@@ -71,23 +69,23 @@ func weightedDefs(want func(*command.Info) bool) (rows []*command.Named) {
 	return rows
 }
 
-// differ sends lines to both servers, the real one first.
+// differ sends each command to Redis and then to Reside, and compares the replies.
 type differ struct {
 	t      *testing.T
 	rows   []*command.Named
 	lines  commandGen
 	conns  [2]*oracle.Client
-	log    []string // of the round
-	sent   int      // in the round
+	log    []string // commands of this round
+	sent   int      // number of commands sent in this round
 	failed int
 	bad    bool // the round has failed
-	over   bool // the round cannot go on
+	over   bool // the round cannot continue
 	sorts  bool // SORT may have turned a sorted set of the real server into a skiplist
 }
 
 const roundLines = 300
 
-// round compares some lines that start on empty servers.
+// round flushes both servers and compares about roundLines random commands, then the stored data.
 func (d *differ) round(redis, subject *oracle.Client) {
 	defer redis.Close()
 	defer subject.Close()
@@ -111,8 +109,8 @@ func (d *differ) round(redis, subject *oracle.Client) {
 	}
 }
 
-// step compares one line outside a transaction. What a random command took away
-// differs, so its key is deleted, and so may the last digits of stored distances.
+// step compares one random command outside a transaction. It then deletes keys that may legitimately differ: the
+// set after SPOP, and stored distances, whose last digits may vary.
 func (d *differ) step() {
 	n := pick(&d.lines, d.rows)
 	line := d.lines.make(n)
@@ -129,7 +127,7 @@ func (d *differ) step() {
 	for _, join := range createConsumers(line) {
 		d.same(join...)
 	}
-	if d.lines.chance(10) && len(line) > 1 { // 7.2 takes a command without arguments
+	if d.lines.chance(10) && len(line) > 1 { // 7.2 accepts a command without arguments
 		d.same(append([]string{"COMMAND", "GETKEYSANDFLAGS"}, line...)...)
 	}
 	d.same(line...)
@@ -141,8 +139,8 @@ func (d *differ) step() {
 	}
 }
 
-// createConsumers are the lines by which the consumer of another line joins his group beforehand: in 7.0
-// one who asks in vain does not.
+// createConsumers returns the XGROUP CREATECONSUMER commands to send before line. They are needed because Redis 7.0
+// does not create a consumer whose read or claim returns nothing.
 func createConsumers(line []string) (lines [][]string) {
 	name := strings.ToLower(line[0])
 	at := slices.IndexFunc(line, func(w string) bool { return strings.EqualFold(w, "STREAMS") })
@@ -162,7 +160,7 @@ func createConsumers(line []string) (lines [][]string) {
 	return lines
 }
 
-// dependsOnSkiplist reports whether the real server's reply depends on the shape of a skiplist.
+// dependsOnSkiplist reports whether Redis's reply to line depends on the random shape of a skiplist.
 func (d *differ) dependsOnSkiplist(line []string) bool {
 	key := mixedScoreLexKey(line)
 	if key == "" {
@@ -173,8 +171,7 @@ func (d *differ) dependsOnSkiplist(line []string) bool {
 	return v.Text == "skiplist"
 }
 
-// transaction compares lines between MULTI and EXEC; there blocking commands do
-// not wait.
+// transaction compares random commands inside MULTI and EXEC, where blocking commands do not wait.
 func (d *differ) transaction() {
 	if d.lines.chance(20) {
 		d.same("WATCH", d.lines.keyOf(d.rows))
@@ -214,7 +211,7 @@ func (d *differ) transaction() {
 	}
 }
 
-// same sends a line and compares the replies.
+// same sends a command to both servers and compares the replies.
 func (d *differ) same(line ...string) { d.send(line) }
 
 func (d *differ) send(line []string) (redis, subject oracle.Value) {
@@ -229,16 +226,16 @@ func (d *differ) send(line []string) (redis, subject oracle.Value) {
 	return redis, subject
 }
 
-// isDump reports whether what a line shows depends on how a value is kept.
+// isDump reports whether line is a DUMP, whose reply depends on the value's encoding.
 func isDump(line []string) bool { return strings.EqualFold(line[0], "dump") }
 
-// exchange makes each side restore what the other has dumped.
+// exchange makes each server restore key from the other's DUMP payload.
 func (d *differ) exchange(key, redis, subject string) {
 	d.log = append(d.log, quoted([]string{"RESTORE", key, "0", redis, "REPLACE"}))
-	const newStream = "\x15" // with consumers, as Redis 7.2 has it
+	const newStream = "\x15" // the stream type of Redis 7.2, which 7.0 cannot load
 	for i, payload := range []string{subject, redis} {
 		if i == 0 && strings.HasPrefix(payload, newStream) {
-			payload = redis // its own, so that its key is replaced as well
+			payload = redis // use Redis's own payload, so that its key is replaced too
 		}
 		v, err := d.conns[i].Do("RESTORE", key, "0", payload, "REPLACE")
 		require.NoError(d.t, err)
@@ -254,18 +251,18 @@ func (d *differ) replies(line []string) (redis, subject oracle.Value) {
 	return redis, subject
 }
 
-// compare reports replies that differ for no known reason, with the lines before
-// that name the same keys.
+// compare fails the test if the replies differ for no known reason. The failure includes earlier commands on the
+// same keys.
 func (d *differ) compare(line []string, redis, subject oracle.Value) {
 	d.sorts = d.sorts || strings.HasPrefix(strings.ToLower(line[0]), "sort")
 	if strings.HasSuffix(redis.Text, "can't be converted into double") && subject.Kind != '-' {
-		d.over = true // Redis takes the error of a number parsed long before for one of its own
+		d.over = true // Redis reports a stale error from an earlier number conversion
 	}
 	if strings.HasSuffix(subject.Text, "current max_deleted_entry_id") {
-		d.over = true // 7.0 does not look at that
+		d.over = true // 7.0 does not check this
 	}
 	if strings.EqualFold(line[0], "xinfo") && slices.ContainsFunc(d.log, setsGreatestCount) && !equivalentReplies(line, redis, subject) {
-		d.over = true // the counts of a group stop at 2^63-1; Redis's wrap around
+		d.over = true // Reside's group counters saturate at 2^63-1; Redis's wrap around
 	}
 	if d.bad || d.over || isDump(line) && redis.Kind == subject.Kind || equivalentReplies(line, redis, subject) || d.sorts && differsBySkiplist(line, redis, subject) {
 		return
@@ -274,21 +271,20 @@ func (d *differ) compare(line []string, redis, subject oracle.Value) {
 	d.t.Errorf("%s\n redis %s\nreside %s\n%s\n%s", quoted(line), redis, subject, strings.Join(d.related(line), "\n"), d.values(line))
 }
 
-// setsGreatestCount reports whether a line of the log says that 2^63-1 entries were added to a stream, or read.
+// setsGreatestCount reports whether the logged command sets ENTRIESADDED or ENTRIESREAD to 2^63-1.
 func setsGreatestCount(logged string) bool {
 	logged = strings.ToLower(logged)
 	return strings.Contains(logged, `"entriesadded" "9223372036854775807"`) || strings.Contains(logged, `"entriesread" "9223372036854775807"`)
 }
 
-// differsBySkiplist reports whether replies differ because a sorted set is a skiplist on the
-// real server alone: in its encoding, or in the order and the form of what a scan
-// shows.
+// differsBySkiplist reports whether the replies may differ because only Redis has converted a sorted set to a
+// skiplist. That affects OBJECT ENCODING and the order and format of ZSCAN results.
 func differsBySkiplist(line []string, redis, subject oracle.Value) bool {
 	return redis.Text == "skiplist" && subject.Text == "listpack" ||
 		strings.EqualFold(line[0], "zscan") && redis.Kind == '*' && subject.Kind == '*'
 }
 
-// values are those of the keys that the line names, in the real server.
+// values formats the values that Redis holds for the keys in line.
 func (d *differ) values(line []string) string {
 	var text strings.Builder
 	for _, k := range line[1:] {
@@ -303,8 +299,7 @@ func (d *differ) values(line []string) string {
 	return text.String()
 }
 
-// related are the last lines before that share a word, longer than a letter or
-// two, with the line.
+// related returns the last 40 logged commands that contain an argument of line longer than three bytes.
 func (d *differ) related(line []string) []string {
 	var lines []string
 	for i := len(d.log) - 1; i >= 0 && len(lines) < 40; i-- {
@@ -334,7 +329,7 @@ func (d *differ) state() {
 	}
 }
 
-// readCommand is the line that reads all of a value.
+// readCommand returns the command that reads the entire value of key, whose type is kind.
 func readCommand(kind, key string) []string {
 	switch kind {
 	case "string":

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// TestSharedReadCommands: commands that only read a collection, and no others.
+// TestSharedReadCommands checks that only commands that read a collection without changing it take a shared lock.
 func TestSharedReadCommands(t *testing.T) {
 	require.True(t, HGet.Base().needs.Has(runner.SharedRead))
 	require.True(t, SIsMember.Base().needs.Has(runner.SharedRead))

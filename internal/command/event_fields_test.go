@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestFieldExpiryEvents has the commands of 7.4 and 8.0 that make fields expire, which
-// the oracle does not know: what they tell is read from Redis's source.
+// TestFieldExpiryEvents checks the events of the hash field TTL commands of Redis 7.4 and 8.0. The oracle lacks
+// these commands, so the expected events come from Redis's source.
 func TestFieldExpiryEvents(t *testing.T) {
 	s := newSubject(t)
 	heard := newEventListener(t, s.store)

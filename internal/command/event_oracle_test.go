@@ -17,9 +17,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestEventsMatchRedis runs every script on a real redis-server that notifies of
-// all it does, and on Reside with a listener and a subscriber: the events of each case are the
-// same, in the same order.
+// TestEventsMatchRedis runs every script on a real redis-server with all keyspace notifications enabled, and on
+// Reside with both a listener and a subscriber. Each case must produce the same events in the same order.
 func TestEventsMatchRedis(t *testing.T) {
 	testenv.Sequential(t)
 	addr := oracle.StartRedis(t)
@@ -68,19 +67,19 @@ func compareEvents(t *testing.T, name string, want, got []string, seen map[strin
 	}
 }
 
-// requireAllSeen: every event was compared that a script can cause on the oracle.
+// requireAllSeen fails the test unless seen has every event that a script can cause on the oracle.
 func requireAllSeen(t *testing.T, seen map[string]bool) {
 	elsewhere := []event.Name{
 		event.Evicted,                                 // see TestEvictedEvents
-		event.HExpire, event.HPersist, event.HExpired, // of 7.4, see TestFieldExpiryEvents
+		event.HExpire, event.HPersist, event.HExpired, // added in 7.4; see TestFieldExpiryEvents
 	}
 	for n := event.New; n <= event.Last; n++ {
 		require.Equal(t, !slices.Contains(elsewhere, n), seen[n.String()], "%s", n)
 	}
 }
 
-// oracleScripts are those that redis-server 7.0.15 understands. In connection.script and
-// pubsub.script clients look at each other, and would see the subscriber.
+// oracleScripts returns the paths of the scripts that redis-server 7.0.15 supports. It omits connection.script and
+// pubsub.script, which inspect other clients and would see the subscriber.
 func oracleScripts(t *testing.T) (paths []string) {
 	all, err := filepath.Glob("testdata/*.script")
 	require.NoError(t, err)
@@ -94,10 +93,10 @@ func oracleScripts(t *testing.T) (paths []string) {
 	return paths
 }
 
-// marker is the key of an event that ends a case, and endMessage a message that does.
+// marker and endMessage are the sentinel key and the sentinel message that end the events of a case.
 const marker, endMessage = "marker", "last word"
 
-// keyspaceSubscriber is a subscriber of a real server's notifications.
+// keyspaceSubscriber receives a server's keyspace notifications over Pub/Sub.
 type keyspaceSubscriber struct{ admin, sub *oracle.Client }
 
 func newKeyspaceSubscriber(t *testing.T, addr string) *keyspaceSubscriber {
@@ -115,7 +114,7 @@ func newKeyspaceSubscriber(t *testing.T, addr string) *keyspaceSubscriber {
 	return &keyspaceSubscriber{admin, sub}
 }
 
-// drain is what was told since the last call.
+// drain returns the events published since the last call.
 func (n *keyspaceSubscriber) drain(t *testing.T) (list []string) {
 	_, err := n.admin.Do("PUBLISH", "__keyevent@0__:set", endMessage)
 	require.NoError(t, err)
@@ -138,7 +137,7 @@ func (n *keyspaceSubscriber) drain(t *testing.T) (list []string) {
 
 func formatEvent(db int, key, name string) string { return fmt.Sprintf("%d %q %s", db, key, name) }
 
-// eventListener is a listener to a store.
+// eventListener receives a store's events in process.
 type eventListener struct {
 	s      *store.Store
 	events *store.Events

@@ -15,13 +15,13 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// frozenClock shows the same time to all who ask.
+// frozenClock always returns the same time.
 type frozenClock struct{ *leapClock }
 
 func (frozenClock) Now() time.Time { return time.Unix(1e9, 0) }
 
-// TestFastPathsMatchOps runs random lines on an engine without a transaction, where that
-// is possible, and on another one always with one.
+// TestFastPathsMatchOps runs random commands on two engines and compares the results. One engine uses the fast path
+// where possible; the other always uses a transaction.
 func TestFastPathsMatchOps(t *testing.T) {
 	testenv.Sequential(t)
 	clock := frozenClock{newLeapClock()}
@@ -43,7 +43,7 @@ func TestFastPathsMatchOps(t *testing.T) {
 			(m.Flags.Has(command.Blocking) || !slices.Contains([]string{"string", "list", "hash", "set", "sorted_set"}, m.Group))
 	})
 	for _, row := range rows {
-		if m := row.Meta(); m.Name == "setbit" || m.Group == "stream" { // few of their lines change something
+		if m := row.Meta(); m.Name == "setbit" || m.Group == "stream" { // few of their random calls change data
 			rows = append(rows, slices.Repeat([]*command.Named{row}, 10)...)
 		}
 	}
@@ -86,7 +86,7 @@ func TestFastPathsMatchOps(t *testing.T) {
 	}
 }
 
-// encoding is that of a key, "" if it is missing.
+// encoding returns the encoding of k, or "" if the key does not exist.
 func encoding(t *testing.T, e *engine.Engine, k engine.Key) string {
 	tx := e.BeginKey(k)
 	defer tx.Commit()

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// BenchmarkNearby searches among 100,000 places in an area of 1,000 km, here and on a real server,
-// each over a connection.
+// BenchmarkNearby runs GEOSEARCH over 100,000 locations in an area 1,000 km across, on Reside and on Redis, both
+// over a connection.
 func BenchmarkNearby(b *testing.B) {
 	for _, peer := range []string{"reside", "redis"} {
 		var addr string

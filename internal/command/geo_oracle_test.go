@@ -13,11 +13,12 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestGeoSearchMatchesRedis asks Reside and a real server for the places in many areas, in all
-// orders and numbers: the replies are the same. Some sets are small and packed.
+// TestGeoSearchMatchesRedis compares GEOSEARCH replies for random areas, orders and counts, on both a
+// listpack-encoded and a large sorted set.
 func TestGeoSearchMatchesRedis(t *testing.T) {
 	testenv.Sequential(t)
-	// In places of the first seed smaller circles than the one that is asked for leave out what it has.
+	// With the first seed, searching circles smaller than the requested one misses members that the requested
+	// circle finds.
 	for _, seed := range []uint64{16598986011410361264, testenv.Seed(t)} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareGeoSearch(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
@@ -52,7 +53,8 @@ func compareGeoSearch(t *testing.T, r *rand.Rand) {
 	require.Greater(t, found, testenv.Long(20_000, 2000))
 }
 
-// degrees is an angle; half of them are near 0, some near the edge of the map.
+// degrees returns a random angle between -most and most. Half of the results are near 0 and a quarter near the edge
+// of the map.
 func degrees(r *rand.Rand, most float64) string {
 	f := (2*r.Float64() - 1) * most
 	switch r.IntN(4) {
@@ -64,7 +66,7 @@ func degrees(r *rand.Rand, most float64) string {
 	return strconv.FormatFloat(f, 'f', -1, 64)
 }
 
-// options are an area of 100 m to 22,000 km, and how its places are shown.
+// options returns random GEOSEARCH arguments: an area of 100 m to 22,000 km, and the order, count and WITH options.
 func options(r *rand.Rand) []string {
 	size := func() string { return fmt.Sprint(math.Exp(r.Float64()*12.3) / 10) }
 	line := []string{"BYRADIUS", size(), "km"}

@@ -13,16 +13,16 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// hitsFixture is what each of hitsLines finds.
+// hitsFixture sets up the data for each entry of hitsLines.
 var hitsFixture = []string{"FLUSHALL", "SET s value", "SET n 5", "SET t v EX 1000", "RPUSH l a b c", "RPUSH l2 x", "SADD set a b c", "SADD set2 c d",
 	"ZADD z 1 a 2 b 3 c", "ZADD z2 4 d", "PFADD p a b c", "PFADD p2 c d", "HSET h f 1 g v", "DEL x", "XADD x 1-0 f v", "XADD x 2-0 f v", "XADD x 3-0 f v",
 	"XGROUP CREATE x g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS x >"}
 
-// dumpPayload is a string as DUMP has it, without a byte that would end a word.
+// dumpPayload is the DUMP payload of a string. It contains no whitespace, so it stays one argument.
 const dumpPayload = "\x00\x01v\x06\x00\a\xe5\xa62\xecm\xb6]"
 
-// hitsLines are calls of every command on data: of keys that are there, that are not
-// ("no", "new"), and that hold something else; some do nothing.
+// hitsLines calls every data command on existing keys, missing keys ("no", "new") and keys of the wrong type. Some
+// calls are no-ops.
 var hitsLines = []string{
 	"GET s", "GET no", "GET l", "SET s v", "SET new v", "SET l v", "SET s v NX", "SET new v NX", "SET s v XX", "SET no v XX", "SET s v GET",
 	"SET new v GET", "SET l v GET", "SET s v XX GET", "SET s v NX GET", "SET t v KEEPTTL", "SET new v KEEPTTL", "SET t v KEEPTTL GET", "SET s v EX 100", "SETNX s v", "SETNX new v",
@@ -105,12 +105,12 @@ var hitsLines = []string{
 	"PUBLISH a b", "SPUBLISH a b", "PUBSUB CHANNELS", "PUBSUB NUMSUB a", "PUBSUB NUMPAT", "PUBSUB SHARDCHANNELS", "PUBSUB SHARDNUMSUB a", "PUBSUB HELP",
 	"OBJECT HELP", "DBSIZE", "SWAPDB 1 2", "FLUSHDB", "FLUSHALL", "MEMORY USAGE s", "MEMORY USAGE no",
 
-	// A command is not taken for the one before it in the same transaction.
+	// A command must not inherit the lookup mode of the previous command in the transaction.
 	"MULTI; INCR n; LPUSH l x; GET s; SADD set x; EXEC", "MULTI; GET s; HINCRBY h f 1; TTL no; DEL no; EXEC",
 	"MULTI; SET s v NX; SET s v; SET s v GET; SET s v; EXEC", "MULTI; SUNIONSTORE set2 set; RPUSH l a; RPUSHX l a; RPUSH l a; EXEC",
 }
 
-// uncounted are the rows that hitsLines leaves out, with the reason.
+// uncounted maps the commands that hitsLines omits to the reason.
 var uncounted = map[string]string{
 	"object": "it answers with an error",
 	"memory": "it answers with an error",
@@ -121,7 +121,7 @@ var uncounted = map[string]string{
 	"pfselftest": "it looks at no key, and takes a real server seconds",
 }
 
-// countedOtherwise are lines whose counts are not Redis's, with the reason.
+// countedOtherwise maps the calls whose counts differ from Redis's to the reason.
 var countedOtherwise = map[string]string{
 	"BLMOVE l l2 LEFT LEFT 0": looksTwice,
 	"BRPOPLPUSH l l2 0":       looksTwice,
@@ -139,8 +139,8 @@ const (
 	copiesAnew = "Redis deletes the key and adds another one; here the copy takes its place, as whatever is stored does"
 )
 
-// TestHitsAndFrequenciesMatchRedis: each command counts as many hits and misses as in Redis, and
-// as many uses of each key.
+// TestHitsAndFrequenciesMatchRedis checks that each command counts the same keyspace hits, misses and per-key
+// accesses as in Redis.
 func TestHitsAndFrequenciesMatchRedis(t *testing.T) {
 	testenv.Sequential(t)
 	redis := dial(t, oracle.StartRedis(t), 2)
@@ -148,7 +148,7 @@ func TestHitsAndFrequenciesMatchRedis(t *testing.T) {
 	subject := dial(t, newSubject(t).addr, 2)
 	defer subject.Close()
 	for _, c := range []*oracle.Client{redis, subject} {
-		// Each use counts and none is forgotten; with a limit no integers are shared.
+		// Count every access and disable decay. With maxmemory set, Redis does not share integer objects.
 		doCommand(t, c, "CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0 lfu-decay-time 0 maxmemory 1gb")
 	}
 	for _, line := range hitsLines {
@@ -163,20 +163,21 @@ func TestHitsAndFrequenciesMatchRedis(t *testing.T) {
 	}
 }
 
-// TestHitsCoverEveryCommand: who adds a row is told to add lines.
+// TestHitsCoverEveryCommand fails if a command is added without an entry in hitsLines.
 func TestHitsCoverEveryCommand(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	for _, n := range table.All() {
 		m := n.Meta()
 		if later := strings.HasPrefix(m.Since, "7.4") || strings.HasPrefix(m.Since, "8."); later || uncounted[m.Name] != "" {
-			continue // what the redis does not have
+			continue // not in the oracle, or excluded
 		}
 		name := strings.ToUpper(strings.ReplaceAll(m.Name, "|", " ")) + " "
 		require.True(t, slices.ContainsFunc(hitsLines, func(line string) bool { return strings.HasPrefix(line+" ", name) }), m.Name)
 	}
 }
 
-// accessCounts is what a line counts: hits, misses, and uses of each key.
+// accessCounts runs line on a fresh fixture and returns the keyspace hits and misses and each key's access
+// frequency.
 func accessCounts(t *testing.T, c *oracle.Client, line string) string {
 	for _, l := range hitsFixture {
 		doCommand(t, c, l)

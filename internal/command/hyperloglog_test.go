@@ -13,9 +13,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestHyperLogLogMatchesRedis gives the same elements to both servers: after each call
-// the bytes of the values are the same, and so are the estimates. In the end each server takes
-// what the other has dumped.
+// TestHyperLogLogMatchesRedis adds the same elements on both servers and compares the raw values and the estimates.
+// Finally each server restores the other's DUMP payloads.
 func TestHyperLogLogMatchesRedis(t *testing.T) {
 	testenv.Sequential(t)
 	both := [2]*oracle.Client{dial(t, oracle.StartRedis(t), 2), dial(t, newSubject(t).addr, 2)}
@@ -71,7 +70,7 @@ func TestHyperLogLogMatchesRedis(t *testing.T) {
 	}
 }
 
-// TestPFCountOnFollowerDoesNotWrite: a primary keeps what PFCOUNT finds, a follower cannot.
+// TestPFCountOnFollowerDoesNotWrite checks that PFCOUNT caches its estimate on a primary but not on a follower.
 func TestPFCountOnFollowerDoesNotWrite(t *testing.T) {
 	ctx, k := t.Context(), engine.KeyOf([]byte("k"))
 	primary, follower := engine.New(engine.Options{}), engine.New(engine.Options{Replica: true})

@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// An op that returns an error has changed nothing: in the checked build the one
-// that breaks this law panics. Every script and every random line runs there.
+// TestFailureAfterChangePanics checks that the invariants build panics if an op returns an error after making a
+// change. The scripts and random commands also run in that build, so the rule is enforced for all of them.
 func TestFailureAfterChangePanics(t *testing.T) {
 	if !invariants.Enabled {
 		t.Skip("only the checked build looks: -tags invariants")

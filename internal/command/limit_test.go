@@ -13,11 +13,11 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// tooLong has one byte too many. Nothing looks at its bytes, so they take no memory.
+// tooLong is one byte longer than the maximum string. Its pages are never touched, so it uses no physical memory.
 var tooLong = make([]byte, engine.MaxString+1)
 
-// TestOversizedArgumentsRejected puts a value that is too long in the place of each argument of
-// random lines of every row: none of them stores anything.
+// TestOversizedArgumentsRejected substitutes an oversized value for each argument of random calls of every command,
+// and checks that nothing is stored.
 func TestOversizedArgumentsRejected(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
@@ -47,7 +47,7 @@ func TestOversizedArgumentsRejected(t *testing.T) {
 	}
 }
 
-// rejectsAsTooLong runs a line if it can be decoded, and reports whether it is refused as too long.
+// rejectsAsTooLong decodes and runs a command and reports whether it fails with ErrTooLong.
 func rejectsAsTooLong(t *testing.T, e *engine.Engine, row *command.Named, w *arg.Walker, words [][]byte) bool {
 	call, ok := row.NewCall().(command.Keyed)
 	require.True(t, ok)
@@ -67,7 +67,7 @@ func bytesOf(words []string) (b [][]byte) {
 	return b
 }
 
-// TestHandlesRejectOversizedValues: keys, and strings that would become so.
+// TestHandlesRejectOversizedValues covers oversized keys and writes that would grow a string past the limit.
 func TestHandlesRejectOversizedValues(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// programs are scripts that clients send. The last one changes a key that it has not declared,
-// after a while in which others come to hold it: then it begins again.
+// programs holds the Lua scripts that clients send. MOVE-OTHER writes an undeclared key after a delay. If another
+// client has locked that key meanwhile, the script restarts.
 var programs = map[string]string{
 	"DELETE-IF": `if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0`,
 	"INCR-TO": `if tonumber(redis.call('GET', KEYS[1]) or 0) >= tonumber(ARGV[1]) then return 'full' end ` +
@@ -16,7 +16,7 @@ var programs = map[string]string{
 		`return {n, redis.call('INCR', KEYS[1] == 'n0' and 'n1' or 'n0')}`,
 }
 
-// scripts are programs with their keys, and what comes in their way.
+// scripts returns a random script call or a command that conflicts with the scripts.
 func scripts(_ int, r *rand.Rand) []string {
 	a, b, n := "n"+strconv.Itoa(r.IntN(2)), "n"+strconv.Itoa(r.IntN(2)), strconv.Itoa(r.IntN(6))
 	lines := [][]string{
@@ -26,7 +26,7 @@ func scripts(_ int, r *rand.Rand) []string {
 	return lines[r.IntN(len(lines))]
 }
 
-// script is EVAL with a program.
+// script runs the program named by line[0] with EVAL and returns the reply.
 func (c *remote) script(line []string) string {
 	keys := " 1 "
 	if line[0] == "MOVE" {
@@ -39,7 +39,7 @@ func (c *remote) script(line []string) string {
 	return c.do(command)
 }
 
-// script is what a program does.
+// script applies the program named by line[0] to the model and returns the reply.
 func (m twin) script(line []string) string {
 	key := line[1]
 	switch line[0] {

@@ -22,15 +22,15 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// TestLinearizable lets clients work on a few keys at once and asks porcupine for an
-// order, one command after another, that explains every reply.
+// TestLinearizable runs concurrent clients on a few keys and checks with porcupine that the history is
+// linearizable.
 func TestLinearizable(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		lines     func(id int, r *rand.Rand) []string
-		byKey     bool // commands on one key each: keys are looked at one by one
+		byKey     bool // all commands have one key, so the history can be partitioned by key
 		histories int
-		each      int // commands of each client in a history
+		each      int // commands per client in one history
 	}{
 		{"one key", oneKey, true, 40, 300},
 		{"several keys", severalKeys, false, 300, 15},
@@ -53,7 +53,7 @@ func TestLinearizable(t *testing.T) {
 	}
 }
 
-// oneKey is a command on a single key.
+// oneKey returns a random single-key command.
 func oneKey(_ int, r *rand.Rand) []string {
 	n := strconv.Itoa(r.IntN(3))
 	lines := [][]string{
@@ -65,7 +65,7 @@ func oneKey(_ int, r *rand.Rand) []string {
 	return lines[r.IntN(len(lines))]
 }
 
-// severalKeys is a command or a transaction on two keys, or one that looks at both.
+// severalKeys returns a random command or transaction from a mix that reads and writes pairs of keys.
 func severalKeys(_ int, r *rand.Rand) []string {
 	a, b := strconv.Itoa(r.IntN(2)), strconv.Itoa(r.IntN(2))
 	lines := [][]string{
@@ -76,17 +76,17 @@ func severalKeys(_ int, r *rand.Rand) []string {
 	return lines[r.IntN(len(lines))]
 }
 
-// requireLinearizable holds that there is an order in which the twin gives the same replies.
+// requireLinearizable fails the test unless some sequential order of history gives the same replies on the model.
 func requireLinearizable(t *testing.T, seed uint64, byKey bool, history []porcupine.Operation) {
 	t.Helper()
 	result := porcupine.CheckOperationsTimeout(model(byKey), history, 20*time.Second)
 	require.Equal(t, porcupine.Ok, result, "seed %d", seed)
 }
 
-// client runs a line and gives the reply.
+// client runs a command and returns the reply.
 type client func(line []string) string
 
-// record runs clients at once and notes what they called, when, and what they got.
+// record runs the clients concurrently and returns the history of their calls, with timestamps and replies.
 func record(seed uint64, lines func(int, *rand.Rand) []string, each int, clients []client) (history []porcupine.Operation) {
 	var mu sync.Mutex
 	var now atomic.Int64
@@ -97,7 +97,7 @@ func record(seed uint64, lines func(int, *rand.Rand) []string, each int, clients
 			for range each {
 				line := lines(id, r)
 				op := porcupine.Operation{ClientId: id, Input: line, Call: now.Add(1)}
-				runtime.Gosched() // so that the clients come in each other's way
+				runtime.Gosched() // encourage interleaving
 				op.Output = perform(line)
 				runtime.Gosched()
 				op.Return = now.Add(1)
@@ -111,7 +111,7 @@ func record(seed uint64, lines func(int, *rand.Rand) []string, each int, clients
 	return history
 }
 
-// perform runs a line, or what a transaction's name stands for.
+// perform runs a command, or the transaction named by line[0], and returns the reply.
 func (c *caller) perform(table *command.Table, line []string) string {
 	switch line[0] {
 	case "TRANSFER":
@@ -134,7 +134,8 @@ func (c *caller) perform(table *command.Table, line []string) string {
 	return reply
 }
 
-// getOptimistic is GET without a lock, as a typed handle does it.
+// getOptimistic performs GET as a lock-free optimistic read, as a typed handle does. It reports false if a lock is
+// needed.
 func (c *caller) getOptimistic(key string) (reply string, ok bool) {
 	ctx, k := context.Background(), engine.KeyOf([]byte(key)).In(c.db)
 	value, at, version, seen := c.eng.ReadOptimistic(ctx, k.DB, string(k.B), k.Hash)
@@ -161,7 +162,7 @@ func (c *caller) performMulti(table *command.Table, lines ...[]string) string {
 	return replies
 }
 
-// model is the sequential twin: keys with text, lists and sets as words with commas.
+// model returns the sequential specification. Its state maps keys to strings; lists and sets are comma-separated.
 func model(byKey bool) porcupine.Model {
 	m := porcupine.Model{
 		Init:  func() any { return map[string]string{} },
@@ -224,7 +225,7 @@ func (m twin) add(key string, by int) string {
 	return number(n + by)
 }
 
-// run changes the twin and gives the reply.
+// run applies a command to the model and returns the reply.
 func (m twin) run(line []string) string {
 	key := ""
 	if len(line) > 1 {
@@ -350,8 +351,8 @@ func (m twin) runSeveral(line []string) string {
 	return m.all("l0") + m.all("l1")
 }
 
-// blpop takes from the first list that has something. That none has is the reply of
-// one who has waited for too long, and he must be right.
+// blpop pops from the first non-empty list. If all are empty it returns null, so a timeout is legal only at a point
+// where all the lists are empty.
 func (m twin) blpop(keys []string) string {
 	for _, key := range keys {
 		if len(m.words(key)) > 0 {
@@ -361,7 +362,7 @@ func (m twin) blpop(keys []string) string {
 	return null
 }
 
-// all is the whole list.
+// all returns the whole list at key as a RESP array.
 func (m twin) all(key string) string {
 	reply := fmt.Sprintf("*%d\r\n", len(m.words(key)))
 	for _, v := range m.words(key) {

@@ -17,8 +17,8 @@ import (
 	"github.com/residedb/reside/internal/server"
 )
 
-// TestLinearizableOverTheWire is TestLinearizable with clients that have a connection
-// each: pops that block, transactions, WATCH and scripts come in too.
+// TestLinearizableOverTheWire is like TestLinearizable, but each client has a connection. It also covers blocking
+// pops, transactions, WATCH and scripts.
 func TestLinearizableOverTheWire(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -26,7 +26,7 @@ func TestLinearizableOverTheWire(t *testing.T) {
 		byKey     bool
 		histories int
 		each      int
-		outputs   []string // each must be seen, or the test shows nothing
+		outputs   []string // reply prefixes that must occur for the test to be meaningful
 	}{
 		{"one key", oneKey, true, 10, 200, nil},
 		{"several keys", severalKeys, false, 60, 15, nil},
@@ -59,7 +59,8 @@ func TestLinearizableOverTheWire(t *testing.T) {
 	}
 }
 
-// blockedPops is a pop that waits for some milliseconds, or what ends the wait.
+// blockedPops returns a random blocking pop with a timeout of a few milliseconds, or another command on the same
+// lists.
 func blockedPops(_ int, r *rand.Rand) []string {
 	a, b := "l"+strconv.Itoa(r.IntN(2)), "l"+strconv.Itoa(r.IntN(2))
 	lines := [][]string{
@@ -69,8 +70,8 @@ func blockedPops(_ int, r *rand.Rand) []string {
 	return lines[r.IntN(len(lines))]
 }
 
-// queue lets every other client pop for as long as it takes, and the others push: as
-// many elements as are waited for. Whoever is not woken hangs.
+// queue returns BLPOP without a timeout for even clients and RPUSH for odd ones. Pushes and pops are equal in
+// number, so a lost wakeup hangs the test.
 func queue(id int, r *rand.Rand) []string {
 	if id%2 == 0 {
 		return []string{"BLPOP", "l0", "0"}
@@ -78,7 +79,7 @@ func queue(id int, r *rand.Rand) []string {
 	return []string{"RPUSH", "l0", strconv.Itoa(r.IntN(1000))}
 }
 
-// transactions are MULTI with and without WATCH, and what comes in their way.
+// transactions returns a random MULTI transaction, with or without WATCH, or a conflicting command.
 func transactions(_ int, r *rand.Rand) []string {
 	a, b := "n"+strconv.Itoa(r.IntN(2)), "n"+strconv.Itoa(r.IntN(2))
 	lines := [][]string{
@@ -88,8 +89,7 @@ func transactions(_ int, r *rand.Rand) []string {
 	return lines[r.IntN(len(lines))]
 }
 
-// aborted is the reply to a transaction of which a watched key was changed. That may
-// happen at any time and changes nothing.
+// aborted is the reply to a transaction whose watched key changed. The model allows it at any time, with no effect.
 const aborted = "aborted"
 
 // dialAll connects clients to the server.
@@ -108,8 +108,8 @@ func dialAll(t *testing.T, srv *server.Server, n int) (clients []client) {
 	return clients
 }
 
-// mixedListener is a listener every other connection of which is of a kind that gets a goroutine of its own,
-// while the rest may share one: then scripts and transactions run at once.
+// mixedListener wraps every other connection so that the server gives it its own goroutine; the rest may share one.
+// This makes scripts and transactions run concurrently.
 type mixedListener struct {
 	net.Listener
 	n int
@@ -129,7 +129,7 @@ type remote struct {
 	r  *bufio.Reader
 }
 
-// perform runs a line, or what a transaction's name stands for.
+// perform runs a command, or the transaction named by line[0], and returns the reply.
 func (c *remote) perform(line []string) string {
 	switch line[0] {
 	case "TRANSFER":
@@ -153,7 +153,7 @@ func (c *remote) perform(line []string) string {
 	return c.do(strings.Join(line, " "))
 }
 
-// multi is a transaction in one go; its replies, one behind the other.
+// multi sends the commands as one pipelined transaction and returns their concatenated replies, or aborted.
 func (c *remote) multi(lines ...string) string {
 	c.send("MULTI\r\n" + strings.Join(lines, "\r\n") + "\r\nEXEC")
 	for range len(lines) + 1 {
@@ -178,7 +178,7 @@ func (c *remote) send(lines string) {
 	}
 }
 
-// reply is a reply as it came, but that there is one null and one error.
+// reply reads one reply and returns it verbatim, except that nulls and errors are normalized.
 func (c *remote) reply() string {
 	head, err := c.r.ReadString('\n')
 	if err != nil {

@@ -21,11 +21,10 @@ var (
 	metaLines = flag.Int("meta.lines", 20000, "command lines of each goroutine of TestMetamorphic")
 )
 
-// TestMetamorphic runs random command lines of all types in several goroutines, alone
-// and as transactions that commit or roll back, while time leaps, keys expire and
-// blocked calls come and go. In the end, what the records tell must be what is
-// there: replayed, they give the same store, on a primary and on a replica. The
-// seed is printed: -meta.seed replays the lines.
+// TestMetamorphic runs random commands of all types in several goroutines, singly and in transactions that commit
+// or roll back, while the clock jumps, keys expire and calls block. Replaying the journal records must then
+// reproduce the store, on both a primary and a replica. Pass the printed seed to -meta.seed to generate the same
+// commands.
 func TestMetamorphic(t *testing.T) {
 	seed := testenv.SeedOr(t, *metaSeed)
 	clock := newLeapClock()
@@ -53,7 +52,7 @@ func TestMetamorphic(t *testing.T) {
 	t.Log(len(log.records), "records")
 }
 
-// meta is one of the goroutines.
+// meta is the state of one goroutine of TestMetamorphic.
 type meta struct {
 	commandGen
 	caller
@@ -61,7 +60,7 @@ type meta struct {
 	clock *leapClock
 }
 
-// step does one thing at random.
+// step performs one random action: a clock jump, a transaction or a single command.
 func (m *meta) step() {
 	m.db = m.IntN(2)
 	switch n := m.IntN(100); {
@@ -82,7 +81,8 @@ func (m *meta) step() {
 	}
 }
 
-// next is a line that decodes. Those that empty a database are rare.
+// next generates a random command and reports whether to run it. Invalid commands and most whole-store writes are
+// skipped.
 func (m *meta) next() (prepared, bool) {
 	row := pick(&m.commandGen, m.rows)
 	flags := row.Meta().Flags
@@ -92,7 +92,7 @@ func (m *meta) next() (prepared, bool) {
 	return m.prepare(row, m.make(row))
 }
 
-// recorder keeps the records of an engine.
+// recorder collects an engine's journal records.
 type recorder struct {
 	mu      sync.Mutex
 	records []engine.Record
@@ -105,7 +105,7 @@ func (l *recorder) sink(r engine.Record) {
 	l.records = append(l.records, r)
 }
 
-// check replays the records and compares; it holds the engine to its own counts.
+// check replays the records into new engines and compares them with e. It also verifies the memory accounting.
 func (l *recorder) check(t *testing.T, e *engine.Engine, clock *leapClock) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,7 +131,7 @@ func (l *recorder) check(t *testing.T, e *engine.Engine, clock *leapClock) {
 	}
 }
 
-// checkVisible looks for keys that are shown although their time has come.
+// checkVisible fails the test if an expired key is visible in db.
 func checkVisible(t *testing.T, e *engine.Engine, db int) {
 	tx := e.Begin(nil, true, false)
 	defer tx.Commit()
@@ -141,8 +141,7 @@ func checkVisible(t *testing.T, e *engine.Engine, db int) {
 	}))
 }
 
-// leapClock runs as the system's does, and leaps ahead when it is told to. Its
-// timers ring at a leap.
+// leapClock follows the system clock plus an offset that leap increases. Its timers fire only during leap.
 type leapClock struct {
 	mu     sync.Mutex
 	ahead  time.Duration
@@ -179,7 +178,7 @@ func (t *leapTimer) Stop() bool {
 	return pending
 }
 
-// leap moves the time on and waits for the calls that fell due.
+// leap advances the clock by d, fires the timers that are due, and waits for them to return.
 func (c *leapClock) leap(d time.Duration) {
 	c.mu.Lock()
 	c.ahead += d

@@ -10,15 +10,15 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 )
 
-// commandGen makes up command lines from what the rows say of their arguments: most
-// are right, some have an edge for a value, some are broken on purpose.
+// commandGen generates random commands from their argument specifications. Most are valid, some use boundary
+// values, and some are deliberately malformed.
 type commandGen struct {
 	*rand.Rand
 	row  *command.Named
 	line []string
 }
 
-// make is a line for the row.
+// make returns a random call of the command n.
 func (l *commandGen) make(n *command.Named) []string {
 	l.row, l.line = n, nil
 	name := strings.Split(n.Meta().Name, "|")
@@ -29,12 +29,12 @@ func (l *commandGen) make(n *command.Named) []string {
 	return append(name, l.line...)
 }
 
-// chance is true in so many of a hundred cases.
+// chance returns true with the given probability in percent.
 func (l *commandGen) chance(percent int) bool { return l.IntN(100) < percent }
 
 func pick[T any](l *commandGen, from []T) T { return from[l.IntN(len(from))] }
 
-// corrupt breaks the line in one place.
+// corrupt applies one random mutation to the arguments.
 func (l *commandGen) corrupt() {
 	if len(l.line) == 0 {
 		l.line = []string{"extra"}
@@ -55,7 +55,7 @@ func (l *commandGen) corrupt() {
 	}
 }
 
-// arguments writes a list of them; neighbouring options come in any order.
+// arguments appends the arguments in list. Adjacent optional arguments appear in random order.
 func (l *commandGen) arguments(list []arg.Argument) {
 	for i := 0; i < len(list); {
 		if !list[i].Optional {
@@ -75,8 +75,8 @@ func (l *commandGen) arguments(list []arg.Argument) {
 	}
 }
 
-// one writes the first argument of the list, or a count and what it counts, and
-// says how many arguments that were.
+// one appends the first argument in list, or a count followed by that many values. It returns the number of list
+// elements consumed.
 func (l *commandGen) one(list []arg.Argument) int {
 	a := list[0]
 	if !strings.HasPrefix(a.Name, "num") || len(list) == 1 || !list[1].Multiple {
@@ -94,7 +94,7 @@ func (l *commandGen) one(list []arg.Argument) int {
 	return 2
 }
 
-// times writes an argument, its token before it, once or more often.
+// times appends a's token, if any, followed by one value, or possibly several if a is repeatable.
 func (l *commandGen) times(a arg.Argument) {
 	if a.Token != "" {
 		l.line = append(l.line, l.word(a.Token))
@@ -108,7 +108,7 @@ func (l *commandGen) times(a arg.Argument) {
 	}
 }
 
-// word is a token in some case.
+// word returns token, sometimes in lower case.
 func (l *commandGen) word(token string) string {
 	if l.chance(30) {
 		return strings.ToLower(token)
@@ -116,7 +116,7 @@ func (l *commandGen) word(token string) string {
 	return token
 }
 
-// value writes what stands for an argument.
+// value appends a random value for a.
 func (l *commandGen) value(a arg.Argument) {
 	switch a.Type {
 	case "pure-token":
@@ -124,7 +124,7 @@ func (l *commandGen) value(a arg.Argument) {
 			l.line = append(l.line, l.word(strings.ToUpper(a.Name)))
 		}
 	case "oneof":
-		if a.Name == "id_or_auto" { // without a time
+		if a.Name == "id_or_auto" { // avoid IDs that depend on the clock
 			l.line = append(l.line, pick(l, newIDs))
 			return
 		}
@@ -145,7 +145,7 @@ func (l *commandGen) value(a arg.Argument) {
 	}
 }
 
-// streams writes some streams, and an ID for each.
+// streams appends some stream keys, followed by an ID for each.
 func (l *commandGen) streams() {
 	n := 1 + l.IntN(2)*l.IntN(3)
 	for range n {
@@ -160,7 +160,7 @@ func (l *commandGen) streams() {
 	}
 }
 
-// key is a name out of a few; most of a command's keys hold what it works on.
+// key returns one of a few key names, usually one that holds the type the command operates on.
 func (l *commandGen) key() string {
 	group := l.row.Meta().Group
 	if l.lex() && l.chance(50) {
@@ -175,14 +175,14 @@ func (l *commandGen) key() string {
 // equalKey is a sorted set whose members all have the same score.
 const equalKey = "equal"
 
-// lex reports whether the line asks for a range of members, which are in order where
-// all have the same score.
+// lex reports whether to treat the command as a lexicographic range, which is well defined only if all scores are
+// equal.
 func (l *commandGen) lex() bool {
 	name := l.row.Meta().Name
 	return strings.Contains(name, "lex") || name == "zrange" && l.chance(30)
 }
 
-// equalScores is a line that adds to the set.
+// equalScores returns a ZADD command that adds random members to equalKey.
 func (l *commandGen) equalScores() []string {
 	line := []string{"ZADD", equalKey}
 	for range 1 + l.IntN(8) {
@@ -191,7 +191,7 @@ func (l *commandGen) equalScores() []string {
 	return line
 }
 
-// text is the value of an argument by its name and type.
+// text returns a random value that suits the name and type of a.
 func (l *commandGen) text(a arg.Argument) string {
 	name := l.row.Meta().Name
 	if l.row.Meta().Group == "stream" && slices.Contains(idNames, a.Name) {
@@ -237,13 +237,13 @@ func (l *commandGen) text(a arg.Argument) string {
 	case a.Type == "integer":
 		return l.integer(name)
 	case l.chance(60):
-		return pick(l, texts[:8]) // elements that are there
+		return pick(l, texts[:8]) // elements that probably exist
 	}
 	return pick(l, texts)
 }
 
-// degrees is a longitude or latitude: often on an edge of the map, or near others. Places are
-// seldom exactly as far away as others, as those have no order that is sure.
+// degrees returns a longitude or latitude, often on an edge of the map or near the origin. It makes equal distances
+// rare, because their order is unspecified.
 func (l *commandGen) degrees(most float64) string {
 	if l.chance(20) {
 		return pick(l, edges)
@@ -255,7 +255,7 @@ func (l *commandGen) degrees(most float64) string {
 	return strconv.FormatFloat(f, 'f', 4+l.IntN(8), 64)
 }
 
-// pattern is one for names: a usual one, or any mixture of what means something.
+// pattern returns a common glob pattern or a random mix of metacharacters.
 func (l *commandGen) pattern() string {
 	if l.chance(50) {
 		return pick(l, patterns)
@@ -267,14 +267,15 @@ func (l *commandGen) pattern() string {
 	return string(b)
 }
 
-// time is a time to live that does not end while the test runs, or has ended.
+// time returns a TTL or expiration time that is invalid, already past, or too distant to be reached during the
+// test.
 func (l *commandGen) time(name string) string {
 	if l.chance(15) {
 		return pick(l, []string{"0", "-1", "-100", "abc", "9223372036854775807", "-9223372036854775808", "9223372036854775", "9223372036854776", "1.5"})
 	}
 	n := 1000 + l.Int64N(1000000)
 	if strings.HasPrefix(name, "unix") {
-		n += 4102444800 // 2100
+		n += 4102444800 // the year 2100
 	}
 	if strings.Contains(name, "milli") {
 		n *= 1000
@@ -282,7 +283,7 @@ func (l *commandGen) time(name string) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// bound is an end of a range: an index, a score or a member, as the command has it.
+// bound returns a range endpoint for the named command: an index, a score or a member.
 func (l *commandGen) bound(name string) string {
 	kinds := [][]string{ints, scoreBounds, lexBounds}
 	switch {
@@ -296,7 +297,7 @@ func (l *commandGen) bound(name string) string {
 	return pick(l, ints)
 }
 
-// integer is a number; those that would make a command fill the memory are left out.
+// integer returns an integer argument for the named command, avoiding values that would exhaust memory.
 func (l *commandGen) integer(name string) string {
 	if strings.HasSuffix(name, "randmember") || name == "hrandfield" {
 		return pick(l, []string{"0", "1", "2", "5", "-1", "-3", "100", "-9223372036854775808", "9223372036854775807", "4611686018427387904", "abc", "01"})

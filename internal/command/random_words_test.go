@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// The words that random lines are made of: what is common, and what lies at an
-// edge.
+// Argument values for random commands: common values and edge cases.
 var (
 	wrongInts = []string{"0", "-1", "abc", "", "1.5", "99", "9223372036854775807", "9223372036854775808"}
 	wrong     = append([]string{"x\x00\xff\r\n", "nx", "1e400", "nan", "*", strings.Repeat("w", 65)}, wrongInts...)
@@ -37,12 +36,12 @@ var (
 
 	idNames = []string{"lastid", "id", "start", "end", "last-id", "threshold", "max_deleted_entry_id"}
 	newIDs  = append(slices.Repeat([]string{"5-*", "6-*", "7-*", "7-*", "7-*"}, 12), "1-1", "5-3", "6-6", "7-20", "7", "18446744073709551615-*", "0-0", "x", "5-x")
-	// commonIDs are those that most entries have then, and exactIDs the commands that take no others.
+	// commonIDs are the IDs that newIDs produces most often. exactIDs lists the commands that need an exact ID.
 	exactIDs  = []string{"xack", "xclaim", "xdel"}
 	commonIDs = []string{"5-0", "5-1", "6-0", "6-1", "7-0", "7-0", "7-1", "7-1", "7-2", "7-3", "7-4"}
 	entryIDs  = []string{"-", "+", "5", "6", "7", "5-1", "5-2", "5-3", "(5-1", "6-0", "6-1", "(6-2", "7-0", "7-1", "7-2", "7-3", "7-5", "7-7", "7-20", "(7-21", "8", "10", "0", "0-0", "(", "x", "", "$", ">", "*", "1-*"}
 
-	// groupWords are the arguments about groups. Times are far from those that pass in a test.
+	// groupWords holds values for consumer group arguments. The durations are far from the running time of a test.
 	groupWords = map[string][]string{"group": {"g", "g", "h"}, "consumer": {"a", "b", "c"}, "entries_read": {"0", "1", "2", "5", "-1", "-2", "x"},
 		"min-idle-time": {"0", "0", "0", "-1", "9000000", "x"}, "ms": {"0", "90000000", "-1", "x"}}
 

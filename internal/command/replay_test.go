@@ -10,9 +10,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestReplayOfRandomCommands replays the effects of random lines of every row, those
-// that the oracle does not have included, into an engine that must be equal
-// afterwards. -differ.seed replays it.
+// TestReplayOfRandomCommands runs random non-blocking commands, including those the oracle lacks, and checks that
+// replaying their effects produces an equal engine. Use -differ.seed to reproduce a run.
 func TestReplayOfRandomCommands(t *testing.T) {
 	testenv.Sequential(t)
 	seed := testenv.SeedOr(t, *differSeed)

@@ -24,11 +24,11 @@ var (
 	replicaCuts = flag.Int("cuts", 8, "how often TestReplicasAfterCuts cuts each chain")
 )
 
-// commandsUpTo is the version of Redis whose commands a server has.
+// commandsUpTo maps each server to the exclusive upper bound of the Redis versions whose commands it supports.
 var commandsUpTo = map[string]string{"reside": "9", "redis-6.0": "6.1", "redis-7.0": "7.1", "redis-8.0": "8.1", "valkey-8.1": "7.3"}
 
-// TestReplicasAfterCuts sends random lines of every command that writes to the first of a chain of servers, and
-// cuts the links at random bytes. All have the same content in between and in the end, and no cut costs a full sync.
+// TestReplicasAfterCuts sends random write commands to the head of a replication chain and breaks the links at
+// random byte offsets. It checks that all nodes converge and that no disconnect causes a full sync.
 func TestReplicasAfterCuts(t *testing.T) {
 	chains := []string{"reside reside reside"}
 	for _, other := range []string{"redis-6.0", "redis-7.0", "redis-8.0", "valkey-8.1"} {
@@ -48,7 +48,7 @@ func TestReplicasAfterCuts(t *testing.T) {
 			for i, link := range c.links {
 				require.Equal(t, 1, c.nodes[i].Number("sync_full"), "node %d", i)
 				require.LessOrEqual(t, link.Cuts(), c.nodes[i].Number("sync_partial_ok"), "node %d", i)
-				if c.names[0] != "redis-6.0" { // whose stream now and then has what its own replicas refuse
+				if c.names[0] != "redis-6.0" { // its stream sometimes has commands that its own replicas reject
 					require.Equal(t, "0", cmp.Or(c.nodes[i+1].Info("unexpected_error_replies"), "0"))
 				}
 			}
@@ -111,7 +111,7 @@ func startByName(t *testing.T, name string) (addr string) {
 	return l.Addr().String()
 }
 
-// write sends so many lines or transactions. In those, blocking commands do not wait.
+// write sends n random commands or transactions. Blocking commands are sent inside MULTI so that they do not wait.
 func (c *chain) write(n int) {
 	for range n {
 		row := pick(&c.lines, c.rows)
@@ -129,21 +129,23 @@ func (c *chain) write(n int) {
 	}
 }
 
-// extreme are numbers that overflow in some versions: 8.0 takes LSET of 4294967296 for that of 0.
+// extreme matches numbers that overflow in some versions. For example, Redis 8.0 treats LSET index 4294967296 as 0.
 var extreme = regexp.MustCompile(`^[-#]?(\d{14,}|42949672\d\d|21474836\d\d)$`)
 
-// createsUnreplicatedKey reports whether a real server may make a key for a line that fails, of which no replica hears.
+// createsUnreplicatedKey reports whether Redis may create a key for line, fail, and not propagate the key to
+// replicas.
 func createsUnreplicatedKey(line []string) bool {
 	infinite := func(w string) bool { return strings.Contains(strings.ToLower(w), "inf") }
 	return line[0] == "bitfield" && hasArg(line, "FAIL") || line[0] == "hincrbyfloat" && slices.ContainsFunc(line, infinite)
 }
 
-// send leaves out what a real server passes on as it is, though two servers may not do the same for it.
+// send sends a command to the primary. Unless the primary is Reside, it skips commands that are propagated verbatim
+// but may have different results on different servers.
 func (c *chain) send(line ...string) {
 	if c.names[0] != "reside" && (skipReason(line) != "" || mixedScoreLexKey(line) != "" || storeDistKey(line) != "" || slices.ContainsFunc(line, extreme.MatchString) || createsUnreplicatedKey(line)) {
 		return
 	}
-	if c.names[0] == "redis-8.0" && strings.HasPrefix(line[0], "flush") { // a replica of 8.0 that is cut off while it waits for one forgets its place
+	if c.names[0] == "redis-8.0" && strings.HasPrefix(line[0], "flush") { // an 8.0 replica that is disconnected during a blocking flush loses its offset
 		line = []string{line[0], "ASYNC"}
 	}
 	c.log = append(c.log, quoted(line))
@@ -152,7 +154,7 @@ func (c *chain) send(line ...string) {
 	}
 }
 
-// breakLink cuts one of the links while there are writes, and waits until all have these.
+// breakLink breaks a random link during writes and waits until all replicas have caught up.
 func (c *chain) breakLink() {
 	link := pick(&c.lines, c.links)
 	before := link.Cuts()
@@ -170,10 +172,11 @@ func (c *chain) catchUp() {
 	}
 }
 
-// compare tries more than once, as keys may expire between two looks.
+// compare checks that every replica has the primary's data. It retries because keys may expire between the two
+// reads.
 func (c *chain) compare() {
 	contents := func(n *oracle.Node) string {
-		all := strings.ReplaceAll(oracle.Contents(c.t, n.Client), `="-0"`, `="0"`) // which depends on version and encoding
+		all := strings.ReplaceAll(oracle.Contents(c.t, n.Client), `="-0"`, `="0"`) // the sign of zero depends on version and encoding
 		if slices.Contains(c.names, "redis-6.0") {
 			return oracle.Timeless(all)
 		}

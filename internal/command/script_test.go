@@ -23,7 +23,7 @@ func TestScripts(t *testing.T) {
 	replayed(t, "testdata/*.script")
 }
 
-// TestReplayOfLua is TestScripts of what is about EVAL and FCALL.
+// TestReplayOfLua is like TestScripts for the EVAL and FCALL scripts.
 func TestReplayOfLua(t *testing.T) {
 	replayed(t, "../server/testdata/eval*.script")
 	replayed(t, "../server/testdata/function*.script")
@@ -36,7 +36,7 @@ func replayed(t *testing.T, pattern string) {
 	})
 }
 
-// subject is a store behind a server, with the records of what it does.
+// subject is the system under test: a store, its server and its journal records.
 type subject struct {
 	addr    string
 	store   *store.Store
@@ -80,8 +80,8 @@ func (s *subject) checkReplay(t *testing.T) {
 	require.Equal(t, counted, accounted, "accounted memory")
 }
 
-// unsigned is a dump without the sign of zero scores, which a sorted set loses when
-// it is packed: a copy is packed anew.
+// unsigned returns dump with scores of -0 replaced by 0. A sorted set loses that sign when it is packed, and a copy
+// is packed anew.
 func unsigned(dump string) string {
 	return strings.ReplaceAll(dump, `\b\x80\x00\x00\x00\x00\x00\x00\x00"`, `\b\x00\x00\x00\x00\x00\x00\x00\x00"`)
 }

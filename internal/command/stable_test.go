@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// Decoding what was encoded gives the same arguments: a row's one walk reads and
-// writes alike. The lines are those of the scripts and random ones.
+// TestDecodeEncodeDecode checks that arguments survive an Encode and Decode round trip, for the commands in the
+// scripts and for random ones.
 func TestDecodeEncodeDecode(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	decoded := map[string]int{}
@@ -47,7 +47,7 @@ func TestDecodeEncodeDecode(t *testing.T) {
 	}
 }
 
-// findCommand is the row of a line and the words behind its name.
+// findCommand returns the definition of the command in line and the arguments after its name.
 func findCommand(table *command.Table, line []string) (*command.Named, [][]byte) {
 	if len(line) == 0 {
 		return nil, nil
@@ -66,8 +66,8 @@ func findCommand(table *command.Table, line []string) (*command.Named, [][]byte)
 	return n, words
 }
 
-// checkRoundTrip decodes the words, encodes, decodes again and compares. It reports whether
-// the words decode at all.
+// checkRoundTrip decodes words, encodes and decodes them again, and compares the results. It reports whether the
+// arguments were valid.
 func checkRoundTrip(t *testing.T, n *command.Named, words [][]byte) bool {
 	first, second := n.NewCall(), n.NewCall()
 	if first.Decode(new(arg.Walker), words, 0) != nil || hasArgErr(first) {
@@ -79,7 +79,7 @@ func checkRoundTrip(t *testing.T, n *command.Named, words [][]byte) bool {
 	return true
 }
 
-// hasArgErr reports whether the arguments hold an error for the op to return.
+// hasArgErr reports whether c's arguments hold a deferred error for the op to return.
 func hasArgErr(c command.Call) bool {
 	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("argErr")
 	return bad.IsValid() && !bad.IsNil()

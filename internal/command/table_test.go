@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// TestFind finds commands and subcommands by their names, and by lines that call them.
+// TestFind checks the lookup of commands and subcommands by name and by argument list.
 func TestFind(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	for _, c := range []struct {

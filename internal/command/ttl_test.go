@@ -9,7 +9,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TestDeadlines are those that times mean for EXPIRE, for what writes a key, and for fields.
+// TestDeadlines checks the conversion of a TTL to an expiration time for EXPIRE, for commands that write a key, and
+// for hash fields.
 func TestDeadlines(t *testing.T) {
 	const now = 1_000_000
 	const bad, negative = -1, -2 // the errors
@@ -25,7 +26,7 @@ func TestDeadlines(t *testing.T) {
 		{TTL{AtSec, 2}, 2000, 2000, 2000},
 		{TTL{AtMilli, 2}, 2, 2, 2},
 		{TTL{Seconds, 0}, now, bad, now},
-		{TTL{AtMilli, 0}, 0, bad, 1}, // 0 would be no deadline
+		{TTL{AtMilli, 0}, 0, bad, 1}, // 0 would mean no expiration
 		{TTL{Seconds, -3}, now - 3000, bad, negative},
 		{TTL{AtMilli, math.MinInt64}, math.MinInt64, bad, negative},
 		{TTL{AtSec, math.MinInt64}, bad, bad, negative},

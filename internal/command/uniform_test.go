@@ -13,12 +13,12 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestPicksAreUniform draws with every command that picks at random, one element,
-// several different ones, and with repetition, from small and from big forms.
+// TestPicksAreUniform checks the distribution of the commands that pick random members, with a single pick,
+// distinct picks and repeated picks, on small and large encodings.
 func TestPicksAreUniform(t *testing.T) {
 	testenv.Sequential(t)
 	table := command.NewTable(command.Defs())
-	for _, size := range []int{30, 600} { // packed, and a table
+	for _, size := range []int{30, 600} { // listpack and hash table
 		e := engine.New(engine.Options{Seed: 5})
 		c := caller{eng: e}
 		set, zset, hash := []string{"SADD", "set"}, []string{"ZADD", "zset"}, []string{"HSET", "hash"}
@@ -49,7 +49,7 @@ func TestPicksAreUniform(t *testing.T) {
 	}
 }
 
-// draw is what a line picks. What SPOP takes out is put back.
+// draw runs a command and returns the members it picked. SPOP is rolled back.
 func (c *caller) draw(t *testing.T, table *command.Table, line []string) (members []string) {
 	p, ok := c.prepare(table.Find(strings.ToLower(line[0])), line)
 	require.True(t, ok)

@@ -10,8 +10,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// What a typed handle asks for, encoded as a client would send it, is the same
-// range.
+// TestBoundsEncodeAsTheyDecode checks that a range set by a typed handle survives an Encode and Decode round trip.
 func TestBoundsEncodeAsTheyDecode(t *testing.T) {
 	for name, fill := range map[string]func(*ZRangeArgs){
 		"ranks":  func(a *ZRangeArgs) { a.SetRanks(1, -2) },

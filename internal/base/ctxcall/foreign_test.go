@@ -15,13 +15,13 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain fails the run if a test leaks a goroutine.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var errOwn = errors.New("its own")
 
-// TestWait: what a call returns counts, also some time after the context has ended; then
-// it is left.
+// TestWait checks that Wait returns the call's result until Grace after the context is done, and then abandons the
+// call.
 func TestWait(t *testing.T) {
 	for _, c := range []struct {
 		takes time.Duration
@@ -44,7 +44,8 @@ func TestWait(t *testing.T) {
 	}
 }
 
-// TestDoPropagatesGoexitAndPanic is over all the same, and its panic comes to who has waited.
+// TestDoPropagatesGoexitAndPanic checks that Goexit becomes an error and that a panic is raised again in the
+// waiting goroutine.
 func TestDoPropagatesGoexitAndPanic(t *testing.T) {
 	require.ErrorIs(t, Do(t.Context(), func() error {
 		runtime.Goexit()
@@ -66,7 +67,7 @@ func TestReaderReadsAll(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-// TestReaderStopsWhenContextDone, and does not use the buffer any more that a Read has.
+// TestReaderStopsWhenContextDone also checks that the reader drops the buffer that an abandoned Read still uses.
 func TestReaderStopsWhenContextDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -29,14 +29,14 @@ func TestMatch(t *testing.T) {
 	require.False(t, MatchFold([]byte("[a-c]"), []byte("D")))
 }
 
-// TestManyStars has a pattern that costs a naive matcher exponential time.
+// TestManyStars matches a pattern that takes a naive matcher exponential time.
 func TestManyStars(t *testing.T) {
 	start := time.Now()
 	require.False(t, Match([]byte(strings.Repeat("*a", 1000)+"b"), []byte(strings.Repeat("a", 10_000))))
 	require.Less(t, time.Since(start), 5*time.Second)
 }
 
-// naive matches by trying everything.
+// naive is the reference matcher. It uses exhaustive backtracking.
 func naive(p, s []byte) bool {
 	if len(p) == 0 {
 		return len(s) == 0
@@ -51,7 +51,7 @@ func naive(p, s []byte) bool {
 	return ok && naive(rest, s[1:])
 }
 
-// lowered has ASCII letters alone in lower case.
+// lowered returns a copy of b with ASCII letters in lower case.
 func lowered(b []byte) []byte {
 	c := make([]byte, len(b))
 	for i := range b {
@@ -66,7 +66,7 @@ func FuzzMatch(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, pattern, s []byte) {
 		if len(pattern) > 12 || len(s) > 20 {
-			return // the naive matcher needs too long
+			return // too slow for the naive matcher
 		}
 		want := naive(pattern, s) && (len(s) > 0 || len(pattern) == 0)
 		require.Equal(t, want, Match(pattern, s), "%q %q", pattern, s)

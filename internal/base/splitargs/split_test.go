@@ -31,7 +31,8 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestAppendPreservesPrefix before the words and their bytes.
+// TestAppendPreservesPrefix checks that Append keeps the existing contents of both the argument list and the
+// buffer.
 func TestAppendPreservesPrefix(t *testing.T) {
 	list, room, ok := Append([][]byte{[]byte("GET")}, []byte("room"), []byte(`a "b c"`))
 	require.True(t, ok)
@@ -40,7 +41,7 @@ func TestAppendPreservesPrefix(t *testing.T) {
 	require.Equal(t, "GET|a|b c", string(bytes.Join(list, []byte{'|'})))
 }
 
-// quote writes a word so that Words reads it back.
+// quote appends word to dst, quoted so that Words parses it back.
 func quote(dst, word []byte) []byte {
 	dst = append(dst, '"')
 	for _, c := range word {

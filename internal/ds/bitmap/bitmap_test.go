@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOpsMatchBytewiseReference tries every short length and a long one, at odd addresses, with vectors and
-// without. What is around the string stays as it is.
+// TestOpsMatchBytewiseReference checks the SIMD and portable implementations for every short length and one long
+// length, at unaligned addresses. The surrounding bytes must not change.
 func TestOpsMatchBytewiseReference(t *testing.T) {
 	r, lengths := rand.NewChaCha8([32]byte{}), []int{600_001}
 	for n := range 300 {

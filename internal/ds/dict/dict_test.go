@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// twin is a dict as it should be.
+// twin is the reference model of a Dict.
 type twin map[string]pair
 
 type pair struct {
@@ -24,19 +24,19 @@ type pair struct {
 	meta  byte
 }
 
-// uneven gives tags that are more often small than big, so that segments differ.
+// uneven is a hash function biased toward small tags, so that segments differ in size.
 func uneven(key []byte) uint64 {
 	h := Hash(key)
 	return (h >> 32) * (h & (1<<32 - 1)) >> 32
 }
 
-// layouts are what the tests try.
+// layouts lists the layouts under test.
 var layouts = []Layout{{}, {Values: true}, {Meta: 8}, {Meta: 3, Values: true}}
 
-// clash makes most keys have the same few tags.
+// clash is a hash function that maps all keys to a few tags.
 func clash(key []byte) uint64 { return Hash(key) & 0xc0000003 }
 
-// crowd gives keys tags so alike that a segment has no room for most of them.
+// crowd is a hash function whose tags are so close together that most keys overflow their segment.
 func crowd(key []byte) uint64 { return Hash(key) | 0xff<<24 }
 
 // runModel runs a program on a dict and on Go's map.
@@ -82,7 +82,7 @@ func put(t *testing.T, d *Dict, w twin, k []byte, hash uint64, v []byte, m byte)
 	w[string(k)] = pair{string(v), m}
 }
 
-// check holds everything a dict can tell to the twin.
+// check compares the results of every read method of d with the model w.
 func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 	t.Helper()
 	read := func(value, meta []byte) pair {
@@ -131,7 +131,7 @@ func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 	checkSegments(t, d)
 }
 
-// checkSegments holds the words to what segment.go promises of them.
+// checkSegments verifies the invariants documented in segment.go.
 func checkSegments(t *testing.T, d *Dict) {
 	n, room, segs := 0, 0, 0
 	check := func(s *segment) bool {
@@ -201,9 +201,8 @@ func FuzzDict(f *testing.F) {
 
 func name(i int) []byte { return binary.BigEndian.AppendUint32([]byte("key"), uint32(i)) }
 
-// TestGrowAndShrink lets a dict grow over many segments, and most of it go.
-// TestTagsWithCommonPrefix fills words with tags that no split parts: memory stays in
-// proportion, and all are found.
+// TestTagsWithCommonPrefix fills an index with tags that no split can separate. It checks that memory stays bounded
+// and that every entry is found.
 func TestTagsWithCommonPrefix(t *testing.T) {
 	for _, same := range []int{16, 20, 24, 32} {
 		var x Index
@@ -253,7 +252,7 @@ func TestGrowAndShrink(t *testing.T) {
 	check(t, d, twin{}, Hash)
 }
 
-// TestSegmentsOfDifferentSizes grows and empties a dict whose segments are not alike.
+// TestSegmentsOfDifferentSizes fills and empties a dict with a skewed hash function.
 func TestSegmentsOfDifferentSizes(t *testing.T) {
 	const n = 30_000
 	d, w := &Dict{Layout: Layout{Hash: uneven}}, twin{}
@@ -293,8 +292,8 @@ func TestMemoryOfAnEntry(t *testing.T) {
 	}
 }
 
-// TestGrowthHasNoPause lets dicts grow alike, several times. What an insertion takes at
-// least is what it does; the rest is a busy machine's.
+// TestGrowthHasNoPause checks that no insertion takes a millisecond. It uses each insertion's minimum time over
+// several runs to filter out noise from a busy machine.
 func TestGrowthHasNoPause(t *testing.T) {
 	const n = 300_000
 	least := make([]time.Duration, n)
@@ -312,12 +311,12 @@ func TestGrowthHasNoPause(t *testing.T) {
 	require.Less(t, slices.Max(least), time.Millisecond)
 }
 
-// TestJoin compares dicts of many sizes with what lookups say.
+// TestJoin checks the intersection and difference of dicts of many sizes.
 func TestJoin(t *testing.T) {
 	for _, hash := range []func([]byte) uint64{Hash, clash, crowd} {
 		for _, size := range []struct{ a, b, shared int }{{0, 5, 0}, {5, 0, 0}, {1, 1, 1}, {10, 700, 4}, {700, 10, 4}, {300, 300, 100}, {9000, 20_000, 5000}} {
 			if hash(name(1)) != Hash(name(1)) && size.a > 1000 {
-				continue // so many of the same tag take long
+				continue // too slow with this many equal tags
 			}
 			a, b := &Dict{Layout: Layout{Hash: hash}}, &Dict{Layout: Layout{Hash: hash}}
 			for i := range size.a {
@@ -349,8 +348,8 @@ func TestJoin(t *testing.T) {
 	require.Equal(t, 1, calls)
 }
 
-// BenchmarkMeet compares sets of 100,000 that share half of their keys, and with looking
-// each key up.
+// BenchmarkMeet intersects two sets of 100,000 keys that share half their keys, with Join and with a lookup per
+// key.
 func BenchmarkMeet(b *testing.B) {
 	const n = 100_000
 	x, y := new(Dict), new(Dict)
@@ -381,7 +380,7 @@ func BenchmarkMeet(b *testing.B) {
 	})
 }
 
-// scanned is a set for the scan test.
+// scanned adapts a Dict to dstest.Scanner.
 type scanned struct{ Dict }
 
 func (s *scanned) Add(name []byte)    { s.Put(name, Hash(name), nil) }
@@ -413,8 +412,8 @@ func TestPickIsUniform(t *testing.T) {
 	}
 }
 
-// TestNoOpPutDoesNotCompact puts a key that is there into a dict whose heap
-// should move: its owner would not learn that the memory is another.
+// TestNoOpPutDoesNotCompact checks that putting an existing key does not advance heap compaction. The dict's owner
+// would not notice the change in memory use.
 func TestNoOpPutDoesNotCompact(t *testing.T) {
 	var d Dict
 	key := func(i int) []byte { return fmt.Appendf(nil, "member-%0100d", i) }
@@ -436,8 +435,8 @@ func TestNoOpPutDoesNotCompact(t *testing.T) {
 	require.Less(t, d.Bytes(), before)
 }
 
-// TestInsertTagsInOrder: a dict is filled in the order in which one of 8 million is scanned, so for long all
-// its tags begin alike. Words find room, and a search does not go through all that stand before them.
+// TestInsertTagsInOrder fills an index in the scan order of a dict with 8 million keys, so that all tags share a
+// prefix. It checks that few words overflow and that lookups do not become linear.
 func TestInsertTagsInOrder(t *testing.T) {
 	const n, step = 1 << 17, 1 << 9
 	fill := func(tagOf func(i uint32) uint32) time.Duration {

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTagsAreSpread names keys as people do, and as somebody who looks for collisions might: in
-// each group no more tags are the same than by chance, and each part of them is as frequent.
+// TestTagsAreSpread hashes typical and adversarial key patterns. It checks that tags collide no more often than by
+// chance and that their top byte is uniform.
 func TestTagsAreSpread(t *testing.T) {
 	const n = 200_000
 	r := rand.New(rand.NewPCG(1, 2))

@@ -9,9 +9,8 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// TestViewMatchesIndex holds a view that is made anew when Viewed says so to the words
-// themselves, while these come and go. Few tags make many of them begin alike, so that some
-// words find no room.
+// TestViewMatchesIndex compares lookups in a View, refreshed whenever Viewed reports false, with lookups in the
+// index during inserts and removals. The runs with few distinct tags force words to overflow.
 func TestViewMatchesIndex(t *testing.T) {
 	for _, tags := range []uint64{1 << 32, 1 << 16, 300} {
 		r := rand.New(rand.NewPCG(1, tags))
@@ -56,7 +55,7 @@ func TestViewMatchesIndex(t *testing.T) {
 	}
 }
 
-// hashOfRef is the hash if the words have the reference under it.
+// hashOfRef returns hash if x stores r under that hash, and a different value otherwise.
 func hashOfRef(x *Index, hash uint64, r slab.Ref) uint64 {
 	for at := x.First(hash); at.Found(); at = x.Next(at, hash) {
 		if at.Ref() == r {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
-// visited is a visit with what it has given, and the twin of the dict at its beginning.
+// visited is a Visit with the entries it has returned and the entries that the dict held when it began.
 type visited struct {
 	*Visit
 	got, want twin
@@ -36,8 +36,7 @@ func (v *visited) read(t *testing.T, n int) (more bool) {
 	return more
 }
 
-// runVisits runs a program on a dict and visits it meanwhile, now and then not to the
-// end.
+// runVisits runs a program on a dict while visiting it. Some visits are closed early.
 func runVisits(t *testing.T, program []byte) {
 	p := dstest.NewProgram(program)
 	d, w := &Dict{Layout: layouts[p.Int(len(layouts))]}, twin{}
@@ -99,8 +98,7 @@ func FuzzVisits(f *testing.F) {
 	f.Fuzz(runVisits)
 }
 
-// TestVisitSurvivesGrowAndShrink visits a large dict, all of which is
-// written, doubled and nearly emptied meanwhile.
+// TestVisitSurvivesGrowAndShrink visits a large dict while it is overwritten, doubled in size and nearly emptied.
 func TestVisitSurvivesGrowAndShrink(t *testing.T) {
 	const n = 20_000
 	key := func(i int) []byte { return fmt.Appendf(nil, "key:%d", i) }

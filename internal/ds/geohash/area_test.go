@@ -15,7 +15,7 @@ func TestValid(t *testing.T) {
 	require.False(t, geohash.Point{Lat: 90}.Valid())
 }
 
-// TestNarrow: what is left out of an area is farther away than was said, and most of that is.
+// TestNarrow checks that Narrow keeps every point within the radius and excludes most points beyond it.
 func TestNarrow(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	list := randomPoints(r, 2000)
@@ -43,7 +43,7 @@ func TestNarrow(t *testing.T) {
 	require.Less(t, left, far/4)
 }
 
-// TestZeroRadiusCircle: a place is in the area that is no larger than it.
+// TestZeroRadiusCircle checks that a circle of radius zero contains its center but not the next score.
 func TestZeroRadiusCircle(t *testing.T) {
 	p := geohash.Point{Lon: 13.4, Lat: 52.5}
 	score := p.Score()

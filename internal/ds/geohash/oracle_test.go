@@ -16,14 +16,14 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// location is a member of the set that both sides have.
+// location is a member of the geo set under test.
 type location struct {
 	name  string
 	score float64
 }
 
-// randomPoints are random ones, many of them near the poles, the 180th meridian or each other, and
-// some on the edges of the map.
+// randomPoints returns n points, many of them near the poles, the 180th meridian or each other, and some on the
+// edges of the map.
 func randomPoints(r *rand.Rand, n int) (list []geohash.Point) {
 	for _, lon := range []float64{-180, 0, 180} {
 		for _, lat := range []float64{-geohash.MaxLat, 0, geohash.MaxLat} {
@@ -47,7 +47,7 @@ func randomPoints(r *rand.Rand, n int) (list []geohash.Point) {
 
 func text(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
 
-// fill stores random places in a real server.
+// fill adds n random locations to a real server and returns them.
 func fill(t *testing.T, c *oracle.Client, r *rand.Rand, n int) (list []location) {
 	for i, p := range randomPoints(r, n) {
 		name := fmt.Sprint("p", i)
@@ -73,13 +73,13 @@ func number(t *testing.T, text string) float64 {
 	return f
 }
 
-// position is what GEOPOS replies for one member.
+// position parses the GEOPOS reply for one member.
 func position(t *testing.T, v oracle.Value) geohash.Point {
 	at := v.Kids[0].Kids
 	return geohash.Point{Lon: number(t, at[0].Text), Lat: number(t, at[1].Text)}
 }
 
-// rounded is a place as Redis shows it, with 17 digits behind the point.
+// rounded returns p rounded to 17 decimal places, as Redis prints it.
 func rounded(p geohash.Point) geohash.Point {
 	cut := func(f float64) float64 {
 		f, _ = strconv.ParseFloat(strconv.FormatFloat(f, 'f', 17, 64), 64)
@@ -88,7 +88,7 @@ func rounded(p geohash.Point) geohash.Point {
 	return geohash.Point{Lon: cut(p.Lon), Lat: cut(p.Lat)}
 }
 
-// TestPointsMatchRedis holds scores, positions, geohashes and distances to a real server.
+// TestPointsMatchRedis compares scores, positions, geohashes and distances with a real server.
 func TestPointsMatchRedis(t *testing.T) {
 	c, r := startOracle(t)
 	list := fill(t, c, r, 2000)
@@ -110,15 +110,14 @@ func TestPointsMatchRedis(t *testing.T) {
 	}
 }
 
-// tolerance is how far a distance may be from Redis's, as a part of it: C's library rounds the
-// last digit of a sine the wrong way at times, and that counts the more the farther two places
-// are, up to the other side of the earth.
+// tolerance returns the allowed relative difference from Redis's distance. The C library sometimes misrounds the
+// last digit of a sine, and the error grows as the two points approach opposite sides of the earth.
 func tolerance(meters float64) float64 {
 	half := meters / 2 / 6372797.560856
 	return 2e-15 + 1e-15*math.Abs(math.Tan(half))/half
 }
 
-// TestDistancesMatchRedis: Redis can store distances, with every digit.
+// TestDistancesMatchRedis compares distances at full precision, which STOREDIST exposes.
 func TestDistancesMatchRedis(t *testing.T) {
 	c, r := startOracle(t)
 	list, centers := fill(t, c, r, 2000), randomPoints(r, 15)
@@ -141,11 +140,11 @@ func TestDistancesMatchRedis(t *testing.T) {
 			}
 		}
 	}
-	// A center whose own cosine C rounds the wrong way is far from most places by another digit.
+	// If C misrounds the cosine of a center, most distances from that center differ in the last digit.
 	require.Greater(t, same, len(centers)*len(list)*9/10)
 }
 
-// anyArea is a random one around a place, and how GEOSEARCH is asked for it.
+// anyArea returns a random area around center and the GEOSEARCH arguments that describe it.
 func anyArea(r *rand.Rand, center geohash.Point) (a geohash.Area, words []string) {
 	unit := []string{"m", "km", "ft", "mi"}[r.IntN(4)]
 	meters := map[string]float64{"m": 1, "km": 1000, "ft": 0.3048, "mi": 1609.34}[unit]
@@ -158,7 +157,7 @@ func anyArea(r *rand.Rand, center geohash.Point) (a geohash.Area, words []string
 	return geohash.Circle(center, radius, meters), []string{"BYRADIUS", text(radius), unit}
 }
 
-// search are the members in an area, as a search through the ranges meets them.
+// search returns the names of the locations in a, in the order of a scan of its score ranges.
 func search(list []location, a geohash.Area) (names []string) {
 	for _, part := range a.AppendRanges(nil) {
 		for _, p := range list {
@@ -170,7 +169,7 @@ func search(list []location, a geohash.Area) (names []string) {
 	return names
 }
 
-// TestAreasMatchRedis: a search finds what a real server's finds, in the same order.
+// TestAreasMatchRedis checks that a search finds the same members as a real server, in the same order.
 func TestAreasMatchRedis(t *testing.T) {
 	c, r := startOracle(t)
 	list := fill(t, c, r, 2000)
@@ -195,7 +194,7 @@ func TestAreasMatchRedis(t *testing.T) {
 	require.Greater(t, some, 500)
 }
 
-// TestOutOfRangeScores: a sorted set may have any score, and each means some place.
+// TestOutOfRangeScores checks that scores that are not valid geohashes decode to the same positions as in Redis.
 func TestOutOfRangeScores(t *testing.T) {
 	c, _ := startOracle(t)
 	for _, score := range []float64{-1, 0.5, -0.5, 1 << 52, 1 << 53, 1 << 54, 1 << 62, 1 << 63, 1 << 64, 1.5e19, -1 << 63, -1e19, 1e300, -1e300, math.Inf(1), math.Inf(-1), 123456789} {

@@ -34,7 +34,7 @@ func runModel(t *testing.T, program []byte) {
 			require.Equal(t, had, h.Delete(f))
 			delete(twin, string(f))
 		case op < 17 && had:
-			at := int64(p.Int(50)) // 0 takes it away
+			at := int64(p.Int(50)) // 0 removes the TTL
 			h.SetDeadline(f, at)
 			twin[string(f)] = timed{old.value, at}
 		case op == 17:
@@ -50,7 +50,7 @@ func runModel(t *testing.T, program []byte) {
 	check(t, h, twin)
 }
 
-// next is the soonest deadline.
+// next returns the earliest expiration time in twin, or 0 if there is none.
 func next(twin map[string]timed) (at int64) {
 	for _, v := range twin {
 		if v.deadline != 0 && (at == 0 || v.deadline < at) {
@@ -60,7 +60,8 @@ func next(twin map[string]timed) (at int64) {
 	return at
 }
 
-// restore gives a field that is not there a value and a deadline, and undoes it.
+// restore adds the field f with a TTL, undoes that, and checks that the encoding is restored. It does nothing if f
+// exists.
 func restore(t *testing.T, h *Hash, f []byte) {
 	if _, ok := h.Get(f); ok {
 		return
@@ -154,7 +155,7 @@ func TestEncoding(t *testing.T) {
 	require.Equal(t, "listpackex", h.Encoding(), "a hash that had a deadline keeps the form")
 }
 
-// scanned is a hash for the scan test.
+// scanned adapts a Hash to dstest.Scanner.
 type scanned struct{ *Hash }
 
 func (s scanned) Add(name []byte)    { s.Put(name, name, DefaultLimits()) }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fieldState is a field's value and deadline.
+// fieldState is a field's value and expiration time.
 type fieldState struct {
 	value string
 	at    int64
@@ -24,8 +24,7 @@ func contents(h *Hash) map[string]fieldState {
 	return all
 }
 
-// TestVisitSeesInitialDeadlines changes values and deadlines of fields, and
-// which there are, while a visit reads some at a time.
+// TestVisitSeesInitialDeadlines adds, changes and deletes fields and their TTLs between the batches of a visit.
 func TestVisitSeesInitialDeadlines(t *testing.T) {
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -54,7 +53,7 @@ func TestVisitSeesInitialDeadlines(t *testing.T) {
 			fixed := round == 3
 			v := h.Visit(fixed)
 			if fixed {
-				h = h.Clone() // the other one does not change
+				h = h.Clone() // the visited hash does not change
 			}
 			require.Equal(t, len(want), v.Len())
 			for more := true; more; {
@@ -63,7 +62,7 @@ func TestVisitSeesInitialDeadlines(t *testing.T) {
 				}
 				more = v.Read(1 + r.IntN(10))
 				if r.IntN(2) == 0 {
-					change() // before they are handed on
+					change() // between Read and Each
 				}
 				v.Each(func(f, value []byte, at int64) { got[string(f)] = fieldState{string(value), at} })
 			}
@@ -74,7 +73,8 @@ func TestVisitSeesInitialDeadlines(t *testing.T) {
 	}
 }
 
-// TestVisitDoesNotCopyAllDeadlines but for those that it reads.
+// TestVisitDoesNotCopyAllDeadlines checks that a visit allocates only for the expiration times of the current
+// batch.
 func TestVisitDoesNotCopyAllDeadlines(t *testing.T) {
 	h := new(Hash)
 	for i := range 20_000 {
@@ -94,7 +94,7 @@ func TestVisitDoesNotCopyAllDeadlines(t *testing.T) {
 	v.Close()
 }
 
-// allocated is how many bytes were allocated ever.
+// allocated returns the cumulative number of bytes allocated.
 func allocated() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// model is what a sketch stands for: its registers.
+// model is the reference model of a sketch: a plain array of registers.
 type model [Count]uint8
 
 func (m *model) add(element []byte) (changed bool) {
@@ -35,7 +35,8 @@ func (m *model) requireSame(t *testing.T, s Sketch) {
 	}
 }
 
-// TestSketchMatchesModel adds elements to sketches that become dense sooner or later.
+// TestSketchMatchesModel adds elements under several sparse size limits, so that the sketch becomes dense at
+// different points.
 func TestSketchMatchesModel(t *testing.T) {
 	for _, limit := range []int{0, 50, 500, DefaultLimit, 20_000} {
 		s, m := New(), new(model)
@@ -56,8 +57,7 @@ func TestSketchMatchesModel(t *testing.T) {
 	}
 }
 
-// TestSparseMergesEqualRuns sets registers to few ranks, so that there is much to split
-// and to join.
+// TestSparseMergesEqualRuns sets registers to a few distinct ranks, so that runs are often split and merged.
 func TestSparseMergesEqualRuns(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	s, m := New(), new(model)
@@ -72,7 +72,7 @@ func TestSparseMergesEqualRuns(t *testing.T) {
 	require.Less(t, len(s), headerSize+2+150, s.Runs())
 }
 
-// TestEstimates: the estimate of any form is the same, and a good one.
+// TestEstimates checks that all representations give the same estimate and that it is within 3% of the true count.
 func TestEstimates(t *testing.T) {
 	s, all := New(), new(Registers)
 	for n := 1; n <= 100_000; n++ {
@@ -101,7 +101,7 @@ func TestEstimates(t *testing.T) {
 	require.NoError(t, SelfTest())
 }
 
-// TestMerge puts sketches of both forms together.
+// TestMerge merges sparse and dense sketches.
 func TestMerge(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 50 {
@@ -134,7 +134,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// FuzzSketch gives any string to whatever reads one: it is a value or an error.
+// FuzzSketch checks that every operation on arbitrary bytes returns either a result or an error.
 func FuzzSketch(f *testing.F) {
 	small, _, _ := New().Add([]byte("a"), DefaultLimit)
 	big, _ := small.Dense()
