@@ -120,7 +120,7 @@ func TestRestoreIntoANewVolume(t *testing.T) {
 		require.NoDirExists(t, filepath.Join(dir, ".restore"))
 		require.ErrorContains(t, run(t.Context(), []string{"restore", "-dir", dir, good}, new(bytes.Buffer), new(bytes.Buffer)), "is not empty")
 	}
-	require.ErrorContains(t, run(t.Context(), []string{"verify", filepath.Join(from, "LOCK")}, new(bytes.Buffer), new(bytes.Buffer)), "LOCK is no backup")
+	require.ErrorContains(t, run(t.Context(), []string{"verify", filepath.Join(from, "LOCK")}, new(bytes.Buffer), new(bytes.Buffer)), "LOCK is not a Reside backup")
 }
 
 // TestDamageIsToldOf with file and offset.

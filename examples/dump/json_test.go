@@ -47,40 +47,40 @@ func TestJSONAsPeopleHaveIt(t *testing.T) {
 // is guessed.
 func TestJSONIsNotMisread(t *testing.T) {
 	for text, why := range map[string]string{
-		`{"key":"a","type":"string","value":{"hex":"00ff"}}`:                    `key "a": the value: hex: unknown`,
-		`{"key":"a","type":"string","value":{}}`:                                `an object without "base64"`,
-		`{"key":"a","type":"string","value":42}`:                                `neither a string nor {"base64":"..."}, but number`,
-		`{"key":"a","type":"string","value":null}`:                              "there is no value",
-		`{"key":"a","type":"list"}`:                                             "there is no value",
-		`{"key":"a","type":"list","value":"x"}`:                                 "it cannot be of the kind string",
-		`{"key":"a","type":"list","value":["x",null]}`:                          "but null",
+		`{"key":"a","type":"string","value":{"hex":"00ff"}}`:                    `key "a": invalid value: hex: unknown`,
+		`{"key":"a","type":"string","value":{}}`:                                `object has no "base64" member`,
+		`{"key":"a","type":"string","value":42}`:                                `expected a string or {"base64":"..."}, got number`,
+		`{"key":"a","type":"string","value":null}`:                              "missing or null value",
+		`{"key":"a","type":"list"}`:                                             "missing or null value",
+		`{"key":"a","type":"list","value":"x"}`:                                 "unexpected JSON string",
+		`{"key":"a","type":"list","value":["x",null]}`:                          "got null",
 		`{"key":"a","type":"string","value":"x","remarks":""}`:                  `key "a": remarks: unknown`,
-		`{"type":"string","value":"x"}`:                                         "line 1: there is no key",
+		`{"type":"string","value":"x"}`:                                         `line 1: missing "key"`,
 		`{"key":"a","key":"b","type":"string","value":"x"}`:                     `line 1: duplicate object member name`,
 		`{"key":"a","type":"string","value":"\ud800"}`:                          "line 1: invalid surrogate pair",
-		`{"key":"a","type":"string","value":"x","expires":1767225600}`:          `a number where "2026-01-01T00:00:00Z" is expected`,
-		`{"key":"a","type":"string","value":"x","db":1.5}`:                      "db: it cannot be 1.5",
-		`{"key":"z","type":"zset","value":[["ada","37","grace","85"]]}`:         "a member is not [name, score]",
-		`{"key":"z","type":"zset","value":[["ada"]]}`:                           "a member is not [name, score]",
-		`{"key":"z","type":"zset","value":[["ada","1e999"]]}`:                   `the score of "ada": strconv.ParseFloat: parsing "1e999": value out of range`,
+		`{"key":"a","type":"string","value":"x","expires":1767225600}`:          `such as "2026-01-01T00:00:00Z", not a number`,
+		`{"key":"a","type":"string","value":"x","db":1.5}`:                      "db: unexpected 1.5",
+		`{"key":"z","type":"zset","value":[["ada","37","grace","85"]]}`:         "a sorted set member must be [name, score]",
+		`{"key":"z","type":"zset","value":[["ada"]]}`:                           "a sorted set member must be [name, score]",
+		`{"key":"z","type":"zset","value":[["ada","1e999"]]}`:                   `invalid score of member "ada": strconv.ParseFloat: parsing "1e999": value out of range`,
 		`{"key":"z","type":"zset","value":[["ada","nan"]]}`:                     "NaN",
-		`{"key":"z","type":"zset","value":[["ada","1"],["ada","2"]]}`:           `the member "ada" is there twice`,
-		`{"key":"h","type":"hash","value":[["f","1"],["f","2"]]}`:               `the field "f" is there twice`,
-		`{"key":"h","type":"hash","value":[["f"]]}`:                             "a field is not [name, value]",
-		`{"key":"x","type":"stream","value":{"entries":[["1-0","f"]]}}`:         "an entry is not [ID, name, value, ...]",
-		`{"key":"x","type":"stream","value":{"entries":[["1-0","f","v","g"]]}}`: "an entry is not [ID, name, value, ...]",
+		`{"key":"z","type":"zset","value":[["ada","1"],["ada","2"]]}`:           `duplicate member "ada"`,
+		`{"key":"h","type":"hash","value":[["f","1"],["f","2"]]}`:               `duplicate field "f"`,
+		`{"key":"h","type":"hash","value":[["f"]]}`:                             "a hash field must be [name, value]",
+		`{"key":"x","type":"stream","value":{"entries":[["1-0","f"]]}}`:         "a stream entry must be [ID, name, value, ...]",
+		`{"key":"x","type":"stream","value":{"entries":[["1-0","f","v","g"]]}}`: "a stream entry must be [ID, name, value, ...]",
 		`{"key":"x","type":"stream","value":{"entries":[["x","f","v"]]}}`:       "Invalid stream ID",
-		`{"key":"x","type":"stream","value":{"entries":[],"max":5}}`:            `key "x": the value: max: unknown`,
-		`{"key":"x","type":"stream","value":{"last":"1-0"}}`:                    "there are no entries",
-		two + "\n\n" + `{"key":"b","type":"strin","value":"x"}`:                 `line 5, key "b": the type "strin" is unknown`,
+		`{"key":"x","type":"stream","value":{"entries":[],"max":5}}`:            `key "x": invalid value: max: unknown`,
+		`{"key":"x","type":"stream","value":{"last":"1-0"}}`:                    `stream has no "entries"`,
+		two + "\n\n" + `{"key":"b","type":"strin","value":"x"}`:                 `line 5, key "b": unknown type "strin"`,
 		"[\n" + strings.ReplaceAll(two, "}\n", "},\n") + "]":                    "line 4: invalid character ']'",
 		strings.ReplaceAll(two, "}\n", "},\n"):                                  "line 1: invalid character ','",
 		strings.Replace(two, "}\n", ",}\n", 1):                                  "line 1: invalid character '}'",
 		two + `{"key":"c"`:                                                      "line 3: unexpected EOF",
 		two + "\n{\"key\":\"c\",\"type\":\"string\",\"value\":\"Z\xfcrich\"}\n": `line 4: "Z\xfcrich" is not UTF-8, but would be "Zürich" in Latin-1`,
-		`["a"]`: "line 1: an object is expected, and not string",
-		" \n\n": "it is empty",
-		"":      "it is empty",
+		`["a"]`: "line 1: expected a JSON object, got string",
+		" \n\n": "file is empty",
+		"":      "file is empty",
 	} {
 		_, err := call(t, text, "convert", "-", "-")
 		require.ErrorContains(t, err, why, text)
@@ -98,7 +98,7 @@ func TestWhatHasExpiredIsCounted(t *testing.T) {
 `
 	require.NoError(t, run(t.Context(), []string{"convert", "-", "-"}, strings.NewReader(in), &out, &log))
 	require.ElementsMatch(t, []string{`{"key":"new","type":"string","value":"y"}`, `{"key":"h","type":"hash","value":[["new","2"]]}`, ""}, strings.Split(out.String(), "\n"))
-	require.Equal(t, "left out: 1 keys whose time has come\nleft out: 1 keys without an element\nleft out: 1 fields whose time has come\n", log.String())
+	require.Equal(t, "left out: 1 expired keys\nleft out: 1 empty keys\nleft out: 1 expired fields\n", log.String())
 }
 
 // TestStreamsByHand have what somebody has to write, and no more.
@@ -135,8 +135,8 @@ func TestTheFormFollowsTheName(t *testing.T) {
 	}
 	for _, name := range []string{"a.aof", "a.csv", "a.csv.gz"} {
 		_, err := call(t, "", "convert", "none", filepath.Join(dir, name))
-		require.ErrorContains(t, err, "there is no form")
-		require.ErrorContains(t, err, "rdb is a dump of Redis")
+		require.ErrorContains(t, err, "unknown output format")
+		require.ErrorContains(t, err, "use the extension .rdb")
 	}
 	to := filepath.Join(dir, "a.old")
 	must(t, "convert", "-as", "rdb", from, to)
@@ -168,7 +168,7 @@ func TestManyDatabases(t *testing.T) {
 		require.Equal(t, far, must(t, "convert", "-databases", "64", to, "-"))
 		require.Contains(t, must(t, "summary", to), `"k"        63`)
 		_, err := call(t, "", "summary", "-databases", "63", to)
-		require.ErrorContains(t, err, "-databases says how many databases there are")
+		require.ErrorContains(t, err, "set the number of databases with -databases")
 		b, err := os.ReadFile(to)
 		require.NoError(t, err)
 		out, err := call(t, string(b), "convert", "-", "-")
@@ -181,6 +181,6 @@ func TestManyDatabases(t *testing.T) {
 	require.Empty(t, must(t, "diff", saved(t, "from", two), to), "it had more databases than it needed")
 	for _, n := range []int{-1, 1 << 30} {
 		_, err := call(t, far, "summary", "-databases", fmt.Sprint(n), "-")
-		require.ErrorContains(t, err, "not between 0 and")
+		require.ErrorContains(t, err, "must be between 0 and")
 	}
 }

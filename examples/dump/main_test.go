@@ -142,13 +142,13 @@ func TestExpired(t *testing.T) {
 // TestWhatIsRefused gives the program what it cannot read.
 func TestWhatIsRefused(t *testing.T) {
 	for in, why := range map[string]string{
-		"hello":                    "it is no dump",
+		"hello":                    "unknown file format",
 		"REDIS0013":                "version is too new",
 		"REDIS0009\xfe":            "unexpected end of file",
-		`{"key":"k","type":"odd"}`: `line 1, key "k": the type "odd" is unknown`,
+		`{"key":"k","type":"odd"}`: `line 1, key "k": unknown type "odd"`,
 		`{"key":"k","typo":1}`:     `key "k": typo: unknown`,
-		`{"key":"k","db":16384}`:   "there is no database 16384",
-		strings.Repeat(`{"key":"k","type":"list","value":["a"]}`+"\n", 2): `line 2, key "k": it is there twice`,
+		`{"key":"k","db":16384}`:   "database 16384 is out of range",
+		strings.Repeat(`{"key":"k","type":"list","value":["a"]}`+"\n", 2): `line 2, key "k": duplicate key`,
 	} {
 		_, err := call(t, in, "summary", "-")
 		require.ErrorContains(t, err, why)

@@ -35,7 +35,7 @@ func TestRun(t *testing.T) {
 		var out bytes.Buffer
 		require.NoError(t, run(t.Context(), s, &out))
 		require.Equal(t, end, ending(out.String()))
-		require.Equal(t, 3, strings.Count(out.String(), " fails at order 1: nobody can pack 0 pieces\n"))
+		require.Equal(t, 3, strings.Count(out.String(), " fails at order 1: invalid number of pieces: 0\n"))
 		left := regexp.MustCompile(`worker-2 fails at (order \d+): the worker dies\n`).FindStringSubmatch(out.String())
 		require.NotNil(t, left, out.String())
 		require.Contains(t, out.String(), "worker-1 has done "+left[1]+"\n")

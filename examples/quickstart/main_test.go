@@ -123,10 +123,10 @@ func TestLogsAsPeopleHaveThem(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 	for text, why := range map[string]string{
-		log + "2025-06-24 14:36:26 status installed": "line 4: it ends before the name",
-		log + "\n\n2025-06-24 14:36:26 remove":       "line 6: it has 3 words",
-		strings.ReplaceAll(log, "\n", "\r"):          "line 1: it has 16 words",
-		log + strings.Repeat("x", 1<<20):             "line 4: it is too long",
+		log + "2025-06-24 14:36:26 status installed": "line 4: missing package name",
+		log + "\n\n2025-06-24 14:36:26 remove":       "line 6: got 3 words",
+		strings.ReplaceAll(log, "\n", "\r"):          "line 1: got 16 words",
+		log + strings.Repeat("x", 1<<20):             "line 4: line too long",
 		log + "# Z\xfcrich":                          `line 4: "Z\xfcrich" is not UTF-8`,
 	} {
 		_, err := read(text)

@@ -124,8 +124,8 @@ func TestBadTLSFlags(t *testing.T) {
 	ca := issue(t, "ca", nil)
 	own := []string{"-addr", ":0", "-tls-cert-file", ca.crt, "-tls-key-file", ca.pem}
 	for want, flags := range map[string][]string{
-		"-tls-ca-cert-file is needed":   own,
-		"is yes, no or optional":        append(own, "-tls-auth-clients", "maybe"),
+		"requires -tls-ca-cert-file":    own,
+		"must be yes, no or optional":   append(own, "-tls-auth-clients", "maybe"),
 		"holds no certificate":          append(own, "-tls-ca-cert-file", ca.pem),
 		"no such file or directory":     {"-addr", ":0", "-tls-cert-file", ca.crt},
 		"nowhere to listen":             {"-addr", ""},

@@ -138,7 +138,7 @@ func TestCheck(t *testing.T) {
 	s, good := newStore(t, store.Options{})
 	require.NoError(t, metrics.Check(good, metrics.Cache("s", fixed{})))
 	for want, bad := range map[string]metrics.Source{
-		"not made by": {}, `two stores are named "s"`: good, "needs a name": metrics.Store("", s), "UTF-8": metrics.Store("\xff", s),
+		"not created by": {}, `two stores are named "s"`: good, "must be non-empty": metrics.Store("", s), "UTF-8": metrics.Store("\xff", s),
 		`store "a" is nil`: metrics.Store("a", nil), `cache "b" is nil`: metrics.Cache("b", nil), `cache "c" is nil`: metrics.Cache("c", (*types.Cache[int, int])(nil)),
 	} {
 		require.ErrorContains(t, metrics.Check(good, bad), want)

@@ -31,7 +31,7 @@ func TestConvertSummaryDiff(t *testing.T) {
 	sh.ok("diff dump.rdb piped.rdb --databases 16")
 	before := sh.files(".")
 	sh.stdin = sh.stdin[:len(sh.stdin)-2]
-	sh.says(exitFailure, "convert - a.json", "cannot be unpacked")
+	sh.says(exitFailure, "convert - a.json", "cannot decompress")
 	require.Equal(t, before, sh.files("."))
 }
 
@@ -43,7 +43,7 @@ func TestPackedAppendOnlyData(t *testing.T) {
 	}))
 	require.Equal(t, "v\n", sh.ok("get old.gz k --db 20 --skip"))
 	sh.says(exitNo, "check old.gz", "unfinished")
-	sh.says(exitUsage, "fix old.gz", "unpack it")
+	sh.says(exitUsage, "fix old.gz", "uncompressed file")
 }
 
 func TestJSONIsReadExactly(t *testing.T) {

@@ -124,12 +124,12 @@ func TestServeWithTheFileOfDebian(t *testing.T) {
 func TestServeRefuses(t *testing.T) {
 	sh := newShell(t)
 	for line, why := range map[string]string{
-		`rename-command FLUSHALL ""`: "rename-command: the command would still be there", "user ada on >s3cret": "user: there is one user",
-		"cluster-enabled yes": "cluster-enabled: it would not join", "loadmodule a.so": "loadmodule: modules", "aof-load-truncated no": "aof-load-truncated: a torn",
-		"requirepas s3cret": "requirepas: there is no such", "requirepass s3cret # mine": "requirepass: it takes one value", `requirepass "s3cret`: "its quotes",
-		"maxmemory lots": "maxmemory: argument must be", "port 70000": "port: it is a number", "save 1": "save:", "replicaof a:1": "replicaof: it is a host",
-		"include redis.conf": "include: files include each other", "include none": "include: open none", "tls-port 1": "tls-port: it needs",
-		"bind * -::*": "bind: 0.0.0.0 would let other machines in", "requirepass": "requirepass: it has no value",
+		`rename-command FLUSHALL ""`: "rename-command: renaming", "user ada on >s3cret": "user: ACL users",
+		"cluster-enabled yes": "cluster-enabled: joining", "loadmodule a.so": "loadmodule: modules", "aof-load-truncated no": "aof-load-truncated: a torn",
+		"requirepas s3cret": "requirepas: unknown directive", "requirepass s3cret # mine": "requirepass: too many arguments", `requirepass "s3cret`: "unbalanced quotes",
+		"maxmemory lots": "maxmemory: argument must be", "port 70000": "port: must be a number", "save 1": "save:", "replicaof a:1": "replicaof: must be a host",
+		"include redis.conf": "include: include cycle", "include none": "include: open none", "tls-port 1": "tls-port: requires",
+		"bind * -::*": "bind: 0.0.0.0 would let other machines in", "requirepass": "requirepass: missing value",
 	} {
 		sh.write("redis.conf", "\n"+line+"\n")
 		sh.says(exitUsage, "serve redis.conf --dry-run", "redis.conf:2: "+why)

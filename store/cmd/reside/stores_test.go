@@ -36,7 +36,7 @@ func TestReadOnly(t *testing.T) {
 	} {
 		require.Equal(t, want+"\n", sh.ok(line), line)
 	}
-	sh.says(exitNo, "get data gone", `no key "gone"`)
+	sh.says(exitNo, "get data gone", `key "gone" does not exist`)
 	sh.says(exitNo, "get data s --db 99", "database 99")
 	sh.says(0, "inspect data", "database 0: 8 keys\ndatabase 3: 1 keys\n")
 	sh.says(0, "verify data", "all is well")
