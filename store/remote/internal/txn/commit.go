@@ -49,7 +49,7 @@ func observeCommand(key []byte, query Args) Args {
 }
 
 // commitLua returns 0 if a guard does not hold. Otherwise it runs the commands and returns 1. ARGV is the number of
-// guards, the guards (digest, key, query) and the commands, each preceded by its number of words.
+// guards, the guards (digest, key, query) and the commands, each preceded by its number of arguments.
 //
 // A script cannot be undone, so it checks all commands before it runs the first.
 const commitLua = observeLua + `local at = 2
