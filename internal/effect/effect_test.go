@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// some are effects of all shapes.
-var some = []Effect{
+// sampleEffects are effects of all shapes.
+var sampleEffects = []Effect{
 	{Op: Delete, Key: []byte("k")},
 	{Op: Deadline, DB: 3, Key: []byte("k"), Ints: []int64{math.MaxInt64}},
 	{Op: StringPut, DB: 3, Key: []byte("k"), Ints: []int64{0, -1}, Blobs: [][]byte{{}}},
@@ -18,8 +18,8 @@ var some = []Effect{
 	{Op: FlushDB, DB: 1},
 }
 
-// layout lays effects out as one transaction.
-func layout(effects []Effect) (b []byte) {
+// encodeAll lays effects out as one transaction.
+func encodeAll(effects []Effect) (b []byte) {
 	for i, e := range effects {
 		same := i > 0 && effects[i-1].DB == e.DB && string(effects[i-1].Key) == string(e.Key)
 		b = Append(b, same, e.Op, e.DB, e.Key, e.Ints, e.Blobs)
@@ -41,23 +41,23 @@ func read(b []byte) (effects []Effect, err error) {
 }
 
 func TestRoundTrip(t *testing.T) {
-	got, err := read(layout(some))
+	got, err := read(encodeAll(sampleEffects))
 	require.NoError(t, err)
-	require.Len(t, got, len(some))
-	for i := range some {
-		require.Equal(t, some[i].String(), got[i].String())
+	require.Len(t, got, len(sampleEffects))
+	for i := range sampleEffects {
+		require.Equal(t, sampleEffects[i].String(), got[i].String())
 	}
-	require.Equal(t, layout(some), layout(got))
+	require.Equal(t, encodeAll(sampleEffects), encodeAll(got))
 }
 
 func TestSameKeyIsShort(t *testing.T) {
 	long := Effect{Op: Delete, Key: make([]byte, 1000)}
-	require.Less(t, len(layout([]Effect{long, long, long})), 1020)
+	require.Less(t, len(encodeAll([]Effect{long, long, long})), 1020)
 }
 
 func TestMalformed(t *testing.T) {
-	whole := layout(some[1:3])
-	ends := map[int]bool{0: true, len(layout(some[1:2])): true, len(whole): true}
+	whole := encodeAll(sampleEffects[1:3])
+	ends := map[int]bool{0: true, len(encodeAll(sampleEffects[1:2])): true, len(whole): true}
 	for n := range whole {
 		_, err := read(whole[:n])
 		require.Equal(t, !ends[n], err != nil, "cut after %d of %d bytes", n, len(whole))
@@ -77,21 +77,21 @@ func TestMalformed(t *testing.T) {
 }
 
 func TestString(t *testing.T) {
-	require.Equal(t, `HashPut db15 "" "field" "value" "\x00\xff"`, some[3].String())
+	require.Equal(t, `HashPut db15 "" "field" "value" "\x00\xff"`, sampleEffects[3].String())
 	require.Equal(t, `Op(200) db0 "k"`, (&Effect{Op: 200, Key: []byte("k")}).String())
 }
 
 // FuzzReader reads any bytes. What it takes comes out the same when it is laid out
 // and read again.
 func FuzzReader(f *testing.F) {
-	f.Add(layout(some))
-	f.Add(layout(some[:1]))
+	f.Add(encodeAll(sampleEffects))
+	f.Add(encodeAll(sampleEffects[:1]))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		effects, err := read(b)
 		if err != nil {
 			require.ErrorIs(t, err, ErrMalformed)
 		}
-		again, err := read(layout(effects))
+		again, err := read(encodeAll(effects))
 		require.NoError(t, err)
 		require.Len(t, again, len(effects))
 		for i := range effects {

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSpreadIsEven names keys as people do, of every length, and looks how many a part gets.
-func TestSpreadIsEven(t *testing.T) {
+// TestKeyHashIsUniform names keys as people do, of every length, and looks how many a part gets.
+func TestKeyHashIsUniform(t *testing.T) {
 	const n, parts = 100_000, 64
 	for _, form := range []string{"%d", "%x", "k%d", "user:%d", "key:%012d", "%016d", "%d:session", "%08d:a", "session:%d:cart", "item-%030d"} {
 		counts := make([]int, parts)

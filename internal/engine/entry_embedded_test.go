@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNests: a collection and a short name stand beside the box, long names elsewhere,
+// TestEmbeddedObjects: a collection and a short name stand beside the box, long names elsewhere,
 // and what gets another name keeps what it holds.
-func TestNests(t *testing.T) {
+func TestEmbeddedObjects(t *testing.T) {
 	for _, name := range []string{"", "k", strings.Repeat("x", maxEmbeddedKey), strings.Repeat("x", maxEmbeddedKey+1)} {
 		for kind, fill := range map[Kind]func(*Tx, Key) error{
 			List: func(tx *Tx, k Key) error { _, err := tx.ListPush(k, true, []byte("v")); return err },

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fame is how often the engine says that a key was used, and whether it is there.
-func fame(t testing.TB, e *Engine, k Key) (n int, ok bool) {
+// frequencyOf is how often the engine says that a key was used, and whether it is there.
+func frequencyOf(t testing.TB, e *Engine, k Key) (n int, ok bool) {
 	change(t, e, func(tx *Tx) error {
 		ent, err := tx.LookupNoEffects(k)
 		if ent != nil {
@@ -19,8 +19,8 @@ func fame(t testing.TB, e *Engine, k Key) (n int, ok bool) {
 	return n, ok
 }
 
-// crowd makes an engine of one stripe in which so many keys were used once.
-func crowd(t testing.TB, keys int) *Engine {
+// newTinyLFUEngine makes an engine of one stripe in which so many keys were used once.
+func newTinyLFUEngine(t testing.TB, keys int) *Engine {
 	e := newEngine(t, Options{Stripes: 1, Seed: 1})
 	e.Configure(func(c *Config) { c.Policy = AllKeysTinyLFU })
 	for i := range keys {
@@ -43,9 +43,9 @@ func use(t testing.TB, e *Engine, k Key, times int) {
 	}
 }
 
-// TestEvictedKeysAreRemembered evicts a key that comes back: it is as famous as before.
-func TestEvictedKeysAreRemembered(t *testing.T) {
-	e := crowd(t, 1)
+// TestEvictedKeyRegainsFrequency evicts a key that comes back: it is as famous as before.
+func TestEvictedKeyRegainsFrequency(t *testing.T) {
+	e := newTinyLFUEngine(t, 1)
 	k := key("key0000")
 	use(t, e, k, 6)
 	e.Configure(func(c *Config) { c.MaxMemory = 1 })
@@ -53,20 +53,20 @@ func TestEvictedKeysAreRemembered(t *testing.T) {
 	require.False(t, exists(t, e, k))
 	e.Configure(func(c *Config) { c.MaxMemory = 0 })
 	put(t, e, "key0000")
-	n, _ := fame(t, e, k)
+	n, _ := frequencyOf(t, e, k)
 	require.Equal(t, 8, n, "the first PUT, six uses, another PUT")
 	change(t, e, func(tx *Tx) error { _, err := tx.Delete(k); return err })
 	put(t, e, "key0000")
-	n, _ = fame(t, e, k)
+	n, _ = frequencyOf(t, e, k)
 	require.Equal(t, 1, n, "a ghost serves once, and what is deleted leaves none")
 }
 
-// TestFameFades lets a turnover after another pass without a use of one key: time runs by
+// TestFrequencyDecays lets a turnover after another pass without a use of one key: time runs by
 // the keys that are added.
-func TestFameFades(t *testing.T) {
-	e := crowd(t, 100)
+func TestFrequencyDecays(t *testing.T) {
+	e := newTinyLFUEngine(t, 100)
 	use(t, e, key("key0000"), 99)
-	n, _ := fame(t, e, key("key0000"))
+	n, _ := frequencyOf(t, e, key("key0000"))
 	require.InDelta(t, 100, n, 1)
 	use(t, e, key("key0001"), 300)
 	turn := func(times int) {
@@ -75,18 +75,18 @@ func TestFameFades(t *testing.T) {
 		}
 	}
 	turn(100 * 32)
-	n, _ = fame(t, e, key("key0000"))
+	n, _ = frequencyOf(t, e, key("key0000"))
 	require.Equal(t, 50, n, "halved after 32 turnovers")
 	turn(100 * 32 * 2)
-	n, _ = fame(t, e, key("key0000"))
+	n, _ = frequencyOf(t, e, key("key0000"))
 	require.Equal(t, 12, n)
-	n, _ = fame(t, e, key("key0001"))
+	n, _ = frequencyOf(t, e, key("key0001"))
 	require.Equal(t, 255/8, n, "there is room for 255 uses")
 }
 
-// TestOtherPoliciesCountNothing: what was known is gone, and a fork has none of it.
-func TestOtherPoliciesCountNothing(t *testing.T) {
-	e := crowd(t, 10)
+// TestOtherPoliciesDropFrequencies: what was known is gone, and a fork has none of it.
+func TestOtherPoliciesDropFrequencies(t *testing.T) {
+	e := newTinyLFUEngine(t, 10)
 	require.NotNil(t, e.Config().frequencies)
 	e.Configure(func(c *Config) { c.Policy = AllKeysLFU })
 	require.Nil(t, e.Config().frequencies)
@@ -95,24 +95,24 @@ func TestOtherPoliciesCountNothing(t *testing.T) {
 	require.Nil(t, fork.Config().frequencies)
 }
 
-// TestForksCountForThemselves: the fork of an engine has its own time and ghosts.
-func TestForksCountForThemselves(t *testing.T) {
-	e := crowd(t, 10)
+// TestForkHasOwnFrequencies: the fork of an engine has its own time and ghosts.
+func TestForkHasOwnFrequencies(t *testing.T) {
+	e := newTinyLFUEngine(t, 10)
 	fork := e.Fork(e.Clock())
 	defer fork.Close()
 	require.NotSame(t, &e.Config().frequencies[0], &fork.Config().frequencies[0])
 	use(t, e, key("key0001"), 10)
-	n, _ := fame(t, fork, key("key0001"))
+	n, _ := frequencyOf(t, fork, key("key0001"))
 	require.Equal(t, 1, n)
 }
 
-func TestUseFadesFirst(t *testing.T) {
-	e := crowd(t, 1)
+func TestAccessDecaysBeforeIncrement(t *testing.T) {
+	e := newTinyLFUEngine(t, 1)
 	use(t, e, key("key0000"), 99)
 	for range 32 {
 		e.Config().frequencies[0].Added(1)
 	}
 	use(t, e, key("key0000"), 1)
-	n, _ := fame(t, e, key("key0000"))
+	n, _ := frequencyOf(t, e, key("key0000"))
 	require.Equal(t, 51, n)
 }

@@ -60,8 +60,8 @@ func forEachHolder(t *testing.T, f func(*testing.T, holder)) {
 	t.Run("script", func(t *testing.T) { f(t, holdByScript) })
 }
 
-// setWithRoom writes a key the way the runner does.
-func setWithRoom(ctx context.Context, e *Engine, k Key) error {
+// setWithEviction writes a key the way the runner does.
+func setWithEviction(ctx context.Context, e *Engine, k Key) error {
 	if err := e.Evict(); err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func writeUntilBlocked(t *testing.T, e *Engine, prefix string, n int) (written [
 		if e.stripe(k.Hash).lease.Load() != nil {
 			continue
 		}
-		if err := setWithRoom(ctx, e, k); err != nil {
+		if err := setWithEviction(ctx, e, k); err != nil {
 			require.ErrorIs(t, err, context.Canceled)
 			break
 		}
@@ -146,7 +146,7 @@ func TestShortLeasesDoNotBlockWriters(t *testing.T) {
 	}
 }
 
-func TestAwaitRoomWaitsForLease(t *testing.T) {
+func TestAwaitMemoryWaitsForLease(t *testing.T) {
 	forEachHolder(t, func(t *testing.T, hold holder) {
 		synctest.Test(t, func(t *testing.T) {
 			e := fullOfColdKeys(t, AllKeysLRU)

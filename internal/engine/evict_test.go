@@ -106,8 +106,8 @@ func TestEvictionPolicies(t *testing.T) {
 	}
 }
 
-// TestFewKeys has fewer keys than stripes: with enough samples the right one goes.
-func TestFewKeys(t *testing.T) {
+// TestEvictionWithFewKeys has fewer keys than stripes: with enough samples the right one goes.
+func TestEvictionWithFewKeys(t *testing.T) {
 	for _, p := range []Policy{AllKeysLRU, VolatileLRU, VolatileTTL} {
 		e, _ := full(t, p, 20)
 		e.Configure(func(c *Config) { c.Samples = 20 })
@@ -175,7 +175,7 @@ func TestVolatilePoliciesSpareOtherKeys(t *testing.T) {
 // TestEvictionIsAnEffect: a replica deletes what the primary evicts, and nothing by
 // itself.
 func TestEvictionIsAnEffect(t *testing.T) {
-	log := new(tape)
+	log := new(recorder)
 	e := newEngine(t, Options{})
 	e.Attach(e.Tap(log.sink))
 	for i := range 100 {
@@ -230,8 +230,8 @@ func TestPoliciesSwitchAtRunTime(t *testing.T) {
 	}
 }
 
-// TestWhatWasUsedSinceIsSpared uses candidates between their choice and their end.
-func TestWhatWasUsedSinceIsSpared(t *testing.T) {
+// TestEvictionSparesReaccessedCandidates uses candidates between their choice and their end.
+func TestEvictionSparesReaccessedCandidates(t *testing.T) {
 	for _, p := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
 		clock := newFakeClock()
 		e := newEngine(t, Options{Clock: clock, Stripes: 1, Seed: 1})

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFrozenKeysStay until somebody writes them, and go when all have thawed.
-func TestFrozenKeysStay(t *testing.T) {
+// TestPauseExpiry until somebody writes them, and go when all have thawed.
+func TestPauseExpiry(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
 	for _, name := range []string{"a", "b", "c"} {

@@ -57,8 +57,8 @@ func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// TestFieldsThatExpireCountAsKeys has many fields of many hashes expire at once.
-func TestFieldsThatExpireCountAsKeys(t *testing.T) {
+// TestFieldExpiryIsBatched has many fields of many hashes expire at once.
+func TestFieldExpiryIsBatched(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Stripes: 1})
 	for i := range 100 {

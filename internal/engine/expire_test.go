@@ -54,7 +54,7 @@ func TestActiveExpiry(t *testing.T) {
 		return err
 	})
 	require.Zero(t, clock.pending(), "nothing is due any more")
-	require.Equal(t, 1, clock.rung)
+	require.Equal(t, 1, clock.fired)
 	checkAccounts(t, e)
 }
 
@@ -66,8 +66,8 @@ type setClock struct {
 
 func (c *setClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
 
-// TestTheClockIsSet: what is due by the new time goes without anybody looking.
-func TestTheClockIsSet(t *testing.T) {
+// TestExpiryAfterClockJump: what is due by the new time goes without anybody looking.
+func TestExpiryAfterClockJump(t *testing.T) {
 	require.EqualValues(t, 1000, maxTimerDelay(SystemClock{}))
 	synctest.Test(t, func(t *testing.T) {
 		require.Greater(t, maxTimerDelay(SystemClock{}), int64(time.Hour), "a bubble's time is not set")
@@ -111,12 +111,12 @@ func TestIdleStoreHasNoTimer(t *testing.T) {
 	put(t, e, "a", "b")
 	require.Zero(t, clock.pending())
 	clock.advance(24 * time.Hour)
-	require.Zero(t, clock.rung)
+	require.Zero(t, clock.fired)
 }
 
-// TestWakeUps lets keys expire all day long. Deadlines that stand close together
+// TestExpiryWakeUps lets keys expire all day long. Deadlines that stand close together
 // share a wake-up, others have their own.
-func TestWakeUps(t *testing.T) {
+func TestExpiryWakeUps(t *testing.T) {
 	const keys = 20_000
 	clock, day := newFakeClock(), 24*time.Hour
 	e := newEngine(t, Options{Clock: clock})
@@ -128,11 +128,11 @@ func TestWakeUps(t *testing.T) {
 	clock.advance(day + time.Second)
 	require.EqualValues(t, 0, e.Len(0))
 	require.Zero(t, clock.pending())
-	require.LessOrEqual(t, clock.rung, keys/2+60*10+1, "ten a second at most")
-	t.Logf("%d keys, %d wake-ups", keys, clock.rung)
+	require.LessOrEqual(t, clock.fired, keys/2+60*10+1, "ten a second at most")
+	t.Logf("%d keys, %d wake-ups", keys, clock.fired)
 }
 
-func TestSoonerDeadlineTakesTheTimer(t *testing.T) {
+func TestEarlierDeadlineResetsTimer(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
 	putUntil(t, e, "late", clock.ms()+time.Hour.Milliseconds())
@@ -145,9 +145,9 @@ func TestSoonerDeadlineTakesTheTimer(t *testing.T) {
 	require.EqualValues(t, 0, e.Len(0))
 }
 
-// TestReplacedTimerRings has a timer ring in the moment in which it is replaced:
+// TestReplacedTimerFires has a timer ring in the moment in which it is replaced:
 // the one that took its place must stay the only one.
-func TestReplacedTimerRings(t *testing.T) {
+func TestReplacedTimerFires(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
 	putUntil(t, e, "late", clock.ms()+2000)
@@ -160,14 +160,14 @@ func TestReplacedTimerRings(t *testing.T) {
 	require.Zero(t, clock.pending(), "Close stops it")
 }
 
-func TestFarDeadline(t *testing.T) {
+func TestDistantDeadline(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
 	putUntil(t, e, "k", 1<<62)
 	clock.advance(100 * time.Hour)
 	require.True(t, exists(t, e, key("k")))
 	require.Equal(t, 1, clock.pending())
-	require.Zero(t, clock.rung)
+	require.Zero(t, clock.fired)
 }
 
 func TestActiveExpiryOffAndOn(t *testing.T) {
@@ -188,10 +188,10 @@ func TestActiveExpiryOffAndOn(t *testing.T) {
 	require.Zero(t, clock.pending(), "a closed engine has no background work")
 }
 
-// TestReplicaHides checks that a replica shows no key whose time has come, yet
+// TestReplicaHidesExpiredKeys checks that a replica shows no key whose time has come, yet
 // deletes only what the primary tells it to.
-func TestReplicaHides(t *testing.T) {
-	clock, log := newFakeClock(), new(tape)
+func TestReplicaHidesExpiredKeys(t *testing.T) {
+	clock, log := newFakeClock(), new(recorder)
 	primary := newEngine(t, Options{Clock: clock})
 	primary.Attach(primary.Tap(log.sink))
 	putUntil(t, primary, "k", clock.ms()+10)
@@ -223,7 +223,7 @@ func TestReplicaHides(t *testing.T) {
 // TestExpiredKeyIsWrittenAgain replays, long after, a key that expired and came back.
 func TestExpiredKeyIsWrittenAgain(t *testing.T) {
 	for _, replica := range []bool{false, true} {
-		clock, log := newFakeClock(), new(tape)
+		clock, log := newFakeClock(), new(recorder)
 		primary := newEngine(t, Options{Clock: clock})
 		primary.Attach(primary.Tap(log.sink))
 		change(t, primary, func(tx *Tx) error { tx.SetActiveExpire(false); return nil })

@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/ds/hash"
 )
 
-// TestBorrowedCollectionsAreWhole lets readers borrow a hash beside a writer who always gives
+// TestAcquireSeesAtomicWrites lets readers borrow a hash beside a writer who always gives
 // two fields the same value, and beside each other.
-func TestBorrowedCollectionsAreWhole(t *testing.T) {
+func TestAcquireSeesAtomicWrites(t *testing.T) {
 	ctx, e, k := t.Context(), newEngine(t, Options{Stripes: 1}), KeyOf([]byte("hash"))
 	write := func(n int) {
 		tx := e.BeginKey(k)
@@ -60,8 +60,8 @@ func TestBorrowedCollectionsAreWhole(t *testing.T) {
 	require.Equal(t, before+loans.Load(), e.Stats().Hits, "each loan is a lookup")
 }
 
-// TestWhatIsNotLent needs a transaction.
-func TestWhatIsNotLent(t *testing.T) {
+// TestAcquireFallsBack needs a transaction.
+func TestAcquireFallsBack(t *testing.T) {
 	ctx, e := t.Context(), newEngine(t, Options{Clock: newFakeClock()})
 	key := func(name string) Key { return KeyOf([]byte(name)) }
 	put := func(name string, deadline int64) {

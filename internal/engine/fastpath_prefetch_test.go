@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLookAheadLeavesNoTrace looks at keys of all kinds, and at none, while they come and go.
-func TestLookAheadLeavesNoTrace(t *testing.T) {
+// TestPrefetchHasNoSideEffects looks at keys of all kinds, and at none, while they come and go.
+func TestPrefetchHasNoSideEffects(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
 	e := newEngine(t, Options{Stripes: 2})
 	var keys []Key

@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// TestGlancesMarkUses uses a key by glances and another one by transactions, under every policy
+// TestOptimisticReadsRecordAccess uses a key by glances and another one by transactions, under every policy
 // that has to know: both are as worthy of staying.
-func TestGlancesMarkUses(t *testing.T) {
+func TestOptimisticReadsRecordAccess(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
@@ -53,8 +53,8 @@ func TestGlancesMarkUses(t *testing.T) {
 	}
 }
 
-// TestQuickChangesMarkUses changes keys without a Tx and with one: both make them as worthy of staying.
-func TestQuickChangesMarkUses(t *testing.T) {
+// TestFastWritesRecordAccess changes keys without a Tx and with one: both make them as worthy of staying.
+func TestFastWritesRecordAccess(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
 	}
@@ -95,9 +95,9 @@ func TestQuickChangesMarkUses(t *testing.T) {
 	}
 }
 
-// TestGlancesKnowTheTime: a string is there up to its deadline, and no longer, though not every
+// TestOptimisticReadsHonorTTL: a string is there up to its deadline, and no longer, though not every
 // read asks the clock.
-func TestGlancesKnowTheTime(t *testing.T) {
+func TestOptimisticReadsHonorTTL(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}

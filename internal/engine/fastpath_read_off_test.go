@@ -10,7 +10,7 @@ import (
 
 // TestThisBuildTakesTheLock: reads without it are proven for amd64 only, and are races.
 func TestThisBuildTakesTheLock(t *testing.T) {
-	g := newGlanced(t, 1)
+	g := newReadHarness(t, 1)
 	g.write(0)
 	sure, _ := g.look(0, false)
 	require.False(t, sure)

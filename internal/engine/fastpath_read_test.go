@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// glanced is an engine whose strings say when they were written, and when each was.
-type glanced struct {
+// readHarness is an engine whose strings say when they were written, and when each was.
+type readHarness struct {
 	e     *Engine
 	keys  []Key
 	begun []atomic.Uint32 // the number of the last change that has begun: an odd one sets, an even one deletes
@@ -27,8 +27,8 @@ type glanced struct {
 	stop  atomic.Bool
 }
 
-func newGlanced(t testing.TB, keys int) *glanced {
-	g := &glanced{e: New(Options{Stripes: 2}), begun: make([]atomic.Uint32, keys), done: make([]atomic.Uint32, keys)}
+func newReadHarness(t testing.TB, keys int) *readHarness {
+	g := &readHarness{e: New(Options{Stripes: 2}), begun: make([]atomic.Uint32, keys), done: make([]atomic.Uint32, keys)}
 	for i := range keys {
 		g.keys = append(g.keys, KeyOf(fmt.Appendf(nil, "key %d", i)))
 	}
@@ -37,7 +37,7 @@ func newGlanced(t testing.TB, keys int) *glanced {
 }
 
 // value is the number n for key i, again and again.
-func glancedValue(i int, n uint32) []byte {
+func versionedValue(i int, n uint32) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, uint32(i))
 	b = binary.LittleEndian.AppendUint32(b, n)
 	return slices.Repeat(b, 1+int(n>>1)*7%120)
@@ -49,11 +49,11 @@ func numberOf(i int, value string) (n uint32, ok bool) {
 		return 0, false
 	}
 	n = binary.LittleEndian.Uint32([]byte(value)[4:])
-	return n, value == string(glancedValue(i, n))
+	return n, value == string(versionedValue(i, n))
 }
 
 // write changes one key.
-func (g *glanced) write(i int) {
+func (g *readHarness) write(i int) {
 	g.whole.RLock()
 	defer g.whole.RUnlock()
 	n := g.done[i].Load() + 1
@@ -64,16 +64,16 @@ func (g *glanced) write(i int) {
 	g.done[i].Store(n)
 }
 
-func (g *glanced) put(tx *Tx, k Key, i int, n uint32) {
+func (g *readHarness) put(tx *Tx, k Key, i int, n uint32) {
 	if n%2 == 0 {
 		_, _ = tx.Delete(k)
-	} else if err := tx.PutString(k, glancedValue(i, n), int64(n%4/3)*never/2); err != nil {
+	} else if err := tx.PutString(k, versionedValue(i, n), int64(n%4/3)*never/2); err != nil {
 		panic(err)
 	}
 }
 
 // look reads a key at a glance. right is false if that could not have been there.
-func (g *glanced) look(i int, believe bool) (certain, right bool) {
+func (g *readHarness) look(i int, believe bool) (certain, right bool) {
 	ctx := context.Background()
 	first := g.done[i].Load()
 	value, at, version, seen := g.e.ReadOptimistic(ctx, 0, string(g.keys[i].B), g.keys[i].Hash)
@@ -92,8 +92,8 @@ func (g *glanced) look(i int, believe bool) (certain, right bool) {
 	return true, ok && first <= n && n <= last
 }
 
-// others do what moves strings, and what reads them all.
-func (g *glanced) others(t testing.TB, r *rand.Rand) {
+// disturb do what moves strings, and what reads them all.
+func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 	switch e := g.e; r.IntN(8) {
 	case 0: // many come and go
 		for range 2 {
@@ -148,7 +148,7 @@ func (g *glanced) others(t testing.TB, r *rand.Rand) {
 
 // run lets readers glance beside writers until one finds what cannot have been there, or for
 // a time.
-func (g *glanced) run(t testing.TB, d time.Duration, believe bool) (wrong string, looks int64) {
+func (g *readHarness) run(t testing.TB, d time.Duration, believe bool) (wrong string, looks int64) {
 	var all sync.WaitGroup
 	var certain atomic.Int64
 	var found atomic.Pointer[string]
@@ -175,7 +175,7 @@ func (g *glanced) run(t testing.TB, d time.Duration, believe bool) (wrong string
 	}
 	all.Go(func() {
 		for r := rand.New(rand.NewPCG(3, 0)); !g.stop.Load(); {
-			g.others(t, r)
+			g.disturb(t, r)
 		}
 	})
 	time.AfterFunc(d, func() { g.stop.Store(true) })
@@ -186,9 +186,9 @@ func (g *glanced) run(t testing.TB, d time.Duration, believe bool) (wrong string
 	return wrong, certain.Load()
 }
 
-// TestGlances holds every value that is read without a lock, beside writers and all that moves strings, to
+// TestOptimisticReadsAreConsistent holds every value that is read without a lock, beside writers and all that moves strings, to
 // what can have been there. Whoever does not look at the version again finds another.
-func TestGlances(t *testing.T) {
+func TestOptimisticReadsAreConsistent(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
@@ -197,18 +197,18 @@ func TestGlances(t *testing.T) {
 	if *longFlag {
 		d = time.Minute
 	}
-	wrong, looks := newGlanced(t, 200).run(t, d, false)
+	wrong, looks := newReadHarness(t, 200).run(t, d, false)
 	require.Empty(t, wrong)
 	require.Greater(t, looks, int64(10_000))
 
-	wrong, _ = newGlanced(t, 200).run(t, time.Minute, true)
+	wrong, _ = newReadHarness(t, 200).run(t, time.Minute, true)
 	require.NotEmpty(t, wrong, "the test finds nothing")
 }
 
-// TestGlancesBesideClose: what is read while the engine is closed was there.
-func TestGlancesBesideClose(t *testing.T) {
+// TestOptimisticReadsDuringClose: what is read while the engine is closed was there.
+func TestOptimisticReadsDuringClose(t *testing.T) {
 	for range 20 {
-		g := newGlanced(t, 200)
+		g := newReadHarness(t, 200)
 		for i := range g.keys {
 			g.write(i)
 		}
@@ -228,8 +228,8 @@ func TestGlancesBesideClose(t *testing.T) {
 	}
 }
 
-// TestWhatNeedsNoLock tells where a glance finds a short string, and where the lock is needed.
-func TestWhatNeedsNoLock(t *testing.T) {
+// TestReadOptimisticResults tells where a glance finds a short string, and where the lock is needed.
+func TestReadOptimisticResults(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}
@@ -300,9 +300,9 @@ func (d *slowDisk) AwaitCommit(_ context.Context, m CommitPoint) error {
 	return nil
 }
 
-// TestGlancesSettleWhatTheySee holds a read to wait for the last change of short strings in its stripe, if there is a
+// TestOptimisticReadsAwaitCommit holds a read to wait for the last change of short strings in its stripe, if there is a
 // journal, and to be counted once.
-func TestGlancesSettleWhatTheySee(t *testing.T) {
+func TestOptimisticReadsAwaitCommit(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestQuickChangesAreThoseOfMutators holds an engine whose strings are changed without a Tx,
+// TestStringFastPathsMatchMutators holds an engine whose strings are changed without a Tx,
 // where that is possible, to one whose are not.
-func TestQuickChangesAreThoseOfMutators(t *testing.T) {
+func TestStringFastPathsMatchMutators(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
 	quickly := 0
@@ -88,8 +88,8 @@ func read(t testing.TB, e *Engine, k Key) string {
 	return string(ent.Bytes())
 }
 
-// TestWhoHasToHearOfAChange tells what needs a Tx, which tells of it.
-func TestWhoHasToHearOfAChange(t *testing.T) {
+// TestFastPathDisabledByObservers tells what needs a Tx, which tells of it.
+func TestFastPathDisabledByObservers(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
 	}
@@ -157,9 +157,9 @@ func TestWhoHasToHearOfAChange(t *testing.T) {
 	}
 }
 
-// TestQuickChangesOfCollections holds hashes that are changed without a Tx, where that is
+// TestCollectionFastPathsMatchMutators holds hashes that are changed without a Tx, where that is
 // possible, to those that are not.
-func TestQuickChangesOfCollections(t *testing.T) {
+func TestCollectionFastPathsMatchMutators(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
 	quickly := 0
@@ -209,8 +209,8 @@ func TestQuickChangesOfCollections(t *testing.T) {
 	}
 }
 
-// TestDropGivesMemoryBack: what is deleted without a transaction leaves no table of its size behind.
-func TestDropGivesMemoryBack(t *testing.T) {
+// TestDeleteFastReleasesMemory: what is deleted without a transaction leaves no table of its size behind.
+func TestDeleteFastReleasesMemory(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
 	}
@@ -236,8 +236,8 @@ func TestDropGivesMemoryBack(t *testing.T) {
 	require.Less(t, e.stripes[0].spaces[0].keys.heap.Reserved(), full/100)
 }
 
-// TestEditBytes tells which strings are written over without a Tx, and that those who glance learn of it.
-func TestEditBytes(t *testing.T) {
+// TestEditBytesFast tells which strings are written over without a Tx, and that those who glance learn of it.
+func TestEditBytesFast(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
 	}
@@ -262,9 +262,9 @@ func TestEditBytes(t *testing.T) {
 	}
 }
 
-// TestPutAll holds an engine whose strings are put without a Tx, several at a time, to one whose
+// TestSetManyFast holds an engine whose strings are put without a Tx, several at a time, to one whose
 // are not.
-func TestPutAll(t *testing.T) {
+func TestSetManyFast(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{Stripes: 8}), newEngine(t, Options{Stripes: 8})
 	quickly := 0

@@ -20,7 +20,7 @@ type fakeClock struct {
 	mu     sync.Mutex
 	now    time.Time
 	timers []*fakeTimer // pending
-	rung   int
+	fired  int
 }
 
 type fakeTimer struct {
@@ -85,7 +85,7 @@ func (c *fakeClock) next(end time.Time) *fakeTimer {
 	if first != nil {
 		c.timers = slices.DeleteFunc(c.timers, func(x *fakeTimer) bool { return x == first })
 		c.now = first.at
-		c.rung++
+		c.fired++
 	}
 	return first
 }
@@ -148,13 +148,13 @@ func exists(t testing.TB, e *Engine, k Key) bool {
 	return ent != nil
 }
 
-// tape collects records.
-type tape struct {
+// recorder collects records.
+type recorder struct {
 	mu      sync.Mutex
 	records []Record
 }
 
-func (l *tape) sink(r Record) {
+func (l *recorder) sink(r Record) {
 	r.Effects = slices.Clone(r.Effects)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +162,7 @@ func (l *tape) sink(r Record) {
 }
 
 // replay applies the records to a fresh engine.
-func (l *tape) replay(t testing.TB, o Options) *Engine {
+func (l *recorder) replay(t testing.TB, o Options) *Engine {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -234,6 +234,6 @@ func once(member []byte, score float64) func(*zset.ZSet) ([]byte, float64, bool)
 }
 
 // attach makes the tape hear of what follows the transaction.
-func attach(tx *Tx, log *tape) {
+func attach(tx *Tx, log *recorder) {
 	tx.Attach(tx.eng.Tap(log.sink))
 }

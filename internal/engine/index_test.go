@@ -62,7 +62,7 @@ func runIndex(t *testing.T, program []byte, hash func([]byte) uint64) {
 	require.Len(t, twin, n, "all are iterated once")
 }
 
-func TestIndexIsAMap(t *testing.T) {
+func TestIndexMatchesMap(t *testing.T) {
 	for seed := range uint64(testenv.Short(50, 10)) {
 		runIndex(t, dstest.Random(seed, 2000), dict.Hash)
 		runIndex(t, dstest.Random(seed, 2000), func(b []byte) uint64 { return dict.Hash(b) & 3 })
@@ -84,7 +84,7 @@ func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 	return s.scan(cursor, func(e *Entry) { emit(bytes.Clone(e.Key())) })
 }
 
-func TestIndexScanKeeps(t *testing.T) {
+func TestIndexScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return new(scanned) })
 }
 
@@ -104,9 +104,9 @@ func TestIndexPicksAreUniform(t *testing.T) {
 	dstest.Uniform(t, counts, 100)
 }
 
-// TestMemoryGoesBack deletes most of many keys: what is left moves together, found
+// TestDeleteCompactsHeap deletes most of many keys: what is left moves together, found
 // under its name and by its deadline, and the heap follows.
-func TestMemoryGoesBack(t *testing.T) {
+func TestDeleteCompactsHeap(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const n = 100_000
 	e := newEngine(t, Options{Stripes: 1})
@@ -136,9 +136,9 @@ func TestMemoryGoesBack(t *testing.T) {
 	}
 }
 
-// TestMemoryOfAKey holds what a key takes of Go's heap, and what it is accounted for, to
+// TestMemoryPerKey holds what a key takes of Go's heap, and what it is accounted for, to
 // what the table's segments and blocks promise at any size.
-func TestMemoryOfAKey(t *testing.T) {
+func TestMemoryPerKey(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	for _, c := range []struct {
 		value    int

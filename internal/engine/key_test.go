@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNobodyChoosesKeysThatCollide takes keys of which xxhash has the same second
+// TestHashResistsChosenCollisions takes keys of which xxhash has the same second
 // half: anybody can find them. The table has to tell them apart.
-func TestNobodyChoosesKeysThatCollide(t *testing.T) {
+func TestHashResistsChosenCollisions(t *testing.T) {
 	seen := map[uint32]string{}
 	pairs, same := 0, 0
 	for i := 0; pairs < 8; i++ {

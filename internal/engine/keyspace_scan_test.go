@@ -87,9 +87,9 @@ func TestScanHidesExpiredKeys(t *testing.T) {
 
 func every([]byte) bool { return true }
 
-// TestScanDeletesWhatHasExpired: of the keys that it looks at, not of those that a pattern
+// TestScanDeletesExpiredKeys: of the keys that it looks at, not of those that a pattern
 // leaves out.
-func TestScanDeletesWhatHasExpired(t *testing.T) {
+func TestScanDeletesExpiredKeys(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Stripes: 1})
 	change(t, e, func(tx *Tx) error {

@@ -25,9 +25,9 @@ func libraries(e *Engine) (names []string) {
 	return names
 }
 
-// TestLibrariesGoWhereKeysGo: into snapshots, forks and engines that take a content over. They stay
+// TestLibrariesCopiedWithKeys: into snapshots, forks and engines that take a content over. They stay
 // when databases are emptied.
-func TestLibrariesGoWhereKeysGo(t *testing.T) {
+func TestLibrariesCopiedWithKeys(t *testing.T) {
 	e := newEngine(t, Options{})
 	putLibraries(t, e, "b", "c", "a")
 	put(t, e, "key")
@@ -45,12 +45,12 @@ func TestLibrariesGoWhereKeysGo(t *testing.T) {
 
 	other := newEngine(t, Options{})
 	putLibraries(t, other, "other")
-	require.NoError(t, other.SwapData(sibling(t, other, parts, 5)))
+	require.NoError(t, other.SwapData(loadTemp(t, other, parts, 5)))
 	require.Equal(t, all, libraries(other))
 }
 
-// TestMergeOfLibraries takes over those of another engine, or keeps what is there.
-func TestMergeOfLibraries(t *testing.T) {
+// TestMergeLibraries takes over those of another engine, or keeps what is there.
+func TestMergeLibraries(t *testing.T) {
 	for keep, want := range map[bool]string{false: "a: source of a", true: "a: old"} {
 		e := newEngine(t, Options{})
 		change(t, e, func(tx *Tx) error { return tx.PutLibrary(&Library{"a", []byte("old")}) })
@@ -62,8 +62,8 @@ func TestMergeOfLibraries(t *testing.T) {
 	}
 }
 
-// TestLibrariesAreNotModified: who has made something of a list sees by the pointers what is new.
-func TestLibrariesAreNotModified(t *testing.T) {
+// TestLibrariesAreImmutable: who has made something of a list sees by the pointers what is new.
+func TestLibrariesAreImmutable(t *testing.T) {
 	e := newEngine(t, Options{})
 	require.True(t, e.Libraries().Same(nil))
 	putLibraries(t, e, "a", "b")

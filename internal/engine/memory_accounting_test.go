@@ -86,22 +86,22 @@ func keyTypes() []valueType {
 	}
 }
 
-// scale measures the live heap of an engine. The engine has few stripes, so that a megabyte
+// heapMeter measures the live heap of an engine. The engine has few stripes, so that a megabyte
 // fills them as a much larger store fills the default number.
-type scale struct {
+type heapMeter struct {
 	t     *testing.T
 	e     *Engine
 	empty int64
 }
 
-func newScale(t *testing.T) *scale {
+func newScale(t *testing.T) *heapMeter {
 	e := New(Options{Stripes: 4, Seed: 1, Clock: newFakeClock()})
 	e.Configure(func(c *Config) { c.MaxMemory = 1 << 40 })
-	return &scale{t, e, heapInUse()}
+	return &heapMeter{t, e, heapInUse()}
 }
 
 // check fails the test unless the accounted memory is within 25 percent of the live heap.
-func (s *scale) check(when string) {
+func (s *heapMeter) check(when string) {
 	s.t.Helper()
 	heap := heapInUse() - s.empty
 	ratio := float64(s.e.Memory()) / float64(heap)
@@ -112,7 +112,7 @@ func (s *scale) check(when string) {
 	}
 }
 
-func (s *scale) close() {
+func (s *heapMeter) close() {
 	counted, accounted := s.e.Recount()
 	s.e.Close()
 	require.Equal(s.t, counted, accounted)
@@ -130,7 +130,7 @@ func apply(t testing.TB, e *Engine, n int, f func(tx *Tx, k Key) error) {
 }
 
 // edit calls f for each of n elements of each key, except for every keep-th element if keep is not 0.
-func (s *scale) edit(keys, n, size, keep int, f func(tx *Tx, k Key, i, size int) error) {
+func (s *heapMeter) edit(keys, n, size, keep int, f func(tx *Tx, k Key, i, size int) error) {
 	for key := range keys {
 		apply(s.t, s.e, key, func(tx *Tx, k Key) (err error) {
 			for i := 0; i < n && err == nil; i++ {

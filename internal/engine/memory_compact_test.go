@@ -65,7 +65,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 	}
 	for range testenv.Short(8, 1) {
 		wave(100, 700+r.IntN(400)) // mostly boxes
-		before := e.everything()
+		before := e.dumpAll()
 		cut, err := e.TrySnapshot()
 		require.NoError(t, err)
 		parts, read = cut.parts, new(content)

@@ -16,33 +16,33 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// ear collects events as words.
-type ear struct{ words []string }
+// eventLog collects events as words.
+type eventLog struct{ words []string }
 
-func (l *ear) hear(list []Event) {
+func (l *eventLog) record(list []Event) {
 	for _, e := range list {
 		l.words = append(l.words, fmt.Sprintf("%s:%s", e.Key, e.Name))
 	}
 }
 
 // since is what was heard since the last call.
-func (l *ear) since() string {
+func (l *eventLog) since() string {
 	s := strings.Join(l.words, " ")
 	l.words = nil
 	return s
 }
 
-func listenTo(t testing.TB, e *Engine) *ear {
-	l := new(ear)
-	stop, err := e.Listen(context.Background(), l.hear)
+func listenTo(t testing.TB, e *Engine) *eventLog {
+	l := new(eventLog)
+	stop, err := e.Listen(context.Background(), l.record)
 	require.NoError(t, err)
 	t.Cleanup(stop)
 	return l
 }
 
-// TestListenWaitsForTransactionsUnderWay: what began before anybody listened tells
+// TestListenWaitsForRunningTransactions: what began before anybody listened tells
 // nothing, so Listen returns when it is over.
-func TestListenWaitsForTransactionsUnderWay(t *testing.T) {
+func TestListenWaitsForRunningTransactions(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	for i := range 50 {
 		k := key("k%d", i)
@@ -66,11 +66,11 @@ func TestListenWaitsForTransactionsUnderWay(t *testing.T) {
 	}
 }
 
-// TestReplicaTellsOfEffects: where a record is applied nobody knows which command it
+// TestReplicaEmitsDefaultEvents: where a record is applied nobody knows which command it
 // comes from; each effect is told of as the command that it is written as.
-func TestReplicaTellsOfEffects(t *testing.T) {
+func TestReplicaEmitsDefaultEvents(t *testing.T) {
 	clock := newFakeClock()
-	log := new(tape)
+	log := new(recorder)
 	e := sample(t, log)
 	change(t, e, func(tx *Tx) error {
 		_, err1 := tx.Rename(key("list"), key("l"))
@@ -118,12 +118,12 @@ func TestEveryEffectHasAnEvent(t *testing.T) {
 	}
 }
 
-// TestAttemptOfAWaiterThatFails: what expired on the way is deleted, told of and
+// TestFailedWaiterAttemptCommitsExpiry: what expired on the way is deleted, told of and
 // written down although the attempt finds nothing.
-func TestAttemptOfAWaiterThatFails(t *testing.T) {
+func TestFailedWaiterAttemptCommitsExpiry(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Databases: 2, Clock: clock})
-	log := new(tape)
+	log := new(recorder)
 	e.Attach(e.Tap(log.sink))
 	l := listenTo(t, e)
 	change(t, e, func(tx *Tx) error {
@@ -149,8 +149,8 @@ func TestAttemptOfAWaiterThatFails(t *testing.T) {
 	require.Zero(t, log.replay(t, Options{Databases: 2, Replica: true}).Len(0))
 }
 
-// TestExpiredFieldsMakeNoNewKey, whatever the last mutator looked for.
-func TestExpiredFieldsMakeNoNewKey(t *testing.T) {
+// TestFieldExpiryEmitsNoNewEvent, whatever the last mutator looked for.
+func TestFieldExpiryEmitsNoNewEvent(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Stripes: 1, Clock: clock})
 	l := listenTo(t, e)
@@ -167,8 +167,8 @@ func TestExpiredFieldsMakeNoNewKey(t *testing.T) {
 	require.Equal(t, "h:hexpired", l.since())
 }
 
-// TestNobodyListens: then nothing is kept.
-func TestNobodyListens(t *testing.T) {
+// TestNoEventsWithoutListeners: then nothing is kept.
+func TestNoEventsWithoutListeners(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	put(t, e, "a", "b")
 	change(t, e, func(tx *Tx) error {

@@ -15,16 +15,16 @@ import (
 	"github.com/residedb/reside/internal/ds/stream"
 )
 
-// copier is a tracker that keeps what it is told.
-type copier struct {
+// testTracker is a tracker that keeps what it is told.
+type testTracker struct {
 	Tracker
 	mu   sync.Mutex
 	told []string // messages: names joined by spaces, "*" for all keys
 }
 
-func listen(t testing.TB, e *Engine, mode TrackMode) *copier {
+func listen(t testing.TB, e *Engine, mode TrackMode) *testTracker {
 	t.Helper()
-	x := new(copier)
+	x := new(testTracker)
 	x.Invalidate = func(keys []string, _, _ bool) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
@@ -38,8 +38,8 @@ func listen(t testing.TB, e *Engine, mode TrackMode) *copier {
 	return x
 }
 
-// heard returns the messages since the last call.
-func (x *copier) heard() []string {
+// drain returns the messages since the last call.
+func (x *testTracker) drain() []string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	told := x.told
@@ -48,7 +48,7 @@ func (x *copier) heard() []string {
 }
 
 // read remembers keys, as a reading command does.
-func (x *copier) read(e *Engine, keys ...Key) {
+func (x *testTracker) read(e *Engine, keys ...Key) {
 	tx := e.Begin(keys, false, false)
 	tx.TrackKeys(&x.Tracker, keys)
 	tx.Commit()
@@ -60,8 +60,8 @@ func trackStats(e *Engine) TrackStats {
 	return tx.TrackStats()
 }
 
-// checkRemembered holds the counters to what is there.
-func checkRemembered(t testing.TB, e *Engine) {
+// checkTracked holds the counters to what is there.
+func checkTracked(t testing.TB, e *Engine) {
 	t.Helper()
 	tx := e.Begin(nil, true, false)
 	defer tx.Commit()
@@ -89,7 +89,7 @@ func values(e *Engine) map[string]string {
 		for i := range e.stripes {
 			if sp := e.stripes[i].space(db); sp != nil {
 				for ent := range sp.keys.all() {
-					all[string(ent.Key())] += shown(ent, db)
+					all[string(ent.Key())] += formatTracked(ent, db)
 				}
 			}
 		}
@@ -97,8 +97,8 @@ func values(e *Engine) map[string]string {
 	return all
 }
 
-// shown is an entry as those see it who are told of its changes: of a stream what was added to it.
-func shown(e *Entry, db int) string {
+// formatTracked is an entry as those see it who are told of its changes: of a stream what was added to it.
+func formatTracked(e *Entry, db int) string {
 	if e.Kind() != Stream {
 		return e.dump(db)
 	}
@@ -134,8 +134,8 @@ func TestTrackersMissNoChange(t *testing.T) {
 		}
 		if r.IntN(3) == 0 {
 			tx.Rollback()
-			require.Empty(t, reader.heard())
-			require.Empty(t, caster.heard())
+			require.Empty(t, reader.drain())
+			require.Empty(t, caster.drain())
 			require.EqualValues(t, len(read), trackStats(e).Keys)
 			continue
 		}
@@ -144,7 +144,7 @@ func TestTrackersMissNoChange(t *testing.T) {
 			clock.advance(time.Duration(r.IntN(200)) * time.Millisecond)
 		}
 		after := values(e)
-		toReader, toCaster := words(reader.heard()), words(caster.heard())
+		toReader, toCaster := words(reader.drain()), words(caster.drain())
 		for _, name := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
 			if before[name] == after[name] {
 				continue
@@ -159,7 +159,7 @@ func TestTrackersMissNoChange(t *testing.T) {
 		if toReader["*"] {
 			clear(read)
 		}
-		checkRemembered(t, e)
+		checkTracked(t, e)
 	}
 }
 
@@ -173,23 +173,23 @@ func words(messages []string) map[string]bool {
 	return all
 }
 
-func TestTrackersAreToldOfRemovals(t *testing.T) {
+func TestTrackersNotifiedOfEvictionAndExpiry(t *testing.T) {
 	e, clock := full(t, AllKeysRandom, 20)
 	x := listen(t, e, TrackMode{NoLoop: true})
 	for name := range values(e) {
 		x.read(e, key("%s", name))
 	}
 	gone := evicted(t, e, 20, 5)
-	require.Len(t, x.heard(), len(gone), "evicted")
+	require.Len(t, x.drain(), len(gone), "evicted")
 	clock.advance(2 * time.Hour)
 	left := e.Len(0)
-	require.Len(t, x.heard(), 20-len(gone)-int(left), "expired")
+	require.Len(t, x.drain(), 20-len(gone)-int(left), "expired")
 	require.Equal(t, left, trackStats(e).Keys)
 }
 
-// TestOwnChangesOfWaiters: what a waiter takes is its own change, what it was
+// TestNoLoopWithWaiters: what a waiter takes is its own change, what it was
 // brought is not.
-func TestOwnChangesOfWaiters(t *testing.T) {
+func TestNoLoopWithWaiters(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("list")
 	pusher, popper := listen(t, e, TrackMode{NoLoop: true}), listen(t, e, TrackMode{NoLoop: true})
@@ -208,14 +208,14 @@ func TestOwnChangesOfWaiters(t *testing.T) {
 	require.NoError(t, err)
 	tx.Commit()
 	<-w.Done()
-	require.Empty(t, pusher.heard())
-	require.Equal(t, []string{"list"}, popper.heard())
-	require.Equal(t, []string{"list"}, cast.heard(), "somebody else changed it too")
+	require.Empty(t, pusher.drain())
+	require.Equal(t, []string{"list"}, popper.drain())
+	require.Equal(t, []string{"list"}, cast.drain(), "somebody else changed it too")
 }
 
-// TestWaitersAreOthers: what a waiter takes that tracks nothing is no change of
+// TestWaiterPopNotifiesPusher: what a waiter takes that tracks nothing is no change of
 // whoever brought it.
-func TestWaitersAreOthers(t *testing.T) {
+func TestWaiterPopNotifiesPusher(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("list")
 	pusher := listen(t, e, TrackMode{Broadcast: true, NoLoop: true, Prefixes: []string{""}})
@@ -227,17 +227,17 @@ func TestWaitersAreOthers(t *testing.T) {
 		tx.Commit()
 	}
 	push()
-	require.Empty(t, pusher.heard())
+	require.Empty(t, pusher.drain())
 	change(t, e, func(tx *Tx) error { _, err := tx.Delete(k); return err })
-	require.Equal(t, []string{"list"}, pusher.heard())
+	require.Equal(t, []string{"list"}, pusher.drain())
 	w := park(e, k)
 	push()
 	<-w.Done()
-	require.Equal(t, []string{"list"}, pusher.heard())
+	require.Equal(t, []string{"list"}, pusher.drain())
 }
 
-// TestRestartIsByTheSame: a transaction that begins again works for the same one.
-func TestRestartIsByTheSame(t *testing.T) {
+// TestRestartKeepsTracker: a transaction that begins again works for the same one.
+func TestRestartKeepsTracker(t *testing.T) {
 	e := newEngine(t, Options{})
 	x := listen(t, e, TrackMode{NoLoop: true})
 	high, low := keyIn(e, 40), keyIn(e, 3)
@@ -254,11 +254,11 @@ func TestRestartIsByTheSame(t *testing.T) {
 	require.EqualValues(t, 2, e.TrackedKeys(), "nothing was changed")
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	tx.Commit()
-	require.Empty(t, x.heard())
+	require.Empty(t, x.drain())
 	require.EqualValues(t, 1, e.TrackedKeys())
 }
 
-func TestBroadcastOnceATransaction(t *testing.T) {
+func TestBroadcastOncePerTransaction(t *testing.T) {
 	e := newEngine(t, Options{})
 	all, some := listen(t, e, TrackMode{Broadcast: true, Prefixes: []string{""}}), listen(t, e, TrackMode{Broadcast: true, Prefixes: []string{"b", "a1"}})
 	own := listen(t, e, TrackMode{Broadcast: true, NoLoop: true, Prefixes: []string{"a"}})
@@ -273,13 +273,13 @@ func TestBroadcastOnceATransaction(t *testing.T) {
 		}
 		return nil
 	})
-	require.Equal(t, []string{"a a1 a2 b1 c"}, all.heard())
-	require.Equal(t, []string{"a1", "b1"}, some.heard())
-	require.Equal(t, []string{"a2"}, own.heard())
+	require.Equal(t, []string{"a a1 a2 b1 c"}, all.drain())
+	require.Equal(t, []string{"a1", "b1"}, some.drain())
+	require.Equal(t, []string{"a2"}, own.drain())
 	require.Equal(t, 4, trackStats(e).Prefixes)
 }
 
-func TestTrimRemembered(t *testing.T) {
+func TestTrimTracked(t *testing.T) {
 	e := newEngine(t, Options{})
 	x, y := listen(t, e, TrackMode{NoLoop: true}), listen(t, e, TrackMode{})
 	for i := range 1000 {
@@ -287,25 +287,25 @@ func TestTrimRemembered(t *testing.T) {
 	}
 	y.read(e, key("k1"))
 	e.TrimTracked(1000, nil)
-	require.Empty(t, x.heard(), "there is no more than that")
+	require.Empty(t, x.drain(), "there is no more than that")
 	e.TrimTracked(400, nil)
-	told := words(x.heard())
+	told := words(x.drain())
 	require.Len(t, told, 600)
 	require.EqualValues(t, 400, e.TrackedKeys())
 	for i := range 1000 {
 		put(t, e, fmt.Sprint("k", i))
 	}
-	again := words(x.heard())
+	again := words(x.drain())
 	require.Len(t, again, 400)
 	for name := range told {
 		require.NotContains(t, again, name, "it was forgotten")
 	}
-	require.Equal(t, []string{"k1"}, y.heard())
-	checkRemembered(t, e)
+	require.Equal(t, []string{"k1"}, y.drain())
+	checkTracked(t, e)
 }
 
-// TestTrackersThatAreGone leave nothing behind, however many come and go.
-func TestTrackersThatAreGone(t *testing.T) {
+// TestRemovedTrackersDoNotLeak leave nothing behind, however many come and go.
+func TestRemovedTrackersDoNotLeak(t *testing.T) {
 	e := newEngine(t, Options{})
 	stays := listen(t, e, TrackMode{})
 	for i := range 10 {
@@ -319,9 +319,9 @@ func TestTrackersThatAreGone(t *testing.T) {
 		e.RemoveTracker(&x.Tracker)
 		require.LessOrEqual(t, trackStats(e).Items, int64(40))
 	}
-	checkRemembered(t, e)
+	checkTracked(t, e)
 	put(t, e, "k1")
-	require.Equal(t, []string{"k1"}, stays.heard())
+	require.Equal(t, []string{"k1"}, stays.drain())
 	e.RemoveTracker(&stays.Tracker)
 	require.Zero(t, trackStats(e))
 	for i := range e.stripes {
@@ -329,9 +329,9 @@ func TestTrackersThatAreGone(t *testing.T) {
 	}
 }
 
-// TestModesOfTrackers: one that is off hears nothing, what was remembered for it
+// TestTrackerModes: one that is off hears nothing, what was remembered for it
 // stays, and one that broadcasts does not hear of it.
-func TestModesOfTrackers(t *testing.T) {
+func TestTrackerModes(t *testing.T) {
 	e := newEngine(t, Options{})
 	x := listen(t, e, TrackMode{})
 	mode := func(m TrackMode) {
@@ -343,9 +343,9 @@ func TestModesOfTrackers(t *testing.T) {
 	mode(TrackMode{On: true, Broadcast: true, Prefixes: []string{"p"}})
 	put(t, e, "b")
 	change(t, e, func(tx *Tx) error { _, err := tx.FlushDB(3); return err })
-	require.Equal(t, []string{"*"}, x.heard())
+	require.Equal(t, []string{"*"}, x.drain())
 	x.read(e, key("c"))
 	mode(TrackMode{On: true})
 	put(t, e, "a", "b", "c", "p")
-	require.Equal(t, []string{"c"}, x.heard())
+	require.Equal(t, []string{"c"}, x.drain())
 }

@@ -70,7 +70,7 @@ func TestServingNeedsNoOtherKeys(t *testing.T) {
 // TestWaitersOfOneTransaction: a transaction that brings several keys something
 // serves the waiters of each, after it, and each is a record of its own.
 func TestWaitersOfOneTransaction(t *testing.T) {
-	e, log := newEngine(t, Options{}), new(tape)
+	e, log := newEngine(t, Options{}), new(recorder)
 	e.Attach(e.Tap(log.sink))
 	a, b := key("a"), key("b")
 	first, second := park(e, a, b), park(e, a, b)
@@ -89,8 +89,8 @@ func TestWaitersOfOneTransaction(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// TestRollbackServesNobody: what was undone wakes no waiter.
-func TestRollbackServesNobody(t *testing.T) {
+// TestRollbackWakesNoWaiter: what was undone wakes no waiter.
+func TestRollbackWakesNoWaiter(t *testing.T) {
 	e := newEngine(t, Options{})
 	w := park(e, key("a"))
 	tx := e.Begin(nil, true, true)
@@ -100,9 +100,9 @@ func TestRollbackServesNobody(t *testing.T) {
 	require.True(t, e.Cancel(w))
 }
 
-// TestServedAtTheTimeOfNow: a transaction's time stands still, but not that of those whom
+// TestWaitersServedAtCurrentTime: a transaction's time stands still, but not that of those whom
 // it serves.
-func TestServedAtTheTimeOfNow(t *testing.T) {
+func TestWaitersServedAtCurrentTime(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
 	change(t, e, func(tx *Tx) error { tx.SetActiveExpire(false); return nil })

@@ -69,8 +69,8 @@ func TestWatchOfFlushedMissingKeys(t *testing.T) {
 	require.True(t, stale(t, e, &w), "it is there now")
 }
 
-// TestRollbackIsNoChange: what was undone has not happened to a watch either.
-func TestRollbackIsNoChange(t *testing.T) {
+// TestRollbackDoesNotDirtyWatch: what was undone has not happened to a watch either.
+func TestRollbackDoesNotDirtyWatch(t *testing.T) {
 	e := newEngine(t, Options{})
 	var w Watch
 	require.NoError(t, e.Watch(t.Context(), &w, key("k")))

@@ -13,7 +13,7 @@ import (
 )
 
 // sample is an engine with a key of every kind, whose records log has.
-func sample(t testing.TB, log *tape) *Engine {
+func sample(t testing.TB, log *recorder) *Engine {
 	e := newEngine(t, Options{Databases: 2, Stripes: 2, Clock: newFakeClock()})
 	if log != nil {
 		e.Attach(e.Tap(log.sink))
@@ -33,9 +33,9 @@ func float(f float64) int64 { return int64(math.Float64bits(f)) }
 
 func be(n int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(n))) }
 
-// TestApplyRefuses has effects that cannot be: each is refused, and with it the
+// TestApplyRejectsInvalidEffects has effects that cannot be: each is refused, and with it the
 // good effect before it.
-func TestApplyRefuses(t *testing.T) {
+func TestApplyRejectsInvalidEffects(t *testing.T) {
 	e := sample(t, nil)
 	before, position := e.Dump(), e.Position()
 	for _, c := range []struct {
@@ -111,7 +111,7 @@ func TestApplyRefuses(t *testing.T) {
 // FuzzApply applies any bytes: they never panic, and change nothing when they are
 // refused.
 func FuzzApply(f *testing.F) {
-	log, r := new(tape), rand.New(rand.NewPCG(1, 1))
+	log, r := new(recorder), rand.New(rand.NewPCG(1, 1))
 	e := sample(f, log)
 	for range 60 {
 		change(f, e, writer{r, 1 << 40}.mutate)
@@ -121,7 +121,7 @@ func FuzzApply(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e := sample(t, nil)
-		if absurd(b) {
+		if tooLargeToFuzz(b) {
 			return
 		}
 		before := e.Dump()
@@ -132,9 +132,9 @@ func FuzzApply(f *testing.F) {
 	})
 }
 
-// absurd reports whether the effects are allowed but need more memory than a fuzzer
+// tooLargeToFuzz reports whether the effects are allowed but need more memory than a fuzzer
 // should take.
-func absurd(b []byte) bool {
+func tooLargeToFuzz(b []byte) bool {
 	r := effect.NewReader(b)
 	for e, ok := r.Next(); ok; e, ok = r.Next() {
 		if e.Op == effect.StringWrite && len(e.Ints) > 0 && e.Ints[0] > 1<<20 {

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// million is an engine with so many strings of 64 bytes, their keys of 16.
-func million(b *testing.B, n int) *Engine {
+// newStringEngine is an engine with so many strings of 64 bytes, their keys of 16.
+func newStringEngine(b *testing.B, n int) *Engine {
 	e := newEngine(b, Options{})
 	value := make([]byte, 64)
 	for i := range n {
@@ -26,7 +26,7 @@ const benchKeys = 1_000_000
 
 // BenchmarkExport writes the chunks of a million strings, by one goroutine.
 func BenchmarkExport(b *testing.B) {
-	e := million(b, benchKeys)
+	e := newStringEngine(b, benchKeys)
 	bytes := 0
 	for b.Loop() {
 		c, err := e.TrySnapshot()
@@ -45,7 +45,7 @@ func BenchmarkExport(b *testing.B) {
 
 // BenchmarkLoad loads the chunks of a million strings from memory, by two goroutines.
 func BenchmarkLoad(b *testing.B) {
-	e := million(b, benchKeys)
+	e := newStringEngine(b, benchKeys)
 	parts := exported(b, e)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -93,7 +93,7 @@ func BenchmarkReplay(b *testing.B) {
 
 // BenchmarkDigest digests a million strings.
 func BenchmarkDigest(b *testing.B) {
-	e := million(b, benchKeys)
+	e := newStringEngine(b, benchKeys)
 	for b.Loop() {
 		_, err := e.Digest(b.Context())
 		require.NoError(b, err)

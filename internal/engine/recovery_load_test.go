@@ -20,8 +20,8 @@ func effectOf(op effect.Op, ints []int64, blobs ...string) []byte {
 
 func numbersOf(n ...int64) []int64 { return n }
 
-// TestLoadRefuses has chunks that no cut has.
-func TestLoadRefuses(t *testing.T) {
+// TestLoadRejectsMalformedChunks has chunks that no cut has.
+func TestLoadRejectsMalformedChunks(t *testing.T) {
 	build := func(kind Kind, n int64, blobs ...string) []byte {
 		return effectOf(effect.Build, numbersOf(int64(kind), 0, 0, n), blobs...)
 	}
@@ -83,8 +83,8 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// TestAStringIsNoLongerThanItsBytes: that it says it will be does not cost memory.
-func TestAStringIsNoLongerThanItsBytes(t *testing.T) {
+// TestLoadIgnoresDeclaredStringLength: that it says it will be does not cost memory.
+func TestLoadIgnoresDeclaredStringLength(t *testing.T) {
 	e := newEngine(t, Options{})
 	r := e.Recover()
 	before := allocated()
@@ -96,8 +96,8 @@ func TestAStringIsNoLongerThanItsBytes(t *testing.T) {
 	require.ErrorIs(t, r.End(nil), ErrMalformed)
 }
 
-// TestNoChunkComesAfterARecord as the recovery holds the store.
-func TestNoChunkComesAfterARecord(t *testing.T) {
+// TestLoadAfterReplayFails as the recovery holds the store.
+func TestLoadAfterReplayFails(t *testing.T) {
 	r := newEngine(t, Options{}).Recover()
 	require.NoError(t, r.Replay(Record{Seq: 1, Effects: effectOf(effect.StringPut, numbersOf(0, 0), "v")}))
 	require.Error(t, r.Load(effectOf(effect.StringPut, numbersOf(0, 0), "v")))
@@ -130,14 +130,14 @@ func FuzzLoad(f *testing.F) {
 		}
 		checkAccounts(t, e)
 		again := loaded(t, Options{Stripes: 1, Databases: 3, Clock: newFakeClock()}, exported(t, e))
-		require.Equal(t, e.everything(), again.everything())
+		require.Equal(t, e.dumpAll(), again.dumpAll())
 	})
 }
 
-// TestAssembledIsWhatWasAdded: a collection that is made of all its elements at once has
+// TestAssembleMatchesIncrementalAdds: a collection that is made of all its elements at once has
 // the encoding of one that has got them one by one, at every threshold, and does not take
 // more memory, for it had room for them from the beginning.
-func TestAssembledIsWhatWasAdded(t *testing.T) {
+func TestAssembleMatchesIncrementalAdds(t *testing.T) {
 	lim := DefaultLimits()
 	for _, n := range []int{1, 20, 127, 128, 129, 511, 512, 513} {
 		for _, long := range []int{4, 63, 64, 65, 300, 5000} {

@@ -12,9 +12,9 @@ import (
 )
 
 // history runs random transactions, undone ones too, while time passes.
-func history(t testing.TB, seed uint64, transactions int) (*Engine, *tape) {
+func history(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
 	clock := newFakeClock()
-	e, log := newEngine(t, Options{Clock: clock, Stripes: 8, Databases: 3}), new(tape)
+	e, log := newEngine(t, Options{Clock: clock, Stripes: 8, Databases: 3}), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	r := rand.New(rand.NewPCG(seed, 61))
@@ -35,8 +35,8 @@ func history(t testing.TB, seed uint64, transactions int) (*Engine, *tape) {
 	return e, log
 }
 
-// TestReplayDoesWhatApplyDoes with the records of random histories.
-func TestReplayDoesWhatApplyDoes(t *testing.T) {
+// TestReplayMatchesOriginal with the records of random histories.
+func TestReplayMatchesOriginal(t *testing.T) {
 	for seed := range uint64(testenv.Short(10, 3)) {
 		e, log := history(t, seed, 300)
 		o := Options{Stripes: 2, Databases: 3, Clock: e.Clock()}
@@ -48,7 +48,7 @@ func TestReplayDoesWhatApplyDoes(t *testing.T) {
 		}
 		require.NoError(t, r.End(func(tx *Tx) { require.Equal(t, e.Position(), tx.Position()) }))
 		require.Equal(t, e.Position(), f.Position(), "seed %d", seed)
-		require.Equal(t, e.everything(), f.everything(), "seed %d", seed)
+		require.Equal(t, e.dumpAll(), f.dumpAll(), "seed %d", seed)
 		require.Equal(t, e.details(), f.details(), "seed %d", seed)
 		checkAccounts(t, f)
 		put(t, f, "next")
@@ -56,10 +56,10 @@ func TestReplayDoesWhatApplyDoes(t *testing.T) {
 	}
 }
 
-// TestASnapshotAndRecordsBehindItAreTheWhole at every position of a history.
-func TestASnapshotAndRecordsBehindItAreTheWhole(t *testing.T) {
+// TestSnapshotPlusLogRestoresState at every position of a history.
+func TestSnapshotPlusLogRestoresState(t *testing.T) {
 	s := newScene(t, rand.NewPCG(1, 62))
-	log := new(tape)
+	log := new(recorder)
 	change(t, s.e, func(tx *Tx) error { attach(tx, log); return nil })
 	type snapshot struct {
 		position int64
@@ -69,7 +69,7 @@ func TestASnapshotAndRecordsBehindItAreTheWhole(t *testing.T) {
 	for range 40 {
 		c, err := s.e.TrySnapshot()
 		require.NoError(t, err)
-		all = append(all, snapshot{c.Position, exportCut(t, c)})
+		all = append(all, snapshot{c.Position, exportSnapshot(t, c)})
 		c.Close()
 		for range 10 {
 			s.transaction()
@@ -92,14 +92,14 @@ func TestASnapshotAndRecordsBehindItAreTheWhole(t *testing.T) {
 		}
 		require.NoError(t, r.End(nil))
 		require.Equal(t, s.e.Position(), e.Position())
-		require.Equal(t, s.e.everything(), e.everything(), "from %d", snap.position)
+		require.Equal(t, s.e.dumpAll(), e.dumpAll(), "from %d", snap.position)
 		checkAccounts(t, e)
 	}
 	s.end()
 }
 
-// TestReplayRefuses records that cannot be, or not in this place.
-func TestReplayRefuses(t *testing.T) {
+// TestReplayRejectsInvalidRecords records that cannot be, or not in this place.
+func TestReplayRejectsInvalidRecords(t *testing.T) {
 	good := effectOf(effect.StringPut, numbersOf(0, 0), "v")
 	for name, recs := range map[string][]Record{
 		"the second first":      {{Seq: 2, Effects: good}},
@@ -123,9 +123,9 @@ func TestReplayRefuses(t *testing.T) {
 	}
 }
 
-// TestRecordsSeeWhatHasExpired: they alone say which key's time has come, and when it was
+// TestReplayIgnoresCurrentTime: they alone say which key's time has come, and when it was
 // used.
-func TestRecordsSeeWhatHasExpired(t *testing.T) {
+func TestReplayIgnoresCurrentTime(t *testing.T) {
 	e := newEngine(t, Options{Clock: newFakeClock()})
 	e.Configure(func(c *Config) { c.Policy = AllKeysLFU })
 	r := e.Recover()
@@ -138,8 +138,8 @@ func TestRecordsSeeWhatHasExpired(t *testing.T) {
 	}))
 }
 
-// TestARecordNeedsWholeKeys: none comes before the last chunk.
-func TestARecordNeedsWholeKeys(t *testing.T) {
+// TestReplayRejectsIncompleteLoad: none comes before the last chunk.
+func TestReplayRejectsIncompleteLoad(t *testing.T) {
 	e := newEngine(t, Options{})
 	r := e.Recover()
 	require.NoError(t, r.Load(effectOf(effect.Build, numbersOf(int64(Set), 0, 0, 2), "m")))
@@ -158,7 +158,7 @@ func TestSetPosition(t *testing.T) {
 	require.EqualValues(t, 100, e.Position())
 	put(t, e, "d")
 	require.EqualValues(t, 101, e.Position())
-	log := new(tape)
+	log := new(recorder)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	put(t, e, "e")
 	require.EqualValues(t, 102, e.Position())
@@ -184,8 +184,8 @@ func TestReplayAllocatesNothing(t *testing.T) {
 	require.NoError(t, r.End(nil))
 }
 
-// TestMemoryGoesBackDuringReplay: what records delete does not stay.
-func TestMemoryGoesBackDuringReplay(t *testing.T) {
+// TestReplayReleasesMemory: what records delete does not stay.
+func TestReplayReleasesMemory(t *testing.T) {
 	testenv.Sequential(t)
 	const n = 100_000
 	e := newEngine(t, Options{Stripes: 4})
@@ -218,7 +218,7 @@ func FuzzReplay(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if absurd(b) {
+		if tooLargeToFuzz(b) {
 			return
 		}
 		e := sample(t, nil)
@@ -231,7 +231,7 @@ func FuzzReplay(f *testing.F) {
 			checkAccounts(t, e)
 			twin := sample(t, nil)
 			require.NoError(t, twin.Apply(Record{Clock: 1 << 40, Effects: b}))
-			require.Equal(t, twin.everything(), e.everything())
+			require.Equal(t, twin.dumpAll(), e.dumpAll())
 		}
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// sibling is a sibling of e with the content of parts, at a position.
-func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine {
+// loadTemp is a sibling of e with the content of parts, at a position.
+func loadTemp(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine {
 	t.Helper()
 	n := e.NewTemp()
 	r := n.Recover()
@@ -26,9 +26,9 @@ func sibling(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine 
 	return n
 }
 
-// TestRefillWhileCutsAreVisited gives an engine other content again and again, between
+// TestSwapDataDuringSnapshots gives an engine other content again and again, between
 // transactions and steps of cuts.
-func TestRefillWhileCutsAreVisited(t *testing.T) {
+func TestSwapDataDuringSnapshots(t *testing.T) {
 	testenv.Sequential(t)
 	whole := 0
 	for seed := range uint64(testenv.Long(2, 1)) {
@@ -44,7 +44,7 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 				other.e.Close()
 				other.e = s.e.Fork(s.clock)
 			}
-			from := sibling(t, s.e, exported(t, other.e), int64(1000*i))
+			from := loadTemp(t, s.e, exported(t, other.e), int64(1000*i))
 			if i%2 == 0 { // boxes that cuts have read
 				c, err := from.TrySnapshot()
 				require.NoError(t, err)
@@ -53,20 +53,20 @@ func TestRefillWhileCutsAreVisited(t *testing.T) {
 				c.Close()
 			}
 			require.NoError(t, s.e.SwapData(from))
-			require.Equal(t, other.e.everything(), s.e.everything())
+			require.Equal(t, other.e.dumpAll(), s.e.dumpAll())
 			require.EqualValues(t, 1000*i, s.e.Position())
 			require.Zero(t, from.Memory())
 			require.Zero(t, from.Len(0))
 			checkAccounts(t, s.e)
 		}
-		whole += s.whole
+		whole += s.completed
 		s.end()
 		other.end()
 	}
 	require.Greater(t, whole, testenv.Long(8, 2))
 }
 
-func TestRefillNeedsASibling(t *testing.T) {
+func TestSwapDataRejectsIncompatibleEngine(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	put(t, e, "k")
 	require.ErrorIs(t, e.SwapData(newEngine(t, Options{Stripes: 8})), ErrIncompatible)
@@ -76,8 +76,8 @@ func TestRefillNeedsASibling(t *testing.T) {
 	require.False(t, exists(t, e, key("k")))
 }
 
-// TestRefillTellsWhoeverCares: watches, trackers, and waiters.
-func TestRefillTellsWhoeverCares(t *testing.T) {
+// TestSwapDataNotifiesObservers: watches, trackers, and waiters.
+func TestSwapDataNotifiesObservers(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	put(t, e, "both", "before")
 	f := e.Fork(e.Clock())
@@ -96,13 +96,13 @@ func TestRefillTellsWhoeverCares(t *testing.T) {
 	x.read(e, key("both"), key("never"))
 	cast := listen(t, e, TrackMode{Broadcast: true, Prefixes: []string{""}})
 	w := park(e, key("list"))
-	require.NoError(t, e.SwapData(sibling(t, e, exported(t, f), 500)))
+	require.NoError(t, e.SwapData(loadTemp(t, e, exported(t, f), 500)))
 	for name, w := range watches {
 		require.Equal(t, name != "never", w.Dirty(), name)
 		e.Unwatch(w)
 	}
-	require.Equal(t, []string{"*"}, x.heard())
-	require.Contains(t, cast.heard(), "*")
+	require.Equal(t, []string{"*"}, x.drain())
+	require.Contains(t, cast.drain(), "*")
 	require.Zero(t, trackStats(e).Keys)
 	<-w.Done()
 	require.False(t, exists(t, e, key("list")), "the waiter has taken what it waited for")
@@ -110,8 +110,8 @@ func TestRefillTellsWhoeverCares(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// TestWhatRefillBringsExpiresAndIsEvicted as if it had always been there.
-func TestWhatRefillBringsExpiresAndIsEvicted(t *testing.T) {
+// TestSwappedKeysExpireAndAreEvicted as if it had always been there.
+func TestSwappedKeysExpireAndAreEvicted(t *testing.T) {
 	for _, policy := range []Policy{AllKeysTinyLFU, AllKeysLFU, AllKeysLRU, VolatileTTL} {
 		clock := newFakeClock()
 		e := newEngine(t, Options{Stripes: 4, Clock: clock})
@@ -119,7 +119,7 @@ func TestWhatRefillBringsExpiresAndIsEvicted(t *testing.T) {
 		for i := range 200 {
 			putUntil(t, e, string(number(i)), clock.ms()+50+int64(i%2)*1000)
 		}
-		from := sibling(t, e, exported(t, e), e.Position())
+		from := loadTemp(t, e, exported(t, e), e.Position())
 		clock.advance(500 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
 		require.EqualValues(t, 200, from.Len(0), "a sibling's keys stay")
@@ -136,22 +136,22 @@ func TestWhatRefillBringsExpiresAndIsEvicted(t *testing.T) {
 	}
 }
 
-// TestACutHasWhatOneOfTheOtherEngineHadRead: the numbers of cuts do not meet.
-func TestACutHasWhatOneOfTheOtherEngineHadRead(t *testing.T) {
+// TestSnapshotAfterSwapData: the numbers of cuts do not meet.
+func TestSnapshotAfterSwapData(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 2})
 	from := e.NewTemp()
 	for i, kind := range bigKinds {
 		fill(t, from, i, key("%s", kind.name), 3)
 	}
 	exported(t, from)
-	want := from.everything()
+	want := from.dumpAll()
 	require.NoError(t, e.SwapData(from))
-	require.Equal(t, want, loaded(t, Options{}, exported(t, e)).everything())
+	require.Equal(t, want, loaded(t, Options{}, exported(t, e)).dumpAll())
 }
 
-// TestRefillKeepsHowOftenKeysWereUsed although the stripes of the other engine have another
+// TestSwapDataKeepsFrequencies although the stripes of the other engine have another
 // time.
-func TestRefillKeepsHowOftenKeysWereUsed(t *testing.T) {
+func TestSwapDataKeepsFrequencies(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Configure(func(c *Config) { c.Policy = AllKeysTinyLFU })
 	for i := range 3000 {
@@ -174,9 +174,9 @@ func TestRefillKeepsHowOftenKeysWereUsed(t *testing.T) {
 	require.Equal(t, want, freq(e))
 }
 
-// TestRefillIsOneMomentToOthers: transactions on several keys go on meanwhile, and none
+// TestSwapDataIsAtomic: transactions on several keys go on meanwhile, and none
 // sees some keys of before and some of behind.
-func TestRefillIsOneMomentToOthers(t *testing.T) {
+func TestSwapDataIsAtomic(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	keys := []Key{key("a"), key("b"), key("c"), key("d"), key("e")}
 	write := func(e *Engine, v []byte) error {
@@ -214,7 +214,7 @@ func TestRefillIsOneMomentToOthers(t *testing.T) {
 		}
 	})
 	for i := range 200 {
-		require.NoError(t, e.SwapData(sibling(t, e, parts, int64(i))))
+		require.NoError(t, e.SwapData(loadTemp(t, e, parts, int64(i))))
 	}
 	close(over)
 	wg.Wait()

@@ -12,18 +12,18 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestAnApplierMakesThePrimary of its records, while others read, and tells of the same
+// TestApplierReproducesPrimary of its records, while others read, and tells of the same
 // records byte for byte.
-func TestAnApplierMakesThePrimary(t *testing.T) {
+func TestApplierReproducesPrimary(t *testing.T) {
 	seed := testenv.Seed(t)
-	e, log := newEngine(t, Options{Stripes: 8, Databases: 3}), new(tape)
+	e, log := newEngine(t, Options{Stripes: 8, Databases: 3}), new(recorder)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	w := writer{rand.New(rand.NewPCG(seed, 91)), 0}
 	for range 5000 {
 		transact(t, e, w)
 	}
 	e.Close() // time changes nothing more
-	f, again := newEngine(t, Options{Stripes: 4, Databases: 3, Replica: true}), new(tape)
+	f, again := newEngine(t, Options{Stripes: 4, Databases: 3, Replica: true}), new(recorder)
 	change(t, f, func(tx *Tx) error { attach(tx, again); return nil })
 	var readers sync.WaitGroup
 	over := make(chan struct{})
@@ -40,7 +40,7 @@ func TestAnApplierMakesThePrimary(t *testing.T) {
 	for i, r := range log.records {
 		require.Equal(t, r, again.records[i])
 	}
-	require.Equal(t, e.everything(), f.everything())
+	require.Equal(t, e.dumpAll(), f.dumpAll())
 	require.Equal(t, e.Position(), f.Position())
 	counted, accounted := f.Recount()
 	require.Equal(t, counted, accounted)
@@ -60,9 +60,9 @@ func readPairs(e *Engine, w writer, over <-chan struct{}) {
 	}
 }
 
-// TestARecordThatDoesNotFit changes nothing; one that changes nothing has a number still.
-func TestARecordThatDoesNotFit(t *testing.T) {
-	e, log := newEngine(t, Options{}), new(tape)
+// TestApplierRejectsTruncatedRecord changes nothing; one that changes nothing has a number still.
+func TestApplierRejectsTruncatedRecord(t *testing.T) {
+	e, log := newEngine(t, Options{}), new(recorder)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	change(t, e, func(tx *Tx) error { return tx.PutString(key("a"), []byte("1"), 0) })
 	change(t, e, func(tx *Tx) error {
@@ -72,7 +72,7 @@ func TestARecordThatDoesNotFit(t *testing.T) {
 	f := newEngine(t, Options{Replica: true})
 	a := NewApplier(f)
 	require.NoError(t, a.Apply(log.records[0]))
-	before := f.everything()
+	before := f.dumpAll()
 	for n := 1; n < len(log.records[1].Effects); n++ {
 		r := log.records[1]
 		r.Effects = r.Effects[:n]
@@ -81,17 +81,17 @@ func TestARecordThatDoesNotFit(t *testing.T) {
 			require.NoError(t, a.Apply(log.records[0]))
 			continue
 		}
-		require.Equal(t, before, f.everything(), "cut at %d", n)
+		require.Equal(t, before, f.dumpAll(), "cut at %d", n)
 	}
 	n := f.Position()
 	require.NoError(t, a.Apply(Record{Seq: n + 1, Clock: 1}))
 	require.Equal(t, n+1, f.Position())
-	require.Equal(t, before, f.everything())
+	require.Equal(t, before, f.dumpAll())
 }
 
-// TestAnObserverBesideTheJournal hears what the journal hears, from a position that is told,
+// TestObserverMatchesJournal hears what the journal hears, from a position that is told,
 // while both come and go.
-func TestAnObserverBesideTheJournal(t *testing.T) {
+func TestObserverMatchesJournal(t *testing.T) {
 	e := newEngine(t, Options{})
 	over := make(chan struct{})
 	var writers sync.WaitGroup
@@ -113,7 +113,7 @@ func TestAnObserverBesideTheJournal(t *testing.T) {
 	}
 	heard := 0
 	for range 20 {
-		f, log := new(observerTape), new(tape)
+		f, log := new(observerRecorder), new(recorder)
 		change(t, e, func(tx *Tx) error { f.first = tx.Follow(f) + 1; return nil })
 		change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 		require.Eventually(t, func() bool { return len(log.seqs()) > 10 }, time.Minute, time.Millisecond)
@@ -133,20 +133,20 @@ func TestAnObserverBesideTheJournal(t *testing.T) {
 	tx.Commit()
 }
 
-// observerTape is a tape that is an observer.
-type observerTape struct {
-	tape
+// observerRecorder is a tape that is an observer.
+type observerRecorder struct {
+	recorder
 	first    int64
 	replaced int // how often
 }
 
-func (f *observerTape) Record(r Record) { f.sink(r) }
+func (f *observerRecorder) Record(r Record) { f.sink(r) }
 
-func (f *observerTape) Replaced(int64)       { f.replaced++ }
-func (f *observerTape) Followers() Followers { return Followers{} }
+func (f *observerRecorder) Replaced(int64)       { f.replaced++ }
+func (f *observerRecorder) Followers() Followers { return Followers{} }
 
 // dense holds the records to have no gap, but for what was replaced.
-func (f *observerTape) dense(t *testing.T) int {
+func (f *observerRecorder) dense(t *testing.T) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	breaks := 0
@@ -162,7 +162,7 @@ func (f *observerTape) dense(t *testing.T) int {
 }
 
 // requireAll holds the observer to have heard what the journal has.
-func (f *observerTape) requireAll(t *testing.T, log *tape) {
+func (f *observerRecorder) requireAll(t *testing.T, log *recorder) {
 	heard := map[int64]bool{}
 	for _, n := range f.seqs() {
 		heard[n] = true
@@ -172,7 +172,7 @@ func (f *observerTape) requireAll(t *testing.T, log *tape) {
 	}
 }
 
-func (l *tape) seqs() (list []int64) {
+func (l *recorder) seqs() (list []int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range l.records {

@@ -16,7 +16,7 @@ import (
 func BenchmarkCutHolds(b *testing.B) {
 	for _, n := range []int{benchKeys, 5 * benchKeys} {
 		b.Run(fmt.Sprint("keys=", n), func(b *testing.B) {
-			e := million(b, n)
+			e := newStringEngine(b, n)
 			fill(b, e, 2, key("zset"), n/4)
 			var cuts, steps []time.Duration
 			for b.Loop() {

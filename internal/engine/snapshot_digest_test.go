@@ -39,7 +39,7 @@ func rebuilt(t *testing.T, e *Engine) *Engine {
 			}
 			for ent := range sp.keys.all() {
 				k := KeyOf(ent.Key()).In(db)
-				require.NoError(t, again(to, k, ent))
+				require.NoError(t, rebuildValue(to, k, ent))
 				_, err := to.SetDeadline(k, ent.Deadline())
 				require.NoError(t, err)
 			}
@@ -53,8 +53,8 @@ func rebuilt(t *testing.T, e *Engine) *Engine {
 	return n
 }
 
-// again makes a value of its elements.
-func again(tx *Tx, k Key, e *Entry) (err error) {
+// rebuildValue makes a value of its elements.
+func rebuildValue(tx *Tx, k Key, e *Entry) (err error) {
 	if e.Kind() == String {
 		return errors.Join(tx.PutText(k, []byte("before"), 5), tx.PutText(k, e.Bytes(), 0))
 	}
@@ -81,16 +81,16 @@ func again(tx *Tx, k Key, e *Entry) (err error) {
 	return err
 }
 
-// TestEqualContentHasAnEqualDigest whatever its history, encodings and stripes are, and
+// TestDigestDependsOnlyOnContent whatever its history, encodings and stripes are, and
 // other content has another one.
-func TestEqualContentHasAnEqualDigest(t *testing.T) {
+func TestDigestDependsOnlyOnContent(t *testing.T) {
 	testenv.Sequential(t)
 	for seed := range uint64(testenv.Long(3, 1)) {
 		s := newScene(t, rand.NewPCG(seed, 51))
 		seen := map[Digest]string{}
 		for range 100 {
 			s.transaction()
-			d, all := digest(t, s.e), s.e.everything()+strings.Join(libraries(s.e), "\n")
+			d, all := digest(t, s.e), s.e.dumpAll()+strings.Join(libraries(s.e), "\n")
 			if was, ok := seen[d]; ok {
 				require.Equal(t, was, all, "seed %d", seed)
 			}
@@ -102,15 +102,15 @@ func TestEqualContentHasAnEqualDigest(t *testing.T) {
 			same[all] = d
 		}
 		twin := rebuilt(t, s.e)
-		require.True(t, s.e.everything() == twin.everything(), "seed %d", seed)
+		require.True(t, s.e.dumpAll() == twin.dumpAll(), "seed %d", seed)
 		require.Equal(t, digest(t, s.e), digest(t, twin), "seed %d", seed)
 		s.end()
 	}
 	require.Equal(t, Digest{}, digest(t, newEngine(t, Options{})))
 }
 
-// TestEveryChangeIsInTheDigest makes the same store again and again but for one thing.
-func TestEveryChangeIsInTheDigest(t *testing.T) {
+// TestDigestDetectsEveryChange makes the same store again and again but for one thing.
+func TestDigestDetectsEveryChange(t *testing.T) {
 	list := func(v ...string) func(tx *Tx) error {
 		return func(tx *Tx) error { _, err := tx.ListPush(key("k"), true, bytesOf(v...)...); return err }
 	}
@@ -159,7 +159,7 @@ func TestEveryChangeIsInTheDigest(t *testing.T) {
 
 func le(n uint64) string { return string(binary.LittleEndian.AppendUint64(nil, n)) }
 
-func TestADigestIsTwiceAsManyDigits(t *testing.T) {
+func TestDigestString(t *testing.T) {
 	e := newEngine(t, Options{})
 	require.Equal(t, "0000000000000000000000000000000000000000000000000000000000000000", digest(t, e).String())
 	put(t, e, "k")
@@ -167,9 +167,9 @@ func TestADigestIsTwiceAsManyDigits(t *testing.T) {
 	require.NotEqual(t, digest(t, newEngine(t, Options{})).String(), digest(t, e).String())
 }
 
-// TestCutsTakeTurns: who waits for one gets it in the order of the calls, unless its
+// TestSnapshotWaitersAreFIFO: who waits for one gets it in the order of the calls, unless its
 // context ends before.
-func TestCutsTakeTurns(t *testing.T) {
+func TestSnapshotWaitersAreFIFO(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Options{Stripes: 2})
 		put(t, e, "k")
@@ -210,8 +210,8 @@ func TestCutsTakeTurns(t *testing.T) {
 	})
 }
 
-// TestADigestOfACutEndsWithItsContext as do other visits of all parts.
-func TestADigestOfACutEndsWithItsContext(t *testing.T) {
+// TestSnapshotDigestCanceled as do other visits of all parts.
+func TestSnapshotDigestCanceled(t *testing.T) {
 	e := newEngine(t, Options{})
 	for _, n := range numbers(0, 100) {
 		put(t, e, string(n))

@@ -12,13 +12,13 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// during is a content that does something at the first element.
-type during struct {
+// hookVisitor is a content that does something at the first element.
+type hookVisitor struct {
 	content
 	do func()
 }
 
-func (d *during) Element(parts ...[]byte) error {
+func (d *hookVisitor) Element(parts ...[]byte) error {
 	if d.do != nil {
 		d.do()
 		d.do = nil
@@ -26,9 +26,9 @@ func (d *during) Element(parts ...[]byte) error {
 	return d.content.Element(parts...)
 }
 
-// TestTheLastBlocksOfAVisitStay writes to elements so long that a visit shares their
+// TestSharedBlocksStableDuringVisit writes to elements so long that a visit shares their
 // memory, while it hands on the last of them.
-func TestTheLastBlocksOfAVisitStay(t *testing.T) {
+func TestSharedBlocksStableDuringVisit(t *testing.T) {
 	k := key("k")
 	long := func(c byte) []byte { return bytes.Repeat([]byte{c}, 20_000) }
 	for name, put := range map[string]func(tx *Tx, i, round int) error{
@@ -46,11 +46,11 @@ func TestTheLastBlocksOfAVisitStay(t *testing.T) {
 				}
 			}
 			round(1)
-			was := e.everything()
+			was := e.dumpAll()
 			c, err := e.TrySnapshot()
 			require.NoError(t, err)
 			defer c.Close()
-			got := &during{do: func() { round(2) }}
+			got := &hookVisitor{do: func() { round(2) }}
 			require.NoError(t, c.Visit(t.Context(), got))
 			require.True(t, was == got.String())
 		})
@@ -66,8 +66,8 @@ func heapNow() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestAForkKeepsNoNest deletes from an engine what a fork had once as well.
-func TestAForkKeepsNoNest(t *testing.T) {
+// TestForkDoesNotRetainDeletedObject deletes from an engine what a fork had once as well.
+func TestForkDoesNotRetainDeletedObject(t *testing.T) {
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 1)
 	f := e.Fork(SystemClock{})
@@ -79,8 +79,8 @@ func TestAForkKeepsNoNest(t *testing.T) {
 	runtime.KeepAlive(f)
 }
 
-// TestWhatWasRenamedKeepsNoImage renames a hash while it is visited.
-func TestWhatWasRenamedKeepsNoImage(t *testing.T) {
+// TestRenameReleasesPreimage renames a hash while it is visited.
+func TestRenameReleasesPreimage(t *testing.T) {
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 100_000)
 	hour := time.Now().Add(time.Hour).UnixMilli()
@@ -96,8 +96,8 @@ func TestWhatWasRenamedKeepsNoImage(t *testing.T) {
 	runtime.KeepAlive(e)
 }
 
-// TestTheNumberOfCutsWraps takes so many that they begin anew.
-func TestTheNumberOfCutsWraps(t *testing.T) {
+// TestSnapshotIDWraps takes so many that they begin anew.
+func TestSnapshotIDWraps(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 1, key("k"), 1)
 	e.lastSnapshotID = math.MaxUint32
@@ -106,7 +106,7 @@ func TestTheNumberOfCutsWraps(t *testing.T) {
 	defer c.Close()
 	got := new(content)
 	require.NoError(t, c.Visit(t.Context(), got))
-	require.Equal(t, e.everything(), got.String())
+	require.Equal(t, e.dumpAll(), got.String())
 }
 
 // TestRenamedCollectionsAreAccountedFor renames collections, whose nests stay.

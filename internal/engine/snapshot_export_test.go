@@ -24,10 +24,10 @@ func exported(t testing.TB, e *Engine) [][][]byte {
 	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
-	return exportCut(t, c)
+	return exportSnapshot(t, c)
 }
 
-func exportCut(t testing.TB, c *Snapshot) [][][]byte {
+func exportSnapshot(t testing.TB, c *Snapshot) [][][]byte {
 	t.Helper()
 	parts := make([][][]byte, c.Parts())
 	var mu sync.Mutex
@@ -78,8 +78,8 @@ func (e *Engine) forms() map[string]string {
 	return all
 }
 
-// TestWhatIsExportedIsLoaded loads random content into engines with other stripes.
-func TestWhatIsExportedIsLoaded(t *testing.T) {
+// TestExportLoadRoundTrip loads random content into engines with other stripes.
+func TestExportLoadRoundTrip(t *testing.T) {
 	keys := 0
 	for seed := range uint64(testenv.Long(12, 4)) {
 		s := newScene(t, rand.NewPCG(seed, 41))
@@ -89,7 +89,7 @@ func TestWhatIsExportedIsLoaded(t *testing.T) {
 		parts := exported(t, s.e)
 		for _, stripes := range []int{1, 4, 16} {
 			e := loaded(t, Options{Stripes: stripes, Databases: 3, Clock: s.clock}, parts)
-			require.Equal(t, s.e.everything(), e.everything(), "seed %d", seed)
+			require.Equal(t, s.e.dumpAll(), e.dumpAll(), "seed %d", seed)
 			require.Equal(t, s.e.forms(), e.forms(), "seed %d", seed)
 			require.Equal(t, digest(t, s.e), digest(t, e), "seed %d", seed)
 			checkAccounts(t, e)
@@ -100,9 +100,9 @@ func TestWhatIsExportedIsLoaded(t *testing.T) {
 	require.Greater(t, keys, testenv.Long(200, 50))
 }
 
-// TestBigCollectionsComeInChunks: the first effect of a collection says how many elements
+// TestExportChunksLargeCollections: the first effect of a collection says how many elements
 // there will be, no chunk is much longer than it should be, and each names its keys.
-func TestBigCollectionsComeInChunks(t *testing.T) {
+func TestExportChunksLargeCollections(t *testing.T) {
 	testenv.Sequential(t)
 	n := 50_000
 	if *longFlag {
@@ -136,13 +136,13 @@ func TestBigCollectionsComeInChunks(t *testing.T) {
 				require.NoError(t, r.Err())
 			}
 			require.Equal(t, map[string]int64{"big": 0, "small": 0}, all)
-			require.Equal(t, e.everything(), loaded(t, Options{}, parts).everything())
+			require.Equal(t, e.dumpAll(), loaded(t, Options{}, parts).dumpAll())
 		})
 	}
 }
 
-// TestLongStringsComeInPieces has strings of a page, a byte more, and many pages.
-func TestLongStringsComeInPieces(t *testing.T) {
+// TestExportSplitsLongStrings has strings of a page, a byte more, and many pages.
+func TestExportSplitsLongStrings(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 2})
 	r := rand.New(rand.NewPCG(1, 42))
 	for _, n := range []int{0, 1, maxPackedValue, maxPackedValue + 1, stringPage - 1, stringPage, stringPage + 1, 2 * stringPage, 1<<20 + 5} {
@@ -162,12 +162,12 @@ func TestLongStringsComeInPieces(t *testing.T) {
 	}
 	f := loaded(t, Options{}, parts)
 	require.Equal(t, e.forms(), f.forms())
-	require.True(t, e.everything() == f.everything())
+	require.True(t, e.dumpAll() == f.dumpAll())
 	checkAccounts(t, f)
 }
 
-// TestALongElementIsAChunkOfItsOwn between shorter ones.
-func TestALongElementIsAChunkOfItsOwn(t *testing.T) {
+// TestExportIsolatesLongElement between shorter ones.
+func TestExportIsolatesLongElement(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	long := bytes.Repeat([]byte("long"), 100_000)
 	change(t, e, func(tx *Tx) error {
@@ -177,14 +177,14 @@ func TestALongElementIsAChunkOfItsOwn(t *testing.T) {
 	parts := exported(t, e)
 	require.Len(t, parts[0], 3)
 	require.Less(t, len(parts[0][1]), len(long)+20)
-	require.Equal(t, e.everything(), loaded(t, Options{}, parts).everything())
+	require.Equal(t, e.dumpAll(), loaded(t, Options{}, parts).dumpAll())
 }
 
-// TestAChunkKeepsTheSignOfZero of scores in a large sorted set that is small by now.
-func TestAChunkKeepsTheSignOfZero(t *testing.T) {
+// TestExportKeepsSignOfZero of scores in a large sorted set that is small by now.
+func TestExportKeepsSignOfZero(t *testing.T) {
 	minus := math.Copysign(0, -1)
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
-	log := new(tape)
+	log := new(recorder)
 	e.Attach(e.Tap(log.sink))
 	change(t, e, func(tx *Tx) error {
 		return errors.Join(zfill(tx, k, 1, numbers(0, 200)), zput(tx, k, []byte("a"), minus), tx.ZSetRemoveRange(k, 2, 200),
@@ -209,8 +209,8 @@ func peek(tx *Tx, k Key) *Entry {
 	return e
 }
 
-// TestAnExportEndsWithItsErrors or with that of its context.
-func TestAnExportEndsWithItsErrors(t *testing.T) {
+// TestExportStopsOnError or with that of its context.
+func TestExportStopsOnError(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 0, key("k"), 20_000)
 	c, err := e.TrySnapshot()
@@ -227,8 +227,8 @@ func TestAnExportEndsWithItsErrors(t *testing.T) {
 	require.ErrorIs(t, c.Export(ctx, 0, nil), context.Canceled)
 }
 
-// TestKeptChunksStay what they were while the export goes on.
-func TestKeptChunksStay(t *testing.T) {
+// TestRetainedChunksNotReused what they were while the export goes on.
+func TestRetainedChunksNotReused(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 0, key("k"), 20_000)
 	c, err := e.TrySnapshot()
@@ -269,8 +269,8 @@ func TestExportAndLoadAllocateLittle(t *testing.T) {
 	require.Less(t, allocs, 500.0)
 }
 
-// TestKeysExpireAfterTheRecovery and not before; what the end attaches hears of it.
-func TestKeysExpireAfterTheRecovery(t *testing.T) {
+// TestKeysExpireAfterRecovery and not before; what the end attaches hears of it.
+func TestKeysExpireAfterRecovery(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Stripes: 4, Clock: clock})
 	fields := numbers(0, 10)
@@ -289,7 +289,7 @@ func TestKeysExpireAfterTheRecovery(t *testing.T) {
 	f.SetPosition(70)
 	clock.advance(time.Second)
 	require.EqualValues(t, 3, f.Len(0))
-	log := new(tape)
+	log := new(recorder)
 	require.NoError(t, r.End(func(tx *Tx) { attach(tx, log) }))
 	clock.advance(time.Second)
 	require.Zero(t, f.Len(0))

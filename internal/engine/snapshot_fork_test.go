@@ -161,8 +161,8 @@ func TestForkExpiresByItself(t *testing.T) {
 	require.EqualValues(t, 0, e.Stats().Expired)
 }
 
-// TestForkLeavesWhoWaits: a waiter and a watch belong to the engine they began in.
-func TestForkLeavesWhoWaits(t *testing.T) {
+// TestForkDoesNotInheritWaiters: a waiter and a watch belong to the engine they began in.
+func TestForkDoesNotInheritWaiters(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("k")
 	w := &Waiter{Keys: []Key{k}, Kind: List}

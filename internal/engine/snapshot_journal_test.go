@@ -22,10 +22,10 @@ func churn(t *testing.T, e *Engine, seed uint64, over *atomic.Bool, forks *sync.
 	for !over.Load() {
 		w.now = e.Now()
 		tx := e.Begin([]Key{w.key(), w.key()}, w.IntN(20) == 0, true)
-		err := w.some(tx)
+		err := w.mutateSome(tx)
 		for errors.Is(err, ErrRestart) {
 			tx = tx.Restart()
-			err = w.some(tx)
+			err = w.mutateSome(tx)
 		}
 		if err != nil {
 			t.Error(err)
@@ -49,8 +49,8 @@ func churn(t *testing.T, e *Engine, seed uint64, over *atomic.Bool, forks *sync.
 	}
 }
 
-// some makes a few changes, among them ones of whole databases and of long strings.
-func (w writer) some(tx *Tx) error {
+// mutateSome makes a few changes, among them ones of whole databases and of long strings.
+func (w writer) mutateSome(tx *Tx) error {
 	for range 1 + w.IntN(4) {
 		err := w.grow(tx)
 		if err == nil {
@@ -109,11 +109,11 @@ func visitParts(t *testing.T, c *Snapshot, abandon bool) (all content) {
 	return all
 }
 
-// TestACutIsWhatTheJournalSays takes cuts while transactions of all kinds go on, and
+// TestSnapshotMatchesJournal takes cuts while transactions of all kinds go on, and
 // compares each with an engine that has applied the journal up to its position.
-func TestACutIsWhatTheJournalSays(t *testing.T) {
+func TestSnapshotMatchesJournal(t *testing.T) {
 	options := Options{Stripes: 8, Databases: 3, Seed: 1}
-	e, log := newEngine(t, options), new(tape)
+	e, log := newEngine(t, options), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	e.Attach(e.Tap(log.sink))
 	var over atomic.Bool
@@ -151,7 +151,7 @@ func TestACutIsWhatTheJournalSays(t *testing.T) {
 			require.NoError(t, f.Apply(log.records[0]))
 			log.records = log.records[1:]
 		}
-		require.True(t, f.everything() == s.want, "the cut at %d", s.at)
+		require.True(t, f.dumpAll() == s.want, "the cut at %d", s.at)
 	}
 }
 

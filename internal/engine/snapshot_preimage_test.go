@@ -120,9 +120,9 @@ func (c *counted) Element(parts ...[]byte) error {
 	return nil
 }
 
-// TestBigCollectionsAreWrittenWhileACutIsVisited writes all over collections, removes
+// TestSnapshotOfLargeCollectionsUnderWrites writes all over collections, removes
 // what they had, renames and deletes them, while a cut is visited.
-func TestBigCollectionsAreWrittenWhileACutIsVisited(t *testing.T) {
+func TestSnapshotOfLargeCollectionsUnderWrites(t *testing.T) {
 	n := testenv.Long(200_000, 30_000)
 	e := newEngine(t, Options{Stripes: 8})
 	for i, kind := range bigKinds {
@@ -194,9 +194,9 @@ func (e *Engine) delete(k Key) error {
 	return err
 }
 
-// TestALockIsHeldForAFewEntries looks at what each step of a visit reads, which is done
+// TestSnapshotStepIsBounded looks at what each step of a visit reads, which is done
 // under one lock.
-func TestALockIsHeldForAFewEntries(t *testing.T) {
+func TestSnapshotStepIsBounded(t *testing.T) {
 	const small = 60
 	e := newEngine(t, Options{Stripes: 2})
 	for i, kind := range bigKinds {
@@ -252,9 +252,9 @@ func (c *tally) Element(parts ...[]byte) error {
 	return nil
 }
 
-// TestAWriterCopiesOneElement changes collections that stand in a cut which nobody
+// TestWriteDuringSnapshotCopiesOneElement changes collections that stand in a cut which nobody
 // reads yet: what is saved at a time is as long as an element, however big they are.
-func TestAWriterCopiesOneElement(t *testing.T) {
+func TestWriteDuringSnapshotCopiesOneElement(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const n = 100_000
 	for i, kind := range bigKinds[:3] {
@@ -284,8 +284,8 @@ func allocated() uint64 {
 	return m.TotalAlloc
 }
 
-// TestALongStringIsCopiedByThePage edits a string in place while a cut has it.
-func TestALongStringIsCopiedByThePage(t *testing.T) {
+// TestSnapshotCopiesStringByPage edits a string in place while a cut has it.
+func TestSnapshotCopiesStringByPage(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 8<<20/4)
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, was, 0) })
@@ -306,8 +306,8 @@ func TestALongStringIsCopiedByThePage(t *testing.T) {
 	require.True(t, bytes.Equal(was, got.b))
 }
 
-// TestALongStringIsReplaced gives a string another value that would fit its memory.
-func TestALongStringIsReplaced(t *testing.T) {
+// TestSnapshotKeepsReplacedString gives a string another value that would fit its memory.
+func TestSnapshotKeepsReplacedString(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 1000)
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, was, 0) })
@@ -320,21 +320,21 @@ func TestALongStringIsReplaced(t *testing.T) {
 	require.True(t, bytes.Equal(was, got.b))
 }
 
-// TestAForkOfWhatIsVisited writes to a fork while the engine's cut is visited, and takes a
+// TestForkDuringSnapshot writes to a fork while the engine's cut is visited, and takes a
 // cut of the fork: under the race detector, what they share is only read.
-func TestAForkOfWhatIsVisited(t *testing.T) {
+func TestForkDuringSnapshot(t *testing.T) {
 	const n = 5000
 	e := newEngine(t, Options{Stripes: 1})
 	k := key("k")
 	fill(t, e, 0, k, n)
-	was := e.everything()
+	was := e.dumpAll()
 	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
 	change(t, e, func(tx *Tx) error { return bigKinds[0].write(tx, k, 1) }) // the hash is visited from now on
 	f := e.Fork(SystemClock{})
 	t.Cleanup(f.Close)
-	now, fork := f.everything(), new(content)
+	now, fork := f.dumpAll(), new(content)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		own, err := f.TrySnapshot()

@@ -12,16 +12,16 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestEachCutIsTheSerialState takes hundreds of cuts, with -long thousands, while transactions on several keys
+// TestSnapshotMatchesSerialReplay takes hundreds of cuts, with -long thousands, while transactions on several keys
 // go on. Each is exported and loaded, and is equal to an engine that has replayed the
 // journal one record after another up to the cut's position.
-func TestEachCutIsTheSerialState(t *testing.T) {
+func TestSnapshotMatchesSerialReplay(t *testing.T) {
 	cuts, seed := testenv.Long(300, 100), testenv.Seed(t)
 	if *longFlag {
 		cuts = 5000
 	}
 	options := Options{Stripes: 8, Databases: 3, Seed: 1}
-	e, log := newEngine(t, options), new(tape)
+	e, log := newEngine(t, options), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	var over atomic.Bool
@@ -47,7 +47,7 @@ func TestEachCutIsTheSerialState(t *testing.T) {
 	for range cuts {
 		c, err := e.TrySnapshot()
 		require.NoError(t, err)
-		parts := exportCut(t, c)
+		parts := exportSnapshot(t, c)
 		c.Close()
 		func() {
 			comparing.Lock()
@@ -80,13 +80,13 @@ func requireSerial(t *testing.T, f *Engine, records []Record, parts [][][]byte) 
 	}
 	require.NoError(t, r.End(nil))
 	if digest(t, f) != digest(t, n) {
-		require.Equal(t, f.everything(), n.everything(), "at %d", f.Position())
+		require.Equal(t, f.dumpAll(), n.dumpAll(), "at %d", f.Position())
 		require.Fail(t, "digests differ, but the content does not")
 	}
 }
 
 // take hands over the records up to a position.
-func (l *tape) take(position int64) (records []Record) {
+func (l *recorder) take(position int64) (records []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := 0
@@ -102,10 +102,10 @@ func (l *tape) take(position int64) (records []Record) {
 func transact(t *testing.T, e *Engine, w writer) {
 	w.now = e.Now()
 	tx := e.Begin([]Key{w.key(), w.key(), w.key()}, false, true)
-	err := w.some(tx)
+	err := w.mutateSome(tx)
 	for errors.Is(err, ErrRestart) {
 		tx = tx.Restart()
-		err = w.some(tx)
+		err = w.mutateSome(tx)
 	}
 	if err != nil {
 		t.Error(err)

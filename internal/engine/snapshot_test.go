@@ -84,8 +84,8 @@ func (c *content) String() string {
 	return strings.Join(c.lines, "\n")
 }
 
-// everything is Dump with the keys whose time has come.
-func (e *Engine) everything() string {
+// dumpAll is Dump with the keys whose time has come.
+func (e *Engine) dumpAll() string {
 	tx := e.beginAll(false)
 	defer tx.Commit()
 	var lines []string
@@ -102,13 +102,13 @@ func (e *Engine) everything() string {
 	return strings.Join(lines, "\n")
 }
 
-// decisions are random numbers that begin with those of a program.
-type decisions struct {
+// programSource are random numbers that begin with those of a program.
+type programSource struct {
 	*dstest.Program
 	rest rand.Source
 }
 
-func (d *decisions) Uint64() uint64 {
+func (d *programSource) Uint64() uint64 {
 	if !d.More() {
 		return d.rest.Uint64()
 	}
@@ -123,12 +123,12 @@ type scene struct {
 	e     *Engine
 	clock *fakeClock
 
-	cut  *Snapshot
-	want string // what the cut contains
-	got  content
-	part int
+	snapshot *Snapshot
+	want     string // what the cut contains
+	got      content
+	part     int
 
-	whole int // cuts visited to the end
+	completed int // cuts visited to the end
 }
 
 func newScene(t *testing.T, src rand.Source) *scene {
@@ -240,9 +240,9 @@ func (s *scene) evict() {
 // fork goes on with a fork or with what it was made from: the other one is changed too.
 func (s *scene) fork() {
 	f := s.e.Fork(s.clock)
-	before := f.everything()
+	before := f.dumpAll()
 	s.transaction()
-	require.Equal(s.t, before, f.everything())
+	require.Equal(s.t, before, f.dumpAll())
 	tx := f.Begin(nil, true, false)
 	require.NoError(s.t, s.w.mutate(tx))
 	tx.Commit()
@@ -251,21 +251,21 @@ func (s *scene) fork() {
 
 func (s *scene) visit() {
 	switch {
-	case s.cut == nil && s.w.IntN(4) == 0:
+	case s.snapshot == nil && s.w.IntN(4) == 0:
 		var err error
-		s.want = s.e.everything()
-		s.cut, err = s.e.TrySnapshot()
+		s.want = s.e.dumpAll()
+		s.snapshot, err = s.e.TrySnapshot()
 		require.NoError(s.t, err)
 		s.got, s.part = content{}, 0
-	case s.cut == nil:
-	case s.part == s.cut.Parts():
+	case s.snapshot == nil:
+	case s.part == s.snapshot.Parts():
 		require.Equal(s.t, s.want, s.got.String())
-		s.whole++
+		s.completed++
 		s.close()
 	case s.w.IntN(400) == 0:
 		s.close()
 	default:
-		more, err := s.cut.parts[s.part].step(&s.got)
+		more, err := s.snapshot.parts[s.part].step(&s.got)
 		require.NoError(s.t, err)
 		if !more {
 			s.part++
@@ -275,8 +275,8 @@ func (s *scene) visit() {
 
 // close ends the cut: nothing of it is left behind.
 func (s *scene) close() {
-	s.cut.Close()
-	s.cut = nil
+	s.snapshot.Close()
+	s.snapshot = nil
 	for i := range s.e.stripes {
 		for _, sp := range s.e.stripes[i].spaces {
 			if sp == nil {
@@ -292,15 +292,15 @@ func (s *scene) close() {
 }
 
 func (s *scene) end() {
-	for s.cut != nil {
+	for s.snapshot != nil {
 		s.visit()
 	}
 	s.e.Close()
 }
 
-// TestACutIsTheStateBetweenTwoTransactions visits cuts step by step between
+// TestSnapshotIsPointInTime visits cuts step by step between
 // transactions of every kind, undone ones too, expiry and eviction.
-func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
+func TestSnapshotIsPointInTime(t *testing.T) {
 	testenv.Sequential(t)
 	whole := 0
 	for seed := range uint64(testenv.Long(5, 1)) {
@@ -309,7 +309,7 @@ func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 			s.step()
 		}
 		s.end()
-		whole += s.whole
+		whole += s.completed
 	}
 	require.Greater(t, whole, testenv.Long(40, 4))
 }
@@ -317,7 +317,7 @@ func TestACutIsTheStateBetweenTwoTransactions(t *testing.T) {
 func FuzzCut(f *testing.F) {
 	f.Add(dstest.Random(1, 2000))
 	f.Fuzz(func(t *testing.T, program []byte) {
-		d := &decisions{dstest.NewProgram(program), rand.NewPCG(1, 22)}
+		d := &programSource{dstest.NewProgram(program), rand.NewPCG(1, 22)}
 		s := newScene(t, d)
 		for d.More() {
 			s.step()
@@ -326,7 +326,7 @@ func FuzzCut(f *testing.F) {
 	})
 }
 
-func TestOnlyOneCutIsOpen(t *testing.T) {
+func TestOnlyOneSnapshotAtATime(t *testing.T) {
 	e := newEngine(t, Options{})
 	c, err := e.TrySnapshot()
 	require.NoError(t, err)

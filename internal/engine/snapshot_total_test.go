@@ -127,9 +127,9 @@ func (a *audit) Element(parts ...[]byte) error {
 	return err
 }
 
-// TestTheTotalOfACutIsRight moves amounts between accounts on many stripes while cuts are
+// TestSnapshotPreservesTotal moves amounts between accounts on many stripes while cuts are
 // visited, by one goroutine or by one for each part: no cut has half of a transaction.
-func TestTheTotalOfACutIsRight(t *testing.T) {
+func TestSnapshotPreservesTotal(t *testing.T) {
 	const cuts, movers = 200, 2
 	e := newEngine(t, Options{Stripes: 4})
 	e.Configure(func(c *Config) { c.Limits.Hash.Packed = 4 })
@@ -198,9 +198,9 @@ func TestTheTotalOfACutIsRight(t *testing.T) {
 	requireNoVisit(t, e)
 }
 
-// TestWritesAllocateNothingForCuts changes keys that are there while no cut is open,
+// TestWritesDoNotAllocateForSnapshots changes keys that are there while no cut is open,
 // before the first one and after one.
-func TestWritesAllocateNothingForCuts(t *testing.T) {
+func TestWritesDoNotAllocateForSnapshots(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Configure(func(c *Config) { c.Limits.Hash.Packed = 4 })
 	text, long, few, table, list := key("text"), key("long"), key("few"), key("table"), key("list")

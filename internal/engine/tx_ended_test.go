@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEnded(t *testing.T) {
+func TestCtxDone(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, ctx := range []context.Context{context.Background(), t.Context(), ctx} {
 		require.False(t, ctxDone(ctx), "%v", ctx)

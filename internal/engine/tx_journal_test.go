@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNumbersAreDense attaches and detaches sinks while writers run. Every record
+// TestSequenceNumbersAreDense attaches and detaches sinks while writers run. Every record
 // has the number behind the one before, whoever counts.
-func TestNumbersAreDense(t *testing.T) {
+func TestSequenceNumbersAreDense(t *testing.T) {
 	e := newEngine(t, Options{})
 	const writers, each = 4, 2000
 	var all sync.WaitGroup
@@ -25,7 +25,7 @@ func TestNumbersAreDense(t *testing.T) {
 	}
 	var last, seen int64 // guarded by the journal's mutex
 	for range 20 {
-		log := new(tape)
+		log := new(recorder)
 		from := e.Attach(e.Tap(log.sink))
 		for log.len() < 10 && e.Position() < writers*each {
 		}
@@ -42,7 +42,7 @@ func TestNumbersAreDense(t *testing.T) {
 	require.Positive(t, seen)
 }
 
-func (l *tape) len() int {
+func (l *recorder) len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.records)

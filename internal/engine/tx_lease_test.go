@@ -53,10 +53,10 @@ func plus(tx *Tx, k Key, n int) error {
 	return tx.PutString(k, []byte(strconv.Itoa(was+n)), 0)
 }
 
-// TestLeasesBesideAllOthers moves numbers by leases, of which some are rolled back, some
+// TestLeaseStress moves numbers by leases, of which some are rolled back, some
 // end with their context, and the last with the engine, while others add up all of them, use single keys,
 // read counters and take cuts: the sum is always 0.
-func TestLeasesBesideAllOthers(t *testing.T) {
+func TestLeaseStress(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	const keys = 12
 	k := func(i int) Key { return key("n%d", i) }
@@ -131,9 +131,9 @@ func requireSum(t *testing.T, e *Engine, keys int) {
 	require.Zero(t, sum)
 }
 
-// TestWaitForALeaseEnds with the context of whoever waits, for a key, a set, the whole store,
+// TestLeaseWaitCanceled with the context of whoever waits, for a key, a set, the whole store,
 // and what is not known before; he keeps nothing then.
-func TestWaitForALeaseEnds(t *testing.T) {
+func TestLeaseWaitCanceled(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	l, _ := e.Lease(t.Context())
 	defer l.End()
@@ -168,9 +168,9 @@ func TestWaitForALeaseEnds(t *testing.T) {
 	e.BeginKey(mine).Commit()
 }
 
-// TestNobodyBeginsBehindClose: who was let in before the engine was closed, and has waited for
+// TestBeginFailsAfterClose: who was let in before the engine was closed, and has waited for
 // his key since, does not get it. (One who only reads may: nothing is lost by that.)
-func TestNobodyBeginsBehindClose(t *testing.T) {
+func TestBeginFailsAfterClose(t *testing.T) {
 	for name, begin := range map[string]func(e *Engine, k Key) (*Tx, error){
 		"a key": func(e *Engine, k Key) (*Tx, error) { return e.BeginKeyCtx(t.Context(), k) },
 		"keys":  func(e *Engine, k Key) (*Tx, error) { return e.BeginCtx(t.Context(), []Key{k}, false, false) },

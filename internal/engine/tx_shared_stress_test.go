@@ -131,10 +131,10 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 	return lookups
 }
 
-// TestReadersAndEverybodyElse lets readers of all kinds come together while their keys
+// TestSharedReadStress lets readers of all kinds come together while their keys
 // are written, expire and are evicted, while cuts and forks are taken, and while somebody
 // remembers keys for a tracker. No reader sees half of a write, or an old one.
-func TestReadersAndEverybodyElse(t *testing.T) {
+func TestSharedReadStress(t *testing.T) {
 	seed, limit := testenv.Seed(t), 20_000
 	e := newEngine(t, Options{Stripes: 2})
 	e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysLFU, 4000 })
@@ -164,7 +164,7 @@ func TestReadersAndEverybodyElse(t *testing.T) {
 		for !over.Load() {
 			c, err := e.TrySnapshot()
 			assert.NoError(t, err)
-			exportCut(t, c)
+			exportSnapshot(t, c)
 			c.Close()
 			e.Fork(e.Clock()).Close()
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// together begins a transaction that only reads, beside others. Another goroutine that opens
+// beginSharedRead begins a transaction that only reads, beside others. Another goroutine that opens
 // the gate shuts it for a moment, and who comes then is alone: he tries again.
-func together(t *testing.T, e *Engine, k Key) *Tx {
+func beginSharedRead(t *testing.T, e *Engine, k Key) *Tx {
 	t.Helper()
 	for range 1000 {
 		e.stripe(k.Hash).openNow()
@@ -29,11 +29,11 @@ func together(t *testing.T, e *Engine, k Key) *Tx {
 	return nil
 }
 
-func TestReadersAreInAStripeTogether(t *testing.T) {
+func TestReadersShareStripe(t *testing.T) {
 	e := newEngine(t, Options{})
 	put(t, e, "k")
 	k := key("k")
-	a, b := together(t, e, k), together(t, e, k)
+	a, b := beginSharedRead(t, e, k), beginSharedRead(t, e, k)
 	for _, tx := range []*Tx{a, b, a} {
 		ent, err := tx.LookupAs(k, String)
 		require.NoError(t, err)
@@ -56,8 +56,8 @@ func TestReadersAreInAStripeTogether(t *testing.T) {
 	require.EqualValues(t, 1, s.Misses)
 }
 
-// TestWhatIsDueIsNotDeletedTogether: the reader who finds it begins again, alone.
-func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
+// TestSharedReaderRestartsToExpire: the reader who finds it begins again, alone.
+func TestSharedReaderRestartsToExpire(t *testing.T) {
 	for _, replica := range []bool{false, true} {
 		clock := newFakeClock()
 		e := newEngine(t, Options{Clock: clock, Replica: replica})
@@ -75,7 +75,7 @@ func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
 			func(tx *Tx) (*Entry, error) { return tx.LookupNoTouch(key("k")) },
 			func(tx *Tx) (*Entry, error) { return tx.LookupNoEffects(key("k")) },
 		} {
-			tx := together(t, e, key("k"))
+			tx := beginSharedRead(t, e, key("k"))
 			ent, err := look(tx)
 			require.Nil(t, ent)
 			if !replica && i == 0 {
@@ -88,7 +88,7 @@ func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
 			require.NoError(t, err)
 			tx.Commit()
 		}
-		tx := together(t, e, h)
+		tx := beginSharedRead(t, e, h)
 		live := func() (int, error) {
 			ent, err := tx.Lookup(h)
 			require.NoError(t, err)
@@ -116,9 +116,9 @@ func TestWhatIsDueIsNotDeletedTogether(t *testing.T) {
 	}
 }
 
-// TestUsesOfReadersAreCounted under every policy that has to know of them, although they
+// TestSharedReadsRecordAccess under every policy that has to know of them, although they
 // come together.
-func TestUsesOfReadersAreCounted(t *testing.T) {
+func TestSharedReadsRecordAccess(t *testing.T) {
 	const readers, each = 4, 50
 	for _, p := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
 		clock := newFakeClock()
@@ -130,7 +130,7 @@ func TestUsesOfReadersAreCounted(t *testing.T) {
 		for range readers {
 			all.Go(func() {
 				for range each {
-					tx := together(t, e, key("k"))
+					tx := beginSharedRead(t, e, key("k"))
 					_, err := tx.Lookup(key("k"))
 					require.NoError(t, err)
 					runtime.Gosched()
@@ -139,7 +139,7 @@ func TestUsesOfReadersAreCounted(t *testing.T) {
 			})
 		}
 		all.Wait()
-		tx := together(t, e, key("k"))
+		tx := beginSharedRead(t, e, key("k"))
 		ent, err := tx.LookupNoEffects(key("k"))
 		require.NoError(t, err)
 		switch p {
@@ -155,11 +155,11 @@ func TestUsesOfReadersAreCounted(t *testing.T) {
 	}
 }
 
-// TestReadersDrawTheirOwn random numbers, of which the stripe's source knows nothing.
-func TestReadersDrawTheirOwn(t *testing.T) {
+// TestSharedReadersHaveOwnRand random numbers, of which the stripe's source knows nothing.
+func TestSharedReadersHaveOwnRand(t *testing.T) {
 	e := newEngine(t, Options{Seed: 7})
 	k := key("k")
-	a, b := together(t, e, k), together(t, e, k)
+	a, b := beginSharedRead(t, e, k), beginSharedRead(t, e, k)
 	require.NotSame(t, a.random(), b.random())
 	require.NotEqual(t, []int{a.IntN(1e9), a.IntN(1e9)}, []int{b.IntN(1e9), b.IntN(1e9)})
 	a.Commit()
@@ -167,15 +167,15 @@ func TestReadersDrawTheirOwn(t *testing.T) {
 	require.Nil(t, e.stripe(k.Hash).rng)
 }
 
-// TestReaderThatNeedsMoreBeginsAgain, with all that it needs.
-func TestReaderThatNeedsMoreBeginsAgain(t *testing.T) {
+// TestSharedReaderRestartsForMoreStripes, with all that it needs.
+func TestSharedReaderRestartsForMoreStripes(t *testing.T) {
 	e := newEngine(t, Options{})
 	for _, need := range []func(*Tx) error{
 		func(tx *Tx) error { return tx.NeedStripe(1) },
 		func(tx *Tx) error { return tx.NeedStripe(60) },
 		(*Tx).NeedAll,
 	} {
-		tx := together(t, e, keyIn(e, 5))
+		tx := beginSharedRead(t, e, keyIn(e, 5))
 		require.ErrorIs(t, need(tx), ErrRestart)
 		tx = tx.Restart()
 		for need(tx) != nil {
@@ -186,8 +186,8 @@ func TestReaderThatNeedsMoreBeginsAgain(t *testing.T) {
 	}
 }
 
-// TestReaderInATransaction: a call that did not join its transaction is refused.
-func TestReaderInATransaction(t *testing.T) {
+// TestReadInsideTransactionFails: a call that did not join its transaction is refused.
+func TestReadInsideTransactionFails(t *testing.T) {
 	e := newEngine(t, Options{})
 	l, ctx := e.Lease(t.Context())
 	defer l.End()
@@ -210,15 +210,15 @@ func TestReaderMustNotWrite(t *testing.T) {
 		func(tx *Tx) { _, _ = tx.Delete(key("k")) },
 		func(tx *Tx) { tx.changes++; tx.Commit() },
 	} {
-		tx := together(t, e, key("k"))
+		tx := beginSharedRead(t, e, key("k"))
 		require.Panics(t, func() { write(tx) })
 		tx.shared.end()
 	}
 }
 
-// TestReadersWhoWaitComeTogether: where goroutines wait for one another, the gate opens
+// TestReaderContentionOpensGate: where goroutines wait for one another, the gate opens
 // by itself, and the next who writes shuts it.
-func TestReadersWhoWaitComeTogether(t *testing.T) {
+func TestReaderContentionOpensGate(t *testing.T) {
 	e := newEngine(t, Options{})
 	put(t, e, "k")
 	k := key("k")

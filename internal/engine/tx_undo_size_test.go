@@ -21,7 +21,7 @@ func errOf[T any](_ T, err error) error { return err }
 func TestRollbackOfLongTransactions(t *testing.T) {
 	clock := newFakeClock()
 	w := writer{rand.New(rand.NewPCG(5, 5)), clock.ms()}
-	e, log := newEngine(t, Options{Clock: clock, Stripes: 2}), new(tape)
+	e, log := newEngine(t, Options{Clock: clock, Stripes: 2}), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	e.Attach(e.Tap(log.sink))
 	long := func() []byte { return bytes.Repeat([]byte{byte(w.IntN(256))}, maxPackedValue+w.IntN(100)) }
@@ -103,8 +103,8 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 	}
 }
 
-// TestUndoBytesFollowsTheHeap makes changes that leave the size of the data as it is.
-func TestUndoBytesFollowsTheHeap(t *testing.T) {
+// TestUndoBytesMatchesHeap makes changes that leave the size of the data as it is.
+func TestUndoBytesMatchesHeap(t *testing.T) {
 	testenv.Sequential(t)
 	const n = 5000
 	small, big := []byte("value"), make([]byte, 2000)

@@ -175,8 +175,8 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 	},
 }
 
-// whole are the rare ones that concern a whole database, or libraries.
-func (w writer) whole(tx *Tx) (err error) {
+// mutateGlobal are the rare ones that concern a whole database, or libraries.
+func (w writer) mutateGlobal(tx *Tx) (err error) {
 	switch name := string('a' + rune(w.IntN(3))); w.IntN(4) {
 	case 0:
 		err = tx.SwapDB(0, 1)
@@ -196,7 +196,7 @@ func (w writer) mutate(tx *Tx) (err error) {
 		tx.retained += trackUndoFrom // behave as a long transaction from here on
 	}
 	if w.IntN(60) == 0 {
-		err = w.whole(tx)
+		err = w.mutateGlobal(tx)
 	} else {
 		err = mutators[w.IntN(len(mutators))](w, tx, w.key())
 	}
@@ -232,7 +232,7 @@ func TestRollback(t *testing.T) {
 	testenv.Sequential(t)
 	clock := newFakeClock()
 	r := rand.New(rand.NewPCG(11, 11))
-	e, log := newEngine(t, Options{Clock: clock, Stripes: 8}), new(tape)
+	e, log := newEngine(t, Options{Clock: clock, Stripes: 8}), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	e.Attach(e.Tap(log.sink))
 	for range 2000 {
@@ -259,7 +259,7 @@ func TestRollback(t *testing.T) {
 	checkReplay(t, e, log, clock)
 }
 
-func checkReplay(t *testing.T, e *Engine, log *tape, clock Clock) {
+func checkReplay(t *testing.T, e *Engine, log *recorder, clock Clock) {
 	for i, r := range log.records {
 		require.EqualValues(t, i+1, r.Seq, "numbers are dense")
 	}
@@ -343,9 +343,9 @@ func TestNeedAllRestartsOnce(t *testing.T) {
 	tx.Commit()
 }
 
-// TestALongStringIsEditedInPlaceUnderUndo: a rollback needs the bytes that were overwritten,
+// TestUndoOfLongStringSavesOnlyEdits: a rollback needs the bytes that were overwritten,
 // not the string. What was behind its end is no part of it afterwards.
-func TestALongStringIsEditedInPlaceUnderUndo(t *testing.T) {
+func TestUndoOfLongStringSavesOnlyEdits(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 1<<20/4)
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, was, 0) })
@@ -377,8 +377,8 @@ func TestALongStringIsEditedInPlaceUnderUndo(t *testing.T) {
 	holds(append(was, "\x00\x00\x00\x00\x00x"...))
 }
 
-// TestBigTransactionsLeaveNoMemory: a stripe does not keep the buffers of a huge one.
-func TestBigTransactionsLeaveNoMemory(t *testing.T) {
+// TestLargeTransactionReleasesBuffers: a stripe does not keep the buffers of a huge one.
+func TestLargeTransactionReleasesBuffers(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Attach(e.Tap(func(Record) {}))
 	k := key("k")

@@ -20,8 +20,8 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// notesRows returns the rows of NOTE.ADD key title [line ...] and NOTE.ALL key.
-func notesRows() []command.Command {
+// notesDefs returns the rows of NOTE.ADD key title [line ...] and NOTE.ALL key.
+func notesDefs() []command.Command {
 	return []command.Command{
 		&command.Base{Info: command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}, NewCall: func() command.Call { return &notesCall{adds: true} }},
 		&command.Base{Info: command.Info{Name: "note.all", Flags: command.ReadOnly}, NewCall: func() command.Call { return new(notesCall) }},
@@ -71,29 +71,29 @@ func (c *notesCall) Run(tx *engine.Tx, out *wire.Writer) error {
 	return nil
 }
 
-// runs are a store on a disk, and lines that it runs as a client's.
-type runs struct {
+// durableStore are a store on a disk, and lines that it runs as a client's.
+type durableStore struct {
 	t     *testing.T
 	eng   *engine.Engine
 	keep  *durable.Manager
 	table *command.Table
 }
 
-func open(t *testing.T, disk vfs.FS) *runs {
+func open(t *testing.T, disk vfs.FS) *durableStore {
 	e := engine.New(engine.Options{})
 	k, err := durable.Open(t.Context(), e, durable.Options{
 		Snapshots: snapshot.Dir(disk, snapshot.Options{}), Log: appendlog.Open(disk, appendlog.Options{}), Policy: durable.Always,
 	})
 	require.NoError(t, err)
-	return &runs{t, e, k, command.NewTable(append(command.Defs(), notesRows()...))}
+	return &durableStore{t, e, k, command.NewTable(append(command.Defs(), notesDefs()...))}
 }
 
-func (r *runs) close() {
+func (r *durableStore) close() {
 	r.eng.Close()
 	require.NoError(r.t, r.keep.Close())
 }
 
-func (r *runs) run(line string) string {
+func (r *durableStore) run(line string) string {
 	words := bytes.Fields([]byte(line))
 	row, name := r.table.FindCalled(words)
 	call := row.NewCall().(command.Keyed)
@@ -105,16 +105,16 @@ func (r *runs) run(line string) string {
 	return strings.TrimSuffix(strings.ReplaceAll(string(out.Buf), "\r\n", " "), " ")
 }
 
-func (r *runs) digest() engine.Digest {
+func (r *durableStore) digest() engine.Digest {
 	d, err := r.eng.Digest(r.t.Context())
 	require.NoError(r.t, err)
 	return d
 }
 
-// TestATypeOfOneFile: all that the engine has to know of a data type is one value. It goes
+// TestCustomDataType: all that the engine has to know of a data type is one value. It goes
 // from a command to the log, to a snapshot, and back; the commands on keys of any kind,
 // rollback, forks and effects know it.
-func TestATypeOfOneFile(t *testing.T) {
+func TestCustomDataType(t *testing.T) {
 	disk := vfs.NewMem()
 	r := open(t, disk)
 	r.run("note.add k monday")

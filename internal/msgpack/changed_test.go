@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// comesBack writes what v points to and reads it again.
-func comesBack(t *testing.T, v any) {
+// requireRoundTrip writes what v points to and reads it again.
+func requireRoundTrip(t *testing.T, v any) {
 	t.Helper()
 	b, err := Append(nil, v)
 	require.NoError(t, err)

@@ -41,8 +41,8 @@ type (
 	Far struct{ R int }
 )
 
-// withoutShortcuts reads by the coders alone.
-func withoutShortcuts(b []byte) (v scalars, err error) {
+// decodeWithoutFastPath reads by the coders alone.
+func decodeWithoutFastPath(b []byte) (v scalars, err error) {
 	k := statePool.New().(*state)
 	c := k.coderFor(reflect.TypeFor[scalars]()).(*record)
 	c.fastFields = nil
@@ -60,10 +60,10 @@ func (v scalars) canonical(t *testing.T) []byte {
 	return b
 }
 
-// readsAlike holds the shortcuts to the coders for any bytes, and to msgpack for the value that they have.
-func readsAlike(t *testing.T, b []byte) {
+// checkFastPath holds the shortcuts to the coders for any bytes, and to msgpack for the value that they have.
+func checkFastPath(t *testing.T, b []byte) {
 	have, err := Value[scalars](b)
-	want, wanted := withoutShortcuts(b)
+	want, wanted := decodeWithoutFastPath(b)
 	require.Equal(t, wanted, err, "%x", b)
 	if err != nil {
 		return
@@ -94,32 +94,32 @@ func FuzzShortcuts(f *testing.F) {
 	for _, b := range someScalars(f, 200) {
 		f.Add(b)
 	}
-	f.Fuzz(readsAlike)
+	f.Fuzz(checkFastPath)
 }
 
-func TestShortcutsOnDamagedBytes(t *testing.T) {
+func TestFastPathOnCorruptInput(t *testing.T) {
 	for _, b := range someScalars(t, 10) {
 		for i := range b {
-			readsAlike(t, b[:i:i])
+			checkFastPath(t, b[:i:i])
 			b[i]++
-			readsAlike(t, b)
+			checkFastPath(t, b)
 			b[i]--
 		}
 	}
 }
 
-// keeper keeps what it is read from, and where.
-type keeper struct {
+// retainer keeps what it is read from, and where.
+type retainer struct {
 	b    []byte
-	self *keeper
+	self *retainer
 }
 
-func (k *keeper) MarshalBinary() ([]byte, error) { return k.b, nil }
-func (k *keeper) UnmarshalBinary(b []byte) error { k.b, k.self = b, k; return nil }
+func (k *retainer) MarshalBinary() ([]byte, error) { return k.b, nil }
+func (k *retainer) UnmarshalBinary(b []byte) error { k.b, k.self = b, k; return nil }
 
 func TestValuesShareNothing(t *testing.T) {
 	type holder struct {
-		K keeper
+		K retainer
 		N int
 	}
 	b := []byte("\x82\xa1K\xa3one\xa1N\x07")
@@ -135,8 +135,8 @@ func TestValuesShareNothing(t *testing.T) {
 	require.Equal(t, "one", string(first.K.self.b))
 }
 
-// TestLiesAllocateNothing but the error, also where there are as many bytes as a length says.
-func TestLiesAllocateNothing(t *testing.T) {
+// TestFalseLengthsDoNotAllocate but the error, also where there are as many bytes as a length says.
+func TestFalseLengthsDoNotAllocate(t *testing.T) {
 	filler := "\xda\x20\x00" + strings.Repeat("x", 0x2000)
 	for _, lie := range []string{"\xdd\xff\xff\xff\xff", "\xdb\xff\xff\xff\xff", "\xdc\x10\x00" + filler, "\xde\x10\x00" + filler, "\xda\x30\x00" + filler} {
 		for _, p := range []any{new([]scalars), new([]string), new([]int64), new(any), new(map[string]string), new(map[string]scalars), new(string), new([]byte)} {

@@ -142,9 +142,9 @@ func fillMore(r *rand.Rand, v reflect.Value) {
 	}
 }
 
-// TestEqualOrRefused writes values of types that chance has made. They come back equal, or
+// TestRandomTypesRoundTrip writes values of types that chance has made. They come back equal, or
 // are refused; what msgpack can read, too, is the same there.
-func TestEqualOrRefused(t *testing.T) {
+func TestRandomTypesRoundTrip(t *testing.T) {
 	seed := testenv.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	refused := map[string]int{}

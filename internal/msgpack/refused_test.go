@@ -80,8 +80,8 @@ func (p *two) EncodeMsgpack(e *msgpack.Encoder) error     { return e.EncodeMulti
 func (p *two) DecodeMsgpack(d *msgpack.Decoder) error     { return d.DecodeMulti(&p.a, &p.b) }
 func (l onlyText) MarshalText() ([]byte, error)           { return []byte("level"), nil }
 
-// TestRefused has values that would not come back as they were.
-func TestRefused(t *testing.T) {
+// TestAppendRejectsLossyValues has values that would not come back as they were.
+func TestAppendRejectsLossyValues(t *testing.T) {
 	tied := &knot{}
 	tied.Next = tied
 	inAny := &knot{}
@@ -139,9 +139,9 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestEnds writes a small value that would be endless, almost: each list has the next one
+// TestEncodeStopsAtLimit writes a small value that would be endless, almost: each list has the next one
 // twice.
-func TestEnds(t *testing.T) {
+func TestEncodeStopsAtLimit(t *testing.T) {
 	var doubled any
 	for range 60 {
 		doubled = []any{doubled, doubled}
@@ -159,8 +159,8 @@ func TestEnds(t *testing.T) {
 	}
 }
 
-// TestWritten has values that look like those, and come back.
-func TestWritten(t *testing.T) {
+// TestUnusualValuesRoundTrip has values that look like those, and come back.
+func TestUnusualValuesRoundTrip(t *testing.T) {
 	at := time.Unix(1, 0).UTC()
 	for _, v := range []any{
 		&struct{}{}, &[]struct{}{{}, {}}, &map[string]struct{}{"a": {}},
@@ -194,7 +194,7 @@ func TestWritten(t *testing.T) {
 			Sum big.Int
 		}{url.URL{Path: "/a"}, *big.NewInt(-5)},
 	} {
-		t.Run(fmt.Sprintf("%T", v), func(t *testing.T) { comesBack(t, v) })
+		t.Run(fmt.Sprintf("%T", v), func(t *testing.T) { requireRoundTrip(t, v) })
 	}
 	var l locked
 	l.Mu.Lock()
@@ -207,8 +207,8 @@ func TestWritten(t *testing.T) {
 	require.True(t, l.Mu.TryLock(), "nobody holds the lock of what is read")
 }
 
-// TestCauses are reached through the errors, which do not tell them to every log.
-func TestCauses(t *testing.T) {
+// TestErrorsWrapButHideCauses are reached through the errors, which do not tell them to every log.
+func TestErrorsWrapButHideCauses(t *testing.T) {
 	_, err := Append(nil, &failing{1})
 	require.ErrorIs(t, err, errSecret)
 	_, err = Append(nil, &[]panicking{{1}})

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ear keeps what it takes.
-type ear struct{ heard []string }
+// messageLog keeps what it takes.
+type messageLog struct{ heard []string }
 
-func (e *ear) Take(m *Message) {
+func (e *messageLog) Take(m *Message) {
 	e.heard = append(e.heard, fmt.Sprintf("%d %s %s %s", m.Kind, m.Pattern, m.Channel, m.Payload))
 }
 
@@ -26,7 +26,7 @@ func TestHub(t *testing.T) {
 	}
 	var h Hub
 	r := rand.New(rand.NewPCG(1, 2))
-	ears, list := make([]ear, 5), []entry(nil)
+	ears, list := make([]messageLog, 5), []entry(nil)
 	fits := map[string][]string{"a": {"a", "a*", "*"}, "ab": {"ab", "a*", "*"}, "b": {"b", "*"}}
 	names := []string{"a", "ab", "b", "a*", "*"}
 	for range 20_000 {
@@ -77,7 +77,7 @@ func TestHub(t *testing.T) {
 func TestNamesAndSubscribers(t *testing.T) {
 	var h Hub
 	for _, name := range []string{"a", "a", "ab", "c"} {
-		h.Subscribe(Channel, name, new(ear))
+		h.Subscribe(Channel, name, new(messageLog))
 	}
 	names := func(pattern string) (list []string) {
 		for _, n := range h.Names(Channel, []byte(pattern)) {
@@ -91,8 +91,8 @@ func TestNamesAndSubscribers(t *testing.T) {
 	require.Zero(t, h.Subscribers(Shard, []byte("a")))
 }
 
-// TestQueueCountsWhatIsLost at its place, by number and by bytes.
-func TestQueueCountsWhatIsLost(t *testing.T) {
+// TestQueueCountsDroppedItems at its place, by number and by bytes.
+func TestQueueCountsDroppedItems(t *testing.T) {
 	q := NewQueue[int](3, 100)
 	add := func(v int, size int64) {
 		q.Lock()

@@ -36,7 +36,7 @@ func runModel(t *testing.T, program []byte) {
 		case op == 11:
 			l = l.Clone()
 		case op == 12:
-			at := places(p, len(twin))
+			at := randomIndexes(p, len(twin))
 			l.DeleteAll(at)
 			for _, i := range slices.Backward(at) {
 				twin = slices.Delete(twin, i, i+1)
@@ -60,8 +60,8 @@ func runModel(t *testing.T, program []byte) {
 	check(t, l, twin)
 }
 
-// places decides on some ascending indexes below n.
-func places(p *dstest.Program, n int) (at []int) {
+// randomIndexes decides on some ascending indexes below n.
+func randomIndexes(p *dstest.Program, n int) (at []int) {
 	for i := p.Int(3); i < n; i += 1 + p.Int(9) {
 		at = append(at, i)
 	}
@@ -178,8 +178,8 @@ func TestRangesOfBigLists(t *testing.T) {
 	}
 }
 
-// TestMemoryOfAnElement counts bytes while lists of short elements grow at either end.
-func TestMemoryOfAnElement(t *testing.T) {
+// TestMemoryPerElement counts bytes while lists of short elements grow at either end.
+func TestMemoryPerElement(t *testing.T) {
 	for _, back := range []bool{true, false} {
 		l, v := New(), []byte("sixteen bytes at")
 		for n := range 100_000 {

@@ -44,7 +44,7 @@ func runVisits(t *testing.T, program []byte) {
 			l.Delete(i, n)
 			twin = slices.Delete(twin, i, i+n)
 		case op == 9:
-			at := places(p, len(twin))
+			at := randomIndexes(p, len(twin))
 			if p.Int(10) == 0 {
 				l.DeleteAll(at)
 				for _, i := range slices.Backward(at) {
@@ -76,7 +76,7 @@ func requireSame(t *testing.T, want, got [][]byte) {
 	}
 }
 
-func TestAVisitSeesTheElementsOfItsBeginning(t *testing.T) {
+func TestVisitSeesInitialElements(t *testing.T) {
 	dstest.Each(t, 150, 4000, runVisits)
 }
 
@@ -85,8 +85,8 @@ func FuzzVisits(f *testing.F) {
 	f.Fuzz(runVisits)
 }
 
-// TestALongElementIsNotCopied replaces and removes an element that a visit shares.
-func TestALongElementIsNotCopied(t *testing.T) {
+// TestVisitSharesLongElement replaces and removes an element that a visit shares.
+func TestVisitSharesLongElement(t *testing.T) {
 	l, long := New(), make([]byte, 1<<20)
 	l.Push(true, long)
 	l.Push(true, []byte("short"))
@@ -101,8 +101,8 @@ func TestALongElementIsNotCopied(t *testing.T) {
 	require.True(t, same)
 }
 
-// TestAVisitOfALongListBeginsAtOnce and shares no more blocks than it has come to.
-func TestAVisitOfALongListBeginsAtOnce(t *testing.T) {
+// TestVisitOfLongListIsLazy and shares no more blocks than it has come to.
+func TestVisitOfLongListIsLazy(t *testing.T) {
 	l, long := New(), make([]byte, 9000)
 	const n = 5000 // blocks
 	for range n {
@@ -129,9 +129,9 @@ func allocated() uint64 {
 	return m.TotalAlloc
 }
 
-// TestAVisitIsReadAfterItsEnd of the hold: the list goes on with a copy, as it does when
+// TestVisitReadableAfterClose of the hold: the list goes on with a copy, as it does when
 // a fork shares it.
-func TestAVisitIsReadAfterItsEnd(t *testing.T) {
+func TestVisitReadableAfterClose(t *testing.T) {
 	l := New()
 	var want [][]byte
 	for i := range 500 {
@@ -154,8 +154,8 @@ func TestAVisitIsReadAfterItsEnd(t *testing.T) {
 	requireSame(t, want, got)
 }
 
-// TestBlocksAreSplitDuringAVisit of what stands before, among and behind what is read yet.
-func TestBlocksAreSplitDuringAVisit(t *testing.T) {
+// TestBlockSplitsDuringVisit of what stands before, among and behind what is read yet.
+func TestBlockSplitsDuringVisit(t *testing.T) {
 	l := New()
 	var want, got [][]byte
 	for i := range 4000 {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNoPartIsAnElement: not even one whose last bytes could be its length.
-func TestNoPartIsAnElement(t *testing.T) {
+// TestNextRejectsTruncatedElement: not even one whose last bytes could be its length.
+func TestNextRejectsTruncatedElement(t *testing.T) {
 	check := func(whole []byte) {
 		for n := range whole {
 			_, _, reason := Next(whole[:n])

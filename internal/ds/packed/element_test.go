@@ -28,8 +28,8 @@ func TestElements(t *testing.T) {
 	}
 }
 
-// TestAnElementOfValkey has a byte less behind it where Redis begins to need another one.
-func TestAnElementOfValkey(t *testing.T) {
+// TestValkeyBackLength has a byte less behind it where Redis begins to need another one.
+func TestValkeyBackLength(t *testing.T) {
 	b := append([]byte("\xf0\xfa\x3f\x00\x00"+strings.Repeat("v", 16378)), 0x7f, 0xff)
 	e, size, reason := Next(b)
 	require.Empty(t, reason)

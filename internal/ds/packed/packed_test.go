@@ -102,8 +102,8 @@ func FuzzSeq(f *testing.F) {
 	f.Fuzz(runSeq)
 }
 
-// TestSeqHasRoomForWhatItExpects: then nothing moves, and little is left over.
-func TestSeqHasRoomForWhatItExpects(t *testing.T) {
+// TestSeqExpectPreallocates: then nothing moves, and little is left over.
+func TestSeqExpectPreallocates(t *testing.T) {
 	for _, long := range []int{3, 255, 256} {
 		var s Seq
 		s.PushBack([]byte("first"))
@@ -117,8 +117,8 @@ func TestSeqHasRoomForWhatItExpects(t *testing.T) {
 	}
 }
 
-// TestSeqGivesMemoryBack replaces and removes big elements.
-func TestSeqGivesMemoryBack(t *testing.T) {
+// TestSeqReleasesMemory replaces and removes big elements.
+func TestSeqReleasesMemory(t *testing.T) {
 	var s Seq
 	s.PushBack([]byte("stays"))
 	s.PushBack(make([]byte, 1<<20))

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCut cuts runs into strings, with empty ones everywhere.
-func TestCut(t *testing.T) {
+// TestRunSplit cuts runs into strings, with empty ones everywhere.
+func TestRunSplit(t *testing.T) {
 	for _, long := range []string{"x", strings.Repeat("long", 100)} {
 		var s Seq
 		want := []string{"", "", "a", "", "bc", long, "", "def", ""}

@@ -73,7 +73,7 @@ func check(t *testing.T, s *Set, twin map[string]bool) {
 		cursor = s.Scan(cursor, func(m []byte) { got[string(m)] = true })
 	}
 	require.Equal(t, twin, got)
-	checkMeet(t, s, twin)
+	checkJoin(t, s, twin)
 	ints, ok := s.Ints()
 	require.Equal(t, s.Encoding() == "intset", ok)
 	for i := range ints {
@@ -84,8 +84,8 @@ func check(t *testing.T, s *Set, twin map[string]bool) {
 	require.Equal(t, recount, s.Bytes())
 }
 
-// checkMeet compares a set with others, of all forms, that share a part of it.
-func checkMeet(t *testing.T, s *Set, twin map[string]bool) {
+// checkJoin compares a set with others, of all forms, that share a part of it.
+func checkJoin(t *testing.T, s *Set, twin map[string]bool) {
 	s.Join(nil, true, nil)
 	for _, lim := range []Limits{{Intset: 1000, Packed: 1000, MaxSize: 64}, {Packed: 1000, MaxSize: 64}, {}} {
 		o, has := New([]byte("7"), lim), map[string]bool{}
@@ -156,7 +156,7 @@ type scanned struct{ *Set }
 func (s scanned) Add(name []byte)    { s.Set.Add(name, DefaultLimits()) }
 func (s scanned) Remove(name []byte) { s.Set.Remove(name) }
 
-func TestScanKeeps(t *testing.T) {
+func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return scanned{New([]byte("a"), DefaultLimits())} })
 }
 

@@ -86,7 +86,7 @@ func (o *owner) size() int {
 	return n
 }
 
-func TestBlocksStay(t *testing.T) {
+func TestBlocksKeepContents(t *testing.T) {
 	for seed := range uint64(20) {
 		o := &owner{t: t, r: rand.New(rand.NewPCG(seed, 0)), blocks: map[Ref]block{}}
 		for step := range 3000 {
@@ -107,7 +107,7 @@ func TestBlocksStay(t *testing.T) {
 	}
 }
 
-func TestMemoryGoesBack(t *testing.T) {
+func TestCompactionReleasesMemory(t *testing.T) {
 	o := &owner{t: t, r: rand.New(rand.NewPCG(1, 0)), blocks: map[Ref]block{}}
 	for range 30_000 {
 		o.alloc(40)
@@ -129,7 +129,7 @@ func TestMemoryGoesBack(t *testing.T) {
 	require.False(t, o.Sparse())
 }
 
-func TestFreedBlocksServeAgain(t *testing.T) {
+func TestFreedBlocksAreReused(t *testing.T) {
 	var h Heap
 	ref, _ := h.Alloc(33)
 	h.Alloc(33)
@@ -167,7 +167,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-func TestAHeapWithoutChunksMoves(t *testing.T) {
+func TestCompactionWithoutChunks(t *testing.T) {
 	var h Heap
 	r, _ := h.Alloc(maxBlock + 1)
 	h.StartCompaction()

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestViewsFindBlocks holds a view that is made anew when Viewed says so to the heap, which
+// TestViewMatchesHeap holds a view that is made anew when Viewed says so to the heap, which
 // grows and moves.
-func TestViewsFindBlocks(t *testing.T) {
+func TestViewMatchesHeap(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var h Heap
 	var v View

@@ -80,9 +80,9 @@ func (v *visitor) fillOfEmpty() byte {
 	return 0
 }
 
-// TestAVisitSeesTheBlocksOfItsBeginning changes a heap while visits go on, some of which
+// TestVisitSeesInitialBlocks changes a heap while visits go on, some of which
 // are given up.
-func TestAVisitSeesTheBlocksOfItsBeginning(t *testing.T) {
+func TestVisitSeesInitialBlocks(t *testing.T) {
 	whole := 0
 	for seed := range uint64(12) {
 		o := &owner{t: t, r: rand.New(rand.NewPCG(seed, 3)), blocks: map[Ref]block{}}
@@ -124,8 +124,8 @@ func TestAVisitSeesTheBlocksOfItsBeginning(t *testing.T) {
 	require.Greater(t, whole, 40)
 }
 
-// TestAChangeCopiesOneBlock overwrites all of a heap twice while a visit stands still.
-func TestAChangeCopiesOneBlock(t *testing.T) {
+// TestWriteDuringVisitCopiesOneBlock overwrites all of a heap twice while a visit stands still.
+func TestWriteDuringVisitCopiesOneBlock(t *testing.T) {
 	o := &owner{t: t, r: rand.New(rand.NewPCG(1, 4)), blocks: map[Ref]block{}}
 	for range 10_000 {
 		o.alloc(40)
@@ -144,8 +144,8 @@ func TestAChangeCopiesOneBlock(t *testing.T) {
 	require.Empty(t, v.want)
 }
 
-// TestBlocksOfTheirOwnAreShared visits a block that is too long to be copied.
-func TestBlocksOfTheirOwnAreShared(t *testing.T) {
+// TestVisitSharesLargeBlocks visits a block that is too long to be copied.
+func TestVisitSharesLargeBlocks(t *testing.T) {
 	o := &owner{t: t, r: rand.New(rand.NewPCG(1, 5)), blocks: map[Ref]block{}}
 	o.alloc(1 << 20)
 	ref := o.any()

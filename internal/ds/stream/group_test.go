@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
-// share is a group as plain maps.
-type share struct {
+// groupModel is a group as plain maps.
+type groupModel struct {
 	pending   map[ID]string // the consumer
 	consumers map[string]bool
 }
@@ -35,7 +35,7 @@ func describe(s *Stream) (text []string) {
 	return text
 }
 
-func (m *share) describe(name string) string {
+func (m *groupModel) describe(name string) string {
 	var names []string
 	for c := range m.consumers {
 		names = append(names, c)
@@ -61,7 +61,7 @@ func (m *share) describe(name string) string {
 func TestGroups(t *testing.T) {
 	dstest.Each(t, 60, 1500, func(t *testing.T, program []byte) {
 		p, s := dstest.NewProgram(program), New()
-		m := &share{map[ID]string{}, map[string]bool{}}
+		m := &groupModel{map[ID]string{}, map[string]bool{}}
 		s.SetGroup([]byte("other"), ID{}, -1)
 		s.SetGroup([]byte("g"), ID{3, 4}, 5)
 		for p.More() {
@@ -110,9 +110,9 @@ func TestGroups(t *testing.T) {
 	})
 }
 
-// TestNumbersEndSomewhere: a group that has read as many entries as can be counted stays there, and
+// TestCountersSaturate: a group that has read as many entries as can be counted stays there, and
 // the greatest numbers come back from pieces.
-func TestNumbersEndSomewhere(t *testing.T) {
+func TestCountersSaturate(t *testing.T) {
 	s := New()
 	s.Add(ID{1, 1}, [][]byte{[]byte("f"), []byte("v")}, DefaultLimits())
 	require.Equal(t, int64(math.MaxInt64), s.NextEntriesRead(math.MaxInt64, ID{1, 1}))

@@ -16,8 +16,8 @@ type listed struct {
 	want []Pending
 }
 
-// TestPendings holds runs to a list while they grow, split and go, and clones to their own.
-func TestPendings(t *testing.T) {
+// TestPendingListModel holds runs to a list while they grow, split and go, and clones to their own.
+func TestPendingListModel(t *testing.T) {
 	const ids = 300
 	r := rand.New(rand.NewPCG(1, 2))
 	all := make([]listed, 3)

@@ -13,27 +13,27 @@ import (
 
 // model is a stream as a plain list.
 type model struct {
-	all   []told
+	all   []modelEntry
 	state State
 }
 
-type told struct {
+type modelEntry struct {
 	id    ID
 	pairs string
 }
 
-// world is a stream, its model, and copies that have to stay what they are.
-type world struct {
+// harness is a stream, its model, and copies that have to stay what they are.
+type harness struct {
 	t    *testing.T
 	p    *dstest.Program
 	lim  Limits
 	s    *Stream
 	m    model
-	past []*world
+	past []*harness
 	u    *Undo // nil outside of undo
 }
 
-func (w *world) nextID() ID {
+func (w *harness) nextID() ID {
 	id := w.m.state.Last
 	if w.p.Int(3) == 0 {
 		return ID{id.Ms + uint64(w.p.Int(300)) + 1, uint64(w.p.Int(9000))}
@@ -42,19 +42,19 @@ func (w *world) nextID() ID {
 	return id
 }
 
-func (w *world) add() {
+func (w *harness) add() {
 	pairs := [][]byte{[]byte("name"), w.p.Word()}
 	for range w.p.Int(3) {
 		pairs = append(pairs, w.p.Word(), w.p.Word())
 	}
 	id := w.nextID()
 	w.s.Add(id, pairs, w.lim)
-	w.m.all = append(w.m.all, told{id, fmt.Sprintf("%q", pairs)})
+	w.m.all = append(w.m.all, modelEntry{id, fmt.Sprintf("%q", pairs)})
 	w.m.state.Last = id
 	w.m.state.Added++
 }
 
-func (w *world) delete() {
+func (w *harness) delete() {
 	if len(w.m.all) == 0 {
 		require.False(w.t, w.s.Delete(ID{7, 7}, w.u))
 		return
@@ -62,7 +62,7 @@ func (w *world) delete() {
 	w.deleteAt(w.p.Int(len(w.m.all)))
 }
 
-func (w *world) deleteAt(i int) {
+func (w *harness) deleteAt(i int) {
 	id := w.m.all[i].id
 	require.True(w.t, w.s.Delete(id, w.u))
 	require.False(w.t, w.s.Delete(id, w.u))
@@ -72,7 +72,7 @@ func (w *world) deleteAt(i int) {
 	}
 }
 
-func (w *world) trim() {
+func (w *harness) trim() {
 	left := w.p.Int(len(w.m.all) + 1)
 	t := Trimming{By: ByLength, Length: uint64(left), Blocks: w.p.Int(2) == 0}
 	if w.p.Int(2) == 0 && left < len(w.m.all) {
@@ -91,7 +91,7 @@ func (w *world) trim() {
 }
 
 // deleteLast deletes some of the last entries.
-func (w *world) deleteLast() {
+func (w *harness) deleteLast() {
 	for range w.p.Int(20) {
 		if n := len(w.m.all); n > 1 {
 			w.deleteAt(n - 1)
@@ -100,7 +100,7 @@ func (w *world) deleteLast() {
 }
 
 // setID lets the IDs after the last entry come again.
-func (w *world) setID() {
+func (w *harness) setID() {
 	if n := len(w.m.all); n > 0 {
 		w.m.state.Last = w.m.all[n-1].id
 		w.s.SetState(w.m.state, w.u)
@@ -108,7 +108,7 @@ func (w *world) setID() {
 }
 
 // undo makes some changes and reverts them, last first. A clone may be taken in between.
-func (w *world) undo() {
+func (w *harness) undo() {
 	all, state, before := w.m.all, w.m.state, piecesOf(w.s)
 	var inverses []func()
 	for range w.p.Int(12) {
@@ -146,11 +146,11 @@ func piecesOf(s *Stream) (all []byte) {
 	return all
 }
 
-func (w *world) keepClone() {
-	w.past = append(w.past, &world{t: w.t, s: w.s.Clone(), m: model{slices.Clone(w.m.all), w.m.state}})
+func (w *harness) keepClone() {
+	w.past = append(w.past, &harness{t: w.t, s: w.s.Clone(), m: model{slices.Clone(w.m.all), w.m.state}})
 }
 
-func (w *world) step() {
+func (w *harness) step() {
 	switch n := w.p.Int(100); {
 	case n < 70:
 		w.add()
@@ -175,7 +175,7 @@ func (w *world) step() {
 }
 
 // rebuild makes a stream of the pieces of the other.
-func (w *world) rebuild() {
+func (w *harness) rebuild() {
 	n, c := 0, new(Stream)
 	w.s.Pieces(func(b []byte) {
 		require.NoError(w.t, c.AddPiece(slices.Clone(b)))
@@ -186,16 +186,16 @@ func (w *world) rebuild() {
 	w.s = c
 }
 
-func list(s *Stream, first, last ID, read func(ID, ID, func(*Entry) bool)) (all []told) {
+func list(s *Stream, first, last ID, read func(ID, ID, func(*Entry) bool)) (all []modelEntry) {
 	read(first, last, func(e *Entry) bool {
 		pairs, _ := e.Append(nil, nil)
-		all = append(all, told{e.ID, fmt.Sprintf("%q", pairs)})
+		all = append(all, modelEntry{e.ID, fmt.Sprintf("%q", pairs)})
 		return true
 	})
 	return all
 }
 
-func (w *world) check() {
+func (w *harness) check() {
 	require.Equal(w.t, len(w.m.all), w.s.Entries())
 	require.Equal(w.t, w.m.state, w.s.State())
 	first, last := ID{}, Max
@@ -205,14 +205,14 @@ func (w *world) check() {
 		j := i + w.p.Int(len(want)-i)
 		want, first, last = want[i:j+1], want[i].id, want[j].id
 	}
-	require.Equal(w.t, append([]told(nil), want...), list(w.s, first, last, w.s.Range))
+	require.Equal(w.t, append([]modelEntry(nil), want...), list(w.s, first, last, w.s.Range))
 	back := list(w.s, first, last, w.s.Backward)
 	slices.Reverse(back)
-	require.Equal(w.t, append([]told(nil), want...), back)
+	require.Equal(w.t, append([]modelEntry(nil), want...), back)
 	w.checkBytes()
 }
 
-func (w *world) checkBytes() {
+func (w *harness) checkBytes() {
 	bytes, n := New().Bytes()+slotSize*int64(max(w.s.Blocks()-1, 0)), 0
 	if btreeref.Get(w.s.older) != nil {
 		bytes += treeSize
@@ -232,7 +232,7 @@ func (w *world) checkBytes() {
 // TestModel runs random calls on a stream and on a list.
 func TestModel(t *testing.T) {
 	dstest.Each(t, 60, 3000, func(t *testing.T, program []byte) {
-		w := &world{t: t, p: dstest.NewProgram(program), s: New()}
+		w := &harness{t: t, p: dstest.NewProgram(program), s: New()}
 		w.lim = []Limits{DefaultLimits(), {0, 5}, {200, 0}, {4096, 1}, {0, 0}}[w.p.Int(5)]
 		for w.p.More() {
 			w.step()

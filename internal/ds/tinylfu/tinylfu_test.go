@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGhostsGiveWayToBetterOnes fills one bucket: of ghosts that are worth as much the
+// TestGhostReplacement fills one bucket: of ghosts that are worth as much the
 // oldest goes, and one that was used more often stays.
-func TestGhostsGiveWayToBetterOnes(t *testing.T) {
+func TestGhostReplacement(t *testing.T) {
 	u := new(Frequency)
 	const keys = 1
 	hash := func(i int) uint64 { return uint64(i) << 32 }
@@ -30,9 +30,9 @@ func TestGhostsGiveWayToBetterOnes(t *testing.T) {
 	require.Zero(t, u.TakeGhost(hash(1)))
 }
 
-// TestStrangeStampsAreNow: what another part has written whose time is ahead is no old
+// TestFutureStamps: what another part has written whose time is ahead is no old
 // use, and what another policy has written is one.
-func TestStrangeStampsAreNow(t *testing.T) {
+func TestFutureStamps(t *testing.T) {
 	u := &Frequency{time: 1000 << 32}
 	require.Zero(t, u.Age(1001<<8))
 	require.EqualValues(t, 7, u.Count(2000<<8|7))
@@ -44,7 +44,7 @@ func TestStrangeStampsAreNow(t *testing.T) {
 	require.EqualValues(t, 2, u.Age(access), "a tick has 24 bits")
 }
 
-func TestGhostsFadeToo(t *testing.T) {
+func TestGhostsDecay(t *testing.T) {
 	u := new(Frequency)
 	u.AddGhost(1<<32, u.Stamp(100), 1)
 	u.time += 2 << (halvingTick + 32)
@@ -52,7 +52,7 @@ func TestGhostsFadeToo(t *testing.T) {
 	require.Zero(t, u.TakeGhost(1<<32))
 }
 
-func TestBetterGhostsStay(t *testing.T) {
+func TestFrequentGhostsNotReplaced(t *testing.T) {
 	u := new(Frequency)
 	for i := range uint64(16) {
 		u.AddGhost((i+1)<<32, u.Stamp(9), 1)
@@ -64,7 +64,7 @@ func TestBetterGhostsStay(t *testing.T) {
 	}
 }
 
-func TestGhostsFollowTheKeys(t *testing.T) {
+func TestGhostTableScalesWithKeys(t *testing.T) {
 	u := new(Frequency)
 	for _, keys := range []int{10, 10_000, 10} {
 		u.AddGhost(1<<32, u.Stamp(1), keys)
@@ -74,7 +74,7 @@ func TestGhostsFollowTheKeys(t *testing.T) {
 	}
 }
 
-func TestOfEqualsTheOldestGoes(t *testing.T) {
+func TestScoreBreaksTiesByAge(t *testing.T) {
 	u := new(Frequency)
 	old := u.Stamp(3)
 	u.time += 5 << 32

@@ -43,9 +43,9 @@ func remove(z *ZSet, m twin, left int) {
 	}
 }
 
-// TestOrderFollowsMembersThatMove removes so many members that the others move
+// TestOrderSurvivesCompaction removes so many members that the others move
 // together, and looks at the order while they do.
-func TestOrderFollowsMembersThatMove(t *testing.T) {
+func TestOrderSurvivesCompaction(t *testing.T) {
 	z, m := shrinking(30_000)
 	moved, follow := 0, z.big.names.Moved
 	z.big.names.Moved = func(from, to slab.Ref) {
@@ -80,9 +80,9 @@ func TestClonesAreIndependent(t *testing.T) {
 	}
 }
 
-// TestBytesFollowTheMembers: what the set says of its memory follows it up and
+// TestBytesTracksMembers: what the set says of its memory follows it up and
 // down.
-func TestBytesFollowTheMembers(t *testing.T) {
+func TestBytesTracksMembers(t *testing.T) {
 	z, m := shrinking(50_000)
 	each := float64(z.Bytes()) / 50_000
 	require.InDelta(t, 72, each, 12, "bytes a member")
@@ -92,9 +92,9 @@ func TestBytesFollowTheMembers(t *testing.T) {
 	require.Less(t, z.Bytes(), int64(1000))
 }
 
-// TestScoresMoveALittle gives members scores near those they have, which leaves them in
+// TestSmallScoreChanges gives members scores near those they have, which leaves them in
 // their leaves or takes them to the next one, the first and the last of all among them.
-func TestScoresMoveALittle(t *testing.T) {
+func TestSmallScoreChanges(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 7))
 	z, m := new(ZSet), twin{}
 	for i := range 5000 {

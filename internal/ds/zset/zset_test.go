@@ -306,9 +306,9 @@ func TestNamesOfEveryLength(t *testing.T) {
 	require.Zero(t, z.Len())
 }
 
-// TestLeavesFit: leaves are not half empty after splits, and full where members come in
+// TestLeafMemoryPerMember: leaves are not half empty after splits, and full where members come in
 // order.
-func TestLeavesFit(t *testing.T) {
+func TestLeafMemoryPerMember(t *testing.T) {
 	const n = 60_000
 	for name, c := range map[string]struct {
 		place func(i int) int
@@ -331,7 +331,7 @@ func (s scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 	return s.ZSet.Scan(cursor, func(e Entry) { emit(e.Member) })
 }
 
-func TestScanKeeps(t *testing.T) {
+func TestScanGuarantees(t *testing.T) {
 	dstest.CheckScan(t, func() dstest.Scanner { return scanned{new(ZSet)} })
 }
 
@@ -381,7 +381,7 @@ func TestLeavesAreWellFilled(t *testing.T) {
 	})
 }
 
-func TestBranchesAreFullBackwardsToo(t *testing.T) {
+func TestDescendingInsertFillsBranches(t *testing.T) {
 	up, down := newBig(), newBig()
 	for i := range 300_000 {
 		m := fmt.Appendf(nil, "%08d", i)

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGateKeepsReadersAndWritersApart lets both run against each other: whoever is alone
+// TestGateMutualExclusion lets both run against each other: whoever is alone
 // changes two numbers, one after the other, and no reader sees them differ.
-func TestGateKeepsReadersAndWritersApart(t *testing.T) {
+func TestGateMutualExclusion(t *testing.T) {
 	var g Gate
 	var first, second, alone int64
 	var together atomic.Int64
@@ -66,9 +66,9 @@ func TestGateKeepsReadersAndWritersApart(t *testing.T) {
 	require.Positive(t, alone)
 }
 
-// TestGateIsOpenToManyAtOnce: readers are inside together, and whoever locks keeps others
+// TestGateAllowsConcurrentReaders: readers are inside together, and whoever locks keeps others
 // out and waits until the last of them has left.
-func TestGateIsOpenToManyAtOnce(t *testing.T) {
+func TestGateAllowsConcurrentReaders(t *testing.T) {
 	var g Gate
 	require.Nil(t, g.TryRLock(), "a gate is shut at first")
 	require.Nil(t, g.Lock())
@@ -122,9 +122,9 @@ func TestTryLockWaitsForReaders(t *testing.T) {
 	require.True(t, <-done)
 }
 
-// TestLateReaderIsNotInTheNextOpening: one who has seen the gate open, and comes when it
+// TestStaleReaderCannotJoin: one who has seen the gate open, and comes when it
 // was shut and opened again, is not taken for inside.
-func TestLateReaderIsNotInTheNextOpening(t *testing.T) {
+func TestStaleReaderCannotJoin(t *testing.T) {
 	var g Gate
 	g.Lock()
 	g.UnlockOpen()
@@ -137,9 +137,9 @@ func TestLateReaderIsNotInTheNextOpening(t *testing.T) {
 	require.Nil(t, g.tryJoin(old))
 }
 
-// TestLoneReaderShutsTheGate at the end of a round, but not while others are inside; and
+// TestLoneReaderRevokesGate at the end of a round, but not while others are inside; and
 // any does before their count overflows.
-func TestLoneReaderShutsTheGate(t *testing.T) {
+func TestLoneReaderRevokesGate(t *testing.T) {
 	var g Gate
 	g.Lock()
 	g.UnlockOpen()
@@ -179,8 +179,8 @@ func TestHitsAreCountedOnce(t *testing.T) {
 	require.Equal(t, []int64{4, 5, 8}, []int64{n, hits, misses})
 }
 
-// TestWhoWaitsToReadOpensTheGate if somebody waits behind, who comes in through it.
-func TestWhoWaitsToReadOpensTheGate(t *testing.T) {
+// TestRLockSlowOpensGateForWaiters if somebody waits behind, who comes in through it.
+func TestRLockSlowOpensGateForWaiters(t *testing.T) {
 	var g Gate
 	var j Contention
 	wait := func(n int32) chan *Readers {
@@ -217,9 +217,9 @@ func TestWhoWaitsToReadOpensTheGate(t *testing.T) {
 	require.Nil(t, <-in, "and nobody is behind the other")
 }
 
-// TestReadersWhoOftenWaitOpenTheGate: so two of them are a crowd if they meet again and
+// TestFrequentWaitsOpenGate: so two of them are a crowd if they meet again and
 // again, and not if they rarely do.
-func TestReadersWhoOftenWaitOpenTheGate(t *testing.T) {
+func TestFrequentWaitsOpenGate(t *testing.T) {
 	var j Contention
 	waits := func(every int64) (n int, opens bool) {
 		for n = range 1000 {
@@ -238,8 +238,8 @@ func TestReadersWhoOftenWaitOpenTheGate(t *testing.T) {
 	}
 }
 
-// TestJamHasPatience where few came in before.
-func TestJamHasPatience(t *testing.T) {
+// TestContentionBacksOff where few came in before.
+func TestContentionBacksOff(t *testing.T) {
 	var j Contention
 	crowds := func() (n int) {
 		for n = 1; !j.recordWait(true, 0); n++ {

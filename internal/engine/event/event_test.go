@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEveryNameHasATextOfItsOwn(t *testing.T) {
+func TestNameStringsAreUnique(t *testing.T) {
 	seen := map[string]Name{}
 	for n := None; n <= Last; n++ {
 		require.NotEmpty(t, n.String(), "name %d", n)
@@ -16,7 +16,7 @@ func TestEveryNameHasATextOfItsOwn(t *testing.T) {
 	require.Len(t, texts, int(Last)+1)
 }
 
-func TestClassesAreRedisLetters(t *testing.T) {
+func TestClassesMatchRedis(t *testing.T) {
 	for class, names := range map[Class][]Name{
 		'g': {Del, Expire, Persist, RenameFrom, RenameTo, MoveFrom, MoveTo, CopyTo, Restore},
 		'$': {Set, SetRange, SetBit, PFAdd, Append, IncrBy, IncrByFloat},
