@@ -50,7 +50,7 @@ func ParseTime(s string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339, strings.Replace(s, " ", "T", 1))
 	if err != nil {
-		return t, console.Usagef("invalid time %q: use RFC 3339, such as 2026-11-29T12:00:00Z, or Unix seconds", s)
+		return t, console.Usagef("invalid time %q: use RFC 3339 with a time zone, such as 2026-11-29T12:00:00Z, or Unix seconds", s)
 	}
 	return t, nil
 }
