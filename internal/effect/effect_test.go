@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sampleEffects are effects of all shapes.
+// sampleEffects has effects of every shape.
 var sampleEffects = []Effect{
 	{Op: Delete, Key: []byte("k")},
 	{Op: Deadline, DB: 3, Key: []byte("k"), Ints: []int64{math.MaxInt64}},
@@ -18,7 +18,7 @@ var sampleEffects = []Effect{
 	{Op: FlushDB, DB: 1},
 }
 
-// encodeAll lays effects out as one transaction.
+// encodeAll encodes effects as one transaction.
 func encodeAll(effects []Effect) (b []byte) {
 	for i, e := range effects {
 		same := i > 0 && effects[i-1].DB == e.DB && string(effects[i-1].Key) == string(e.Key)
@@ -27,7 +27,7 @@ func encodeAll(effects []Effect) (b []byte) {
 	return b
 }
 
-// read decodes a whole transaction into memory of its own.
+// read decodes a transaction. The returned effects do not alias b.
 func read(b []byte) (effects []Effect, err error) {
 	r := NewReader(b)
 	for e, ok := r.Next(); ok; e, ok = r.Next() {
@@ -81,8 +81,7 @@ func TestString(t *testing.T) {
 	require.Equal(t, `Op(200) db0 "k"`, (&Effect{Op: 200, Key: []byte("k")}).String())
 }
 
-// FuzzReader reads any bytes. What it takes comes out the same when it is laid out
-// and read again.
+// FuzzReader checks that the effects decoded from arbitrary bytes survive an encode and decode round trip.
 func FuzzReader(f *testing.F) {
 	f.Add(encodeAll(sampleEffects))
 	f.Add(encodeAll(sampleEffects[:1]))

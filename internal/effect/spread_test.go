@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestKeyHashIsUniform names keys as people do, of every length, and looks how many a part gets.
+// TestKeyHashIsUniform checks that typical key patterns of various lengths spread evenly over 64 partitions.
 func TestKeyHashIsUniform(t *testing.T) {
 	const n, parts = 100_000, 64
 	for _, form := range []string{"%d", "%x", "k%d", "user:%d", "key:%012d", "%016d", "%d:session", "%08d:a", "session:%d:cart", "item-%030d"} {

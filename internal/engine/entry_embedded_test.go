@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEmbeddedObjects: a collection and a short name stand beside the box, long names elsewhere,
-// and what gets another name keeps what it holds.
+// TestEmbeddedObjects checks that a collection and a short key are allocated together with their object, that long
+// keys are not, and that renaming preserves the value.
 func TestEmbeddedObjects(t *testing.T) {
 	for _, name := range []string{"", "k", strings.Repeat("x", maxEmbeddedKey), strings.Repeat("x", maxEmbeddedKey+1)} {
 		for kind, fill := range map[Kind]func(*Tx, Key) error{
@@ -27,7 +27,7 @@ func TestEmbeddedObjects(t *testing.T) {
 				b := tx.held[0].lookup(KeyOf([]byte(name))).asObject()
 				in := func(p unsafe.Pointer) bool { return uintptr(p)-uintptr(unsafe.Pointer(b)) < 256 }
 				require.Equal(t, 0 < len(name) && len(name) <= maxEmbeddedKey, in(unsafe.Pointer(unsafe.StringData(b.key))))
-				coll := (*[2]unsafe.Pointer)(unsafe.Pointer(&b.coll))[1] // the data of the interface
+				coll := (*[2]unsafe.Pointer)(unsafe.Pointer(&b.coll))[1] // the interface's data pointer
 				require.True(t, in(coll))
 				tx.Commit()
 				change(t, e, func(tx *Tx) error { _, err := tx.Rename(KeyOf([]byte(name)), key("other")); return err })

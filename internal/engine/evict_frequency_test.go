@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// frequencyOf is how often the engine says that a key was used, and whether it is there.
+// frequencyOf returns the access frequency of k and reports whether the key exists.
 func frequencyOf(t testing.TB, e *Engine, k Key) (n int, ok bool) {
 	change(t, e, func(tx *Tx) error {
 		ent, err := tx.LookupNoEffects(k)
@@ -19,7 +19,8 @@ func frequencyOf(t testing.TB, e *Engine, k Key) (n int, ok bool) {
 	return n, ok
 }
 
-// newTinyLFUEngine makes an engine of one stripe in which so many keys were used once.
+// newTinyLFUEngine returns a single-stripe engine with the TinyLFU policy and the given number of keys, each
+// accessed once.
 func newTinyLFUEngine(t testing.TB, keys int) *Engine {
 	e := newEngine(t, Options{Stripes: 1, Seed: 1})
 	e.Configure(func(c *Config) { c.Policy = AllKeysTinyLFU })
@@ -29,7 +30,7 @@ func newTinyLFUEngine(t testing.TB, keys int) *Engine {
 	return e
 }
 
-// use looks a key up so many times.
+// use looks up k the given number of times.
 func use(t testing.TB, e *Engine, k Key, times int) {
 	for range times {
 		require.True(t, func() (found bool) {
@@ -43,7 +44,8 @@ func use(t testing.TB, e *Engine, k Key, times int) {
 	}
 }
 
-// TestEvictedKeyRegainsFrequency evicts a key that comes back: it is as famous as before.
+// TestEvictedKeyRegainsFrequency checks that a recreated key inherits its ghost's frequency, and that a deleted key
+// leaves no ghost.
 func TestEvictedKeyRegainsFrequency(t *testing.T) {
 	e := newTinyLFUEngine(t, 1)
 	k := key("key0000")
@@ -61,8 +63,8 @@ func TestEvictedKeyRegainsFrequency(t *testing.T) {
 	require.Equal(t, 1, n, "a ghost serves once, and what is deleted leaves none")
 }
 
-// TestFrequencyDecays lets a turnover after another pass without a use of one key: time runs by
-// the keys that are added.
+// TestFrequencyDecays checks that an unused key's frequency halves every 32 turnovers. Time is measured in keys
+// added.
 func TestFrequencyDecays(t *testing.T) {
 	e := newTinyLFUEngine(t, 100)
 	use(t, e, key("key0000"), 99)
@@ -84,7 +86,8 @@ func TestFrequencyDecays(t *testing.T) {
 	require.Equal(t, 255/8, n, "there is room for 255 uses")
 }
 
-// TestOtherPoliciesDropFrequencies: what was known is gone, and a fork has none of it.
+// TestOtherPoliciesDropFrequencies checks that switching away from TinyLFU discards its state, and that a later
+// fork has none.
 func TestOtherPoliciesDropFrequencies(t *testing.T) {
 	e := newTinyLFUEngine(t, 10)
 	require.NotNil(t, e.Config().frequencies)
@@ -95,7 +98,6 @@ func TestOtherPoliciesDropFrequencies(t *testing.T) {
 	require.Nil(t, fork.Config().frequencies)
 }
 
-// TestForkHasOwnFrequencies: the fork of an engine has its own time and ghosts.
 func TestForkHasOwnFrequencies(t *testing.T) {
 	e := newTinyLFUEngine(t, 10)
 	fork := e.Fork(e.Clock())

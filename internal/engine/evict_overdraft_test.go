@@ -25,7 +25,7 @@ func fullOfColdKeys(t *testing.T, p Policy) *Engine {
 	return e
 }
 
-// holder holds the first n stripes until release is called.
+// holder locks the first n stripes until release is called.
 type holder func(t *testing.T, e *Engine, n int) (release func())
 
 func firstStripes(e *Engine, n int) (keys []Key) {
@@ -60,7 +60,7 @@ func forEachHolder(t *testing.T, f func(*testing.T, holder)) {
 	t.Run("script", func(t *testing.T) { f(t, holdByScript) })
 }
 
-// setWithEviction writes a key the way the runner does.
+// setWithEviction evicts, waits for memory and writes k, as the runner does.
 func setWithEviction(ctx context.Context, e *Engine, k Key) error {
 	if err := e.Evict(); err != nil {
 		return err
@@ -135,7 +135,7 @@ func TestLeaseOfFewStripesDoesNotBlockWriters(t *testing.T) {
 	})
 }
 
-// Some lease always holds half of the stripes, but none lasts long.
+// TestShortLeasesDoNotBlockWriters keeps half of the stripes leased at all times, by a series of short leases.
 func TestShortLeasesDoNotBlockWriters(t *testing.T) {
 	e := fullOfColdKeys(t, AllKeysLRU)
 	for round := range 30 {

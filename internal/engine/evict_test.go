@@ -11,9 +11,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// full makes an engine with n keys which must let go of some: half of them have a
-// deadline, the later the higher their number, and key i was used last i seconds
-// after the start, i/10 times.
+// full returns an engine with policy p and n keys. Even-numbered keys have a TTL that grows with their number. Key
+// i is accessed i/10+1 times, about i seconds after the start.
 func full(t testing.TB, p Policy, n int) (*Engine, *fakeClock) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Seed: 1})
@@ -38,11 +37,12 @@ func full(t testing.TB, p Policy, n int) (*Engine, *fakeClock) {
 	return e, clock
 }
 
-// evicted runs MakeRoom for so many keys and returns the numbers of those that went.
+// evicted lowers the memory limit so that about many of the n keys are evicted, and returns the numbers of those
+// keys.
 func evicted(t testing.TB, e *Engine, n, many int) (gone []int) {
 	t.Helper()
 	each := e.Memory() / e.Len(0)
-	if e.Config().Policy.volatile() { // whose keys take more than the others
+	if e.Config().Policy.volatile() { // keys with a TTL are larger than average
 		each = memoryOf(t, e, key("key0000"))
 	}
 	e.Configure(func(c *Config) { c.MaxMemory = e.Memory() - int64(many)*each + each/2 })
@@ -54,7 +54,7 @@ func evicted(t testing.TB, e *Engine, n, many int) (gone []int) {
 			gone = append(gone, i)
 		}
 	}
-	require.InDelta(t, many, len(gone), max(1, float64(many)/10)) // keys with a deadline take more
+	require.InDelta(t, many, len(gone), max(1, float64(many)/10)) // keys with a TTL are larger
 	return gone
 }
 
@@ -80,7 +80,7 @@ func TestEvictionPolicies(t *testing.T) {
 	const n, many = 1000, 200
 	for _, c := range []struct {
 		policy   Policy
-		from, to float64 // where the mean number of what goes must lie
+		from, to float64 // bounds on the mean number of the evicted keys
 	}{
 		{AllKeysLRU, 90, 250},
 		{AllKeysLFU, 90, 380},
@@ -106,7 +106,8 @@ func TestEvictionPolicies(t *testing.T) {
 	}
 }
 
-// TestEvictionWithFewKeys has fewer keys than stripes: with enough samples the right one goes.
+// TestEvictionWithFewKeys checks that the best candidate is evicted when there are fewer keys than stripes, given
+// enough samples.
 func TestEvictionWithFewKeys(t *testing.T) {
 	for _, p := range []Policy{AllKeysLRU, VolatileLRU, VolatileTTL} {
 		e, _ := full(t, p, 20)
@@ -115,8 +116,8 @@ func TestEvictionWithFewKeys(t *testing.T) {
 	}
 }
 
-// TestRandomEvictionIsFair has keys in a few stripes that stand close together and
-// one far away: each is picked as often.
+// TestRandomEvictionIsFair checks that keys in adjacent stripes and a key in an isolated stripe are evicted equally
+// often.
 func TestRandomEvictionIsFair(t *testing.T) {
 	e := newEngine(t, Options{Seed: 1})
 	e.Configure(func(c *Config) { c.Policy = AllKeysRandom })
@@ -139,7 +140,8 @@ func TestRandomEvictionIsFair(t *testing.T) {
 	dstest.Uniform(t, counts, len(keys))
 }
 
-// TestNoEviction refuses what needs memory, and only that; see DenyOOM of the rows.
+// TestNoEviction checks that Evict returns ErrNoMemory over the limit and deletes nothing. The DenyOOM flag decides
+// which commands then fail.
 func TestNoEviction(t *testing.T) {
 	e, _ := full(t, NoEviction, 10)
 	require.NoError(t, e.Evict())
@@ -150,8 +152,8 @@ func TestNoEviction(t *testing.T) {
 	require.EqualValues(t, 10, e.Len(0))
 }
 
-// TestVolatilePoliciesSpareOtherKeys: hashes whose fields alone have deadlines stand
-// among those that time has work with, but they are not the policy's.
+// TestVolatilePoliciesSpareOtherKeys checks that hashes with only field TTLs are not evicted, although they are in
+// the expiry heap.
 func TestVolatilePoliciesSpareOtherKeys(t *testing.T) {
 	for _, p := range []Policy{VolatileLRU, VolatileLFU, VolatileTinyLFU, VolatileRandom, VolatileTTL} {
 		e := newEngine(t, Options{Clock: newFakeClock()})
@@ -172,8 +174,7 @@ func TestVolatilePoliciesSpareOtherKeys(t *testing.T) {
 	}
 }
 
-// TestEvictionIsAnEffect: a replica deletes what the primary evicts, and nothing by
-// itself.
+// TestEvictionIsAnEffect checks that a replica deletes the keys that the primary evicts and never evicts by itself.
 func TestEvictionIsAnEffect(t *testing.T) {
 	log := new(recorder)
 	e := newEngine(t, Options{})
@@ -199,8 +200,8 @@ func BenchmarkMakeRoom(b *testing.B) {
 	}
 }
 
-// TestPoliciesSwitchAtRunTime changes the policy between keys that nobody uses and ones
-// that are used much: whatever the first are marked with, they go.
+// TestPoliciesSwitchAtRunTime checks that cold keys written under one policy are evicted before hot keys written
+// under the next, whatever their old access stamps.
 func TestPoliciesSwitchAtRunTime(t *testing.T) {
 	for _, from := range []Policy{NoEviction, AllKeysLRU, AllKeysLFU, AllKeysRandom, AllKeysTinyLFU} {
 		for _, to := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
@@ -230,7 +231,8 @@ func TestPoliciesSwitchAtRunTime(t *testing.T) {
 	}
 }
 
-// TestEvictionSparesReaccessedCandidates uses candidates between their choice and their end.
+// TestEvictionSparesReaccessedCandidates accesses keys after they were sampled as candidates and before the
+// eviction.
 func TestEvictionSparesReaccessedCandidates(t *testing.T) {
 	for _, p := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
 		clock := newFakeClock()

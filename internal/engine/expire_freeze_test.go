@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPauseExpiry until somebody writes them, and go when all have thawed.
+// TestPauseExpiry checks that expired keys are hidden but not deleted, unless overwritten, until every pause has
+// ended.
 func TestPauseExpiry(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
@@ -28,7 +29,7 @@ func TestPauseExpiry(t *testing.T) {
 		})
 	}
 	require.EqualValues(t, 3, e.Len(0))
-	change(t, e, func(tx *Tx) error { // with a value of another kind
+	change(t, e, func(tx *Tx) error { // overwrite with another type
 		_, err := tx.ListPush(key("a"), true, []byte("v"))
 		return err
 	})

@@ -14,9 +14,8 @@ import (
 
 var longFlag = flag.Bool("long", false, "let 5 million keys expire, take 5000 cuts, export collections of a million")
 
-// TestVeryManyKeysExpireWithinOneMinute has ten keys of eleven expire within one minute.
-// What is held to a bound is how much is done under one lock, and what memory is left; how
-// long that took is printed.
+// TestVeryManyKeysExpireWithinOneMinute expires ten of every eleven keys within a minute. It bounds the work done
+// under one lock and the remaining memory, and logs the timings.
 func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
 	testenv.Sequential(t)
 	n, stripes := 100_000, 4
@@ -57,7 +56,7 @@ func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// TestFieldExpiryIsBatched has many fields of many hashes expire at once.
+// TestFieldExpiryIsBatched checks that expiring fields count toward the batch limit as keys do.
 func TestFieldExpiryIsBatched(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Stripes: 1})
@@ -83,7 +82,7 @@ func TestFieldExpiryIsBatched(t *testing.T) {
 	require.Less(t, limit, 2*expiryBatch)
 }
 
-// effects is how many keys and fields a record deletes.
+// effects returns the number of keys and fields that rec deletes.
 func effects(t testing.TB, rec Record) (n int) {
 	r := effect.NewReader(rec.Effects)
 	for ef, ok := r.Next(); ok; ef, ok = r.Next() {
@@ -93,7 +92,8 @@ func effects(t testing.TB, rec Record) (n int) {
 	return n
 }
 
-// A delay of more than 292 years overflowed a Duration, and the timer of a custom clock fired without end.
+// TestTimerOfDistantExpiration checks that a delay of more than 292 years does not overflow a Duration, which would
+// make a custom clock's timer fire endlessly.
 func TestTimerOfDistantExpiration(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})

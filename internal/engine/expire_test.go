@@ -58,7 +58,7 @@ func TestActiveExpiry(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// setClock is the system's clock where somebody sets it.
+// setClock is the system clock plus an adjustable offset.
 type setClock struct {
 	SystemClock
 	ahead atomic.Int64
@@ -66,7 +66,7 @@ type setClock struct {
 
 func (c *setClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
 
-// TestExpiryAfterClockJump: what is due by the new time goes without anybody looking.
+// TestExpiryAfterClockJump checks that active expiry follows the system clock when it jumps forward or backward.
 func TestExpiryAfterClockJump(t *testing.T) {
 	require.EqualValues(t, 1000, maxTimerDelay(SystemClock{}))
 	synctest.Test(t, func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestExpiryAfterClockJump(t *testing.T) {
 	})
 }
 
-// TestActiveExpiryBoundary: a key whose deadline is the very moment of a run stays.
+// TestActiveExpiryBoundary checks that a key survives an expiry run at exactly its expiration time.
 func TestActiveExpiryBoundary(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Stripes: 1})
@@ -114,13 +114,12 @@ func TestIdleStoreHasNoTimer(t *testing.T) {
 	require.Zero(t, clock.fired)
 }
 
-// TestExpiryWakeUps lets keys expire all day long. Deadlines that stand close together
-// share a wake-up, others have their own.
+// TestExpiryWakeUps expires keys over a whole day and checks that nearby expiration times share a timer wake-up.
 func TestExpiryWakeUps(t *testing.T) {
 	const keys = 20_000
 	clock, day := newFakeClock(), 24*time.Hour
 	e := newEngine(t, Options{Clock: clock})
-	for i := range keys / 2 { // all day, and very many in one minute
+	for i := range keys / 2 { // spread over the day, and concentrated in one minute
 		putUntil(t, e, string(key("day%d", i).B), clock.ms()+int64(i)*2*day.Milliseconds()/keys)
 		putUntil(t, e, string(key("minute%d", i).B), clock.ms()+time.Hour.Milliseconds()+int64(i)*2*time.Minute.Milliseconds()/keys)
 	}
@@ -145,13 +144,12 @@ func TestEarlierDeadlineResetsTimer(t *testing.T) {
 	require.EqualValues(t, 0, e.Len(0))
 }
 
-// TestReplacedTimerFires has a timer ring in the moment in which it is replaced:
-// the one that took its place must stay the only one.
+// TestReplacedTimerFires fires a timer just as it is replaced, and checks that the new timer remains the only one.
 func TestReplacedTimerFires(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
 	putUntil(t, e, "late", clock.ms()+2000)
-	late := clock.next(clock.Now().Add(time.Hour)) // it rings, but its goroutine has not run
+	late := clock.next(clock.Now().Add(time.Hour)) // fired, but its goroutine has not run yet
 	clock.now = clock.now.Add(-2001 * time.Millisecond)
 	putUntil(t, e, "soon", clock.ms()+1000)
 	late.f()
@@ -188,8 +186,7 @@ func TestActiveExpiryOffAndOn(t *testing.T) {
 	require.Zero(t, clock.pending(), "a closed engine has no background work")
 }
 
-// TestReplicaHidesExpiredKeys checks that a replica shows no key whose time has come, yet
-// deletes only what the primary tells it to.
+// TestReplicaHidesExpiredKeys also checks that the replica deletes them only when the primary does.
 func TestReplicaHidesExpiredKeys(t *testing.T) {
 	clock, log := newFakeClock(), new(recorder)
 	primary := newEngine(t, Options{Clock: clock})
@@ -220,7 +217,7 @@ func TestReplicaHidesExpiredKeys(t *testing.T) {
 	checkAccounts(t, replica)
 }
 
-// TestExpiredKeyIsWrittenAgain replays, long after, a key that expired and came back.
+// TestExpiredKeyIsWrittenAgain checks that a much later replay preserves a key that expired and was then recreated.
 func TestExpiredKeyIsWrittenAgain(t *testing.T) {
 	for _, replica := range []bool{false, true} {
 		clock, log := newFakeClock(), new(recorder)
@@ -258,8 +255,8 @@ func TestRandomKeyOfReplica(t *testing.T) {
 	require.EqualValues(t, 54, e.Len(0))
 }
 
-// TestDeadlinesAtRandom moves deadlines and time about and checks what is kept of
-// them.
+// TestDeadlinesAtRandom changes TTLs and advances the clock at random, and verifies the expiry bookkeeping after
+// each step.
 func TestDeadlinesAtRandom(t *testing.T) {
 	testenv.Sequential(t)
 	r := rand.New(rand.NewPCG(1, 1))

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/ds/hash"
 )
 
-// TestAcquireSeesAtomicWrites lets readers borrow a hash beside a writer who always gives
-// two fields the same value, and beside each other.
+// TestAcquireSeesAtomicWrites runs concurrent readers against a writer that sets two hash fields to the same value,
+// and checks that the readers never see them differ.
 func TestAcquireSeesAtomicWrites(t *testing.T) {
 	ctx, e, k := t.Context(), newEngine(t, Options{Stripes: 1}), KeyOf([]byte("hash"))
 	write := func(n int) {
@@ -32,7 +32,7 @@ func TestAcquireSeesAtomicWrites(t *testing.T) {
 			for !stop.Load() {
 				l, coll := e.Acquire(ctx, &k, Hash, 0)
 				if coll == nil {
-					tx, err := e.ReadKeyCtx(ctx, k) // opens the gate where many wait
+					tx, err := e.ReadKeyCtx(ctx, k) // opens the gate under contention
 					if err == nil {
 						tx.Commit()
 					}
@@ -60,7 +60,7 @@ func TestAcquireSeesAtomicWrites(t *testing.T) {
 	require.Equal(t, before+loans.Load(), e.Stats().Hits, "each loan is a lookup")
 }
 
-// TestAcquireFallsBack needs a transaction.
+// TestAcquireFallsBack covers the cases in which Acquire fails and the caller needs a transaction.
 func TestAcquireFallsBack(t *testing.T) {
 	ctx, e := t.Context(), newEngine(t, Options{Clock: newFakeClock()})
 	key := func(name string) Key { return KeyOf([]byte(name)) }

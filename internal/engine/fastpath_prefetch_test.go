@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPrefetchHasNoSideEffects looks at keys of all kinds, and at none, while they come and go.
+// TestPrefetchHasNoSideEffects prefetches existing and missing keys of several types during concurrent writes.
 func TestPrefetchHasNoSideEffects(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
 	e := newEngine(t, Options{Stripes: 2})

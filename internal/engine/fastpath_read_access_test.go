@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// TestOptimisticReadsRecordAccess uses a key by glances and another one by transactions, under every policy
-// that has to know: both are as worthy of staying.
+// TestOptimisticReadsRecordAccess checks that an optimistic read updates a key's access stamp as a transaction
+// does, under every policy that uses it.
 func TestOptimisticReadsRecordAccess(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
@@ -53,7 +53,7 @@ func TestOptimisticReadsRecordAccess(t *testing.T) {
 	}
 }
 
-// TestFastWritesRecordAccess changes keys without a Tx and with one: both make them as worthy of staying.
+// TestFastWritesRecordAccess checks that a fast-path write updates a key's access stamp as a transaction does.
 func TestFastWritesRecordAccess(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
@@ -95,8 +95,8 @@ func TestFastWritesRecordAccess(t *testing.T) {
 	}
 }
 
-// TestOptimisticReadsHonorTTL: a string is there up to its deadline, and no longer, though not every
-// read asks the clock.
+// TestOptimisticReadsHonorTTL checks that a string is visible exactly until its expiration time, although not every
+// read consults the clock.
 func TestOptimisticReadsHonorTTL(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
@@ -104,7 +104,7 @@ func TestOptimisticReadsHonorTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, k := New(Options{}), KeyOf([]byte("key"))
 		defer e.Close()
-		defer e.PauseExpiry()() // or else a timer would delete the key at once
+		defer e.PauseExpiry()() // otherwise the timer would delete the key
 		deadline := e.Now() + 2*distantMs
 		tx := e.BeginKey(k)
 		require.NoError(t, tx.PutString(k, []byte("value"), deadline))

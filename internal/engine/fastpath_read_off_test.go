@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestThisBuildTakesTheLock: reads without it are proven for amd64 only, and are races.
+// TestOptimisticReadsDisabled checks that this build always locks. Lock-free reads are proven only for amd64 and
+// are data races.
 func TestThisBuildTakesTheLock(t *testing.T) {
 	g := newReadHarness(t, 1)
 	g.write(0)

@@ -17,13 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// readHarness is an engine whose strings say when they were written, and when each was.
+// readHarness is an engine whose values encode their write number, with the progress of the writes to each key.
 type readHarness struct {
 	e     *Engine
 	keys  []Key
-	begun []atomic.Uint32 // the number of the last change that has begun: an odd one sets, an even one deletes
-	done  []atomic.Uint32 // and has ended
-	whole sync.RWMutex    // of whoever changes all keys
+	begun []atomic.Uint32 // number of the last write started; odd writes set, even writes delete
+	done  []atomic.Uint32 // number of the last write completed
+	whole sync.RWMutex    // held exclusively while changing all keys
 	stop  atomic.Bool
 }
 
@@ -36,14 +36,15 @@ func newReadHarness(t testing.TB, keys int) *readHarness {
 	return g
 }
 
-// value is the number n for key i, again and again.
+// versionedValue returns the value of write n to key i: i and n, repeated a varying number of times.
 func versionedValue(i int, n uint32) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, uint32(i))
 	b = binary.LittleEndian.AppendUint32(b, n)
 	return slices.Repeat(b, 1+int(n>>1)*7%120)
 }
 
-// numberOf is the number of a value of key i. ok is false if no such value was ever written.
+// numberOf returns the write number encoded in a value of key i. It reports false if the value is not one that a
+// write produces.
 func numberOf(i int, value string) (n uint32, ok bool) {
 	if len(value) < 8 {
 		return 0, false
@@ -52,7 +53,7 @@ func numberOf(i int, value string) (n uint32, ok bool) {
 	return n, value == string(versionedValue(i, n))
 }
 
-// write changes one key.
+// write performs the next write to key i.
 func (g *readHarness) write(i int) {
 	g.whole.RLock()
 	defer g.whole.RUnlock()
@@ -72,7 +73,8 @@ func (g *readHarness) put(tx *Tx, k Key, i int, n uint32) {
 	}
 }
 
-// look reads a key at a glance. right is false if that could not have been there.
+// look reads key i optimistically. certain reports whether the read returned a result, and right whether that
+// result is consistent with the writes. If believe is set, a failed validation is ignored.
 func (g *readHarness) look(i int, believe bool) (certain, right bool) {
 	ctx := context.Background()
 	first := g.done[i].Load()
@@ -92,10 +94,10 @@ func (g *readHarness) look(i int, believe bool) (certain, right bool) {
 	return true, ok && first <= n && n <= last
 }
 
-// disturb do what moves strings, and what reads them all.
+// disturb performs a random operation that moves strings in memory or reads all of them.
 func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 	switch e := g.e; r.IntN(8) {
-	case 0: // many come and go
+	case 0: // add and delete many keys
 		for range 2 {
 			for i := range 2000 {
 				k := KeyOf(fmt.Appendf(nil, "more %d", i))
@@ -108,7 +110,7 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 				tx.Commit()
 			}
 		}
-	case 1: // all go
+	case 1: // flush the database
 		g.whole.Lock()
 		defer g.whole.Unlock()
 		for i := range g.keys {
@@ -121,7 +123,7 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 		for i := range g.keys {
 			g.done[i].Store(g.begun[i].Load())
 		}
-	case 2: // another database with the same content takes their place
+	case 2: // swap in another database with the same contents
 		g.whole.Lock()
 		defer g.whole.Unlock()
 		tx := e.Begin(nil, true, false)
@@ -136,7 +138,7 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 		d, err := e.Digest(context.Background())
 		require.NoError(t, err)
 		require.NotEmpty(t, d)
-	case 5: // a transaction that is undone
+	case 5: // roll back a transaction
 		i := r.IntN(len(g.keys))
 		tx := e.Begin([]Key{g.keys[i]}, false, true)
 		_ = tx.PutString(g.keys[i], []byte("never"), 0)
@@ -146,8 +148,8 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 	}
 }
 
-// run lets readers glance beside writers until one finds what cannot have been there, or for
-// a time.
+// run runs optimistic readers against writers until a reader sees an impossible value or d has elapsed. It returns
+// the affected key, if any, and the number of successful reads.
 func (g *readHarness) run(t testing.TB, d time.Duration, believe bool) (wrong string, looks int64) {
 	var all sync.WaitGroup
 	var certain atomic.Int64
@@ -186,8 +188,8 @@ func (g *readHarness) run(t testing.TB, d time.Duration, believe bool) (wrong st
 	return wrong, certain.Load()
 }
 
-// TestOptimisticReadsAreConsistent holds every value that is read without a lock, beside writers and all that moves strings, to
-// what can have been there. Whoever does not look at the version again finds another.
+// TestOptimisticReadsAreConsistent checks every value read without a lock while writers run and strings move in
+// memory. As a control, it checks that ignoring Validate does yield a wrong value.
 func TestOptimisticReadsAreConsistent(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
@@ -205,7 +207,7 @@ func TestOptimisticReadsAreConsistent(t *testing.T) {
 	require.NotEmpty(t, wrong, "the test finds nothing")
 }
 
-// TestOptimisticReadsDuringClose: what is read while the engine is closed was there.
+// TestOptimisticReadsDuringClose checks that reads concurrent with Close return only values that were stored.
 func TestOptimisticReadsDuringClose(t *testing.T) {
 	for range 20 {
 		g := newReadHarness(t, 200)
@@ -228,7 +230,7 @@ func TestOptimisticReadsDuringClose(t *testing.T) {
 	}
 }
 
-// TestReadOptimisticResults tells where a glance finds a short string, and where the lock is needed.
+// TestReadOptimisticResults checks when ReadOptimistic returns a value and when it returns NeedsLock.
 func TestReadOptimisticResults(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")
@@ -267,7 +269,7 @@ func TestReadOptimisticResults(t *testing.T) {
 		require.Equal(t, x.value, value)
 	}
 
-	c.now = c.now.Add(501 * time.Millisecond) // and no timer has rung yet
+	c.now = c.now.Add(501 * time.Millisecond) // without firing timers
 	_, seen := look(timed)
 	require.Equal(t, NeedsLock, seen, "who finds that it has expired deletes it")
 
@@ -289,7 +291,7 @@ func TestReadOptimisticResults(t *testing.T) {
 	require.Equal(t, NeedsLock, seen)
 }
 
-// slowDisk is a journal that notes what is to be settled.
+// slowDisk is a journal that records the commit points passed to AwaitCommit.
 type slowDisk struct {
 	Journal
 	settled []CommitPoint
@@ -300,8 +302,8 @@ func (d *slowDisk) AwaitCommit(_ context.Context, m CommitPoint) error {
 	return nil
 }
 
-// TestOptimisticReadsAwaitCommit holds a read to wait for the last change of short strings in its stripe, if there is a
-// journal, and to be counted once.
+// TestOptimisticReadsAwaitCommit checks that, with a journal attached, a read waits for the last write to a short
+// string in its stripe. It also checks that each read is counted once.
 func TestOptimisticReadsAwaitCommit(t *testing.T) {
 	if !optimisticReads {
 		t.Skip("this build takes the lock")

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestStringFastPathsMatchMutators holds an engine whose strings are changed without a Tx,
-// where that is possible, to one whose are not.
+// TestStringFastPathsMatchMutators compares an engine that writes strings through the fast path, where possible,
+// with one that always uses a Tx.
 func TestStringFastPathsMatchMutators(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
@@ -72,7 +72,7 @@ func TestStringFastPathsMatchMutators(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, a, b)
 	checkAccounts(t, quick)
-	if !invariants.Enabled { // which lets readers in together, and so always takes a Tx
+	if !invariants.Enabled { // that build always uses a Tx
 		require.Greater(t, quickly, testenv.Short(10_000, 2000))
 	}
 }
@@ -88,7 +88,7 @@ func read(t testing.TB, e *Engine, k Key) string {
 	return string(ent.Bytes())
 }
 
-// TestFastPathDisabledByObservers tells what needs a Tx, which tells of it.
+// TestFastPathDisabledByObservers covers each observer and restriction that forces writes to use a Tx.
 func TestFastPathDisabledByObservers(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
@@ -157,8 +157,8 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 	}
 }
 
-// TestCollectionFastPathsMatchMutators holds hashes that are changed without a Tx, where that is
-// possible, to those that are not.
+// TestCollectionFastPathsMatchMutators compares an engine that writes hashes through the fast path, where possible,
+// with one that always uses a Tx.
 func TestCollectionFastPathsMatchMutators(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
@@ -209,7 +209,6 @@ func TestCollectionFastPathsMatchMutators(t *testing.T) {
 	}
 }
 
-// TestDeleteFastReleasesMemory: what is deleted without a transaction leaves no table of its size behind.
 func TestDeleteFastReleasesMemory(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
@@ -236,7 +235,8 @@ func TestDeleteFastReleasesMemory(t *testing.T) {
 	require.Less(t, e.stripes[0].spaces[0].keys.heap.Reserved(), full/100)
 }
 
-// TestEditBytesFast tells which strings are written over without a Tx, and that those who glance learn of it.
+// TestEditBytesFast checks which strings can be edited without a Tx, and that such an edit invalidates optimistic
+// reads.
 func TestEditBytesFast(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
@@ -262,8 +262,7 @@ func TestEditBytesFast(t *testing.T) {
 	}
 }
 
-// TestSetManyFast holds an engine whose strings are put without a Tx, several at a time, to one whose
-// are not.
+// TestSetManyFast compares an engine that uses SetManyFast, where possible, with one that always uses a Tx.
 func TestSetManyFast(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{Stripes: 8}), newEngine(t, Options{Stripes: 8})

@@ -8,10 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkGrowthHolds tells for how long a stripe is held by those who add keys to a table
-// that grows to 5 million, and fields to one hash that grows to a million. The processor is
-// taken from some of them in the middle, so the longest is told beside the one that a
-// hundred thousandth takes longer than.
+// BenchmarkGrowthHolds measures stripe lock hold times while the keyspace grows to 5 million keys and while a hash
+// grows to a million fields. Preemption inflates the maximum, so it also reports the 99.999th percentile.
 func BenchmarkGrowthHolds(b *testing.B) {
 	const keys, fields = 5 * benchKeys, benchKeys
 	b.Run("keys", func(b *testing.B) {
@@ -33,7 +31,8 @@ func BenchmarkGrowthHolds(b *testing.B) {
 	})
 }
 
-// reportHolds lets put run so often, each time in a transaction of its own.
+// reportHolds runs put n times, each in its own transaction, and reports the 99.999th percentile and the maximum of
+// its duration.
 func reportHolds(b *testing.B, e *Engine, n int, of func(i int) Key, put func(tx *Tx, k Key, i int) error) {
 	all := make([]time.Duration, n)
 	for i := range n {

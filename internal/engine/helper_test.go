@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeClock stands still until a test moves it. It counts its timers.
+// fakeClock is a clock that advances only when a test moves it. It counts the timers that have fired.
 type fakeClock struct {
 	mu     sync.Mutex
 	now    time.Time
@@ -55,8 +55,7 @@ func (t *fakeTimer) Stop() bool {
 	return len(t.clock.timers) < n
 }
 
-// advance moves the time on and makes the calls that fall due, one after another,
-// each at its own time.
+// advance moves the clock forward by d. It runs the timers that become due in order, each at its scheduled time.
 func (c *fakeClock) advance(d time.Duration) {
 	end := c.Now().Add(d)
 	for t := c.next(end); t != nil; t = c.next(end) {
@@ -72,7 +71,8 @@ func (c *fakeClock) advance(d time.Duration) {
 	c.now = end
 }
 
-// next takes the first timer that rings until the given time.
+// next removes and returns the earliest timer due by end and sets the clock to its time. It returns nil if there is
+// none.
 func (c *fakeClock) next(end time.Time) *fakeTimer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +122,7 @@ func change(t testing.TB, e *Engine, f func(tx *Tx) error) {
 	}
 }
 
-// put makes strings that never expire.
+// put sets each named key to a string without a TTL.
 func put(t testing.TB, e *Engine, names ...string) {
 	t.Helper()
 	for _, n := range names {
@@ -138,7 +138,7 @@ func putUntil(t testing.TB, e *Engine, name string, deadline int64) {
 	require.NoError(t, err)
 }
 
-// exists looks without a trace.
+// exists reports whether k exists, without counting an access.
 func exists(t testing.TB, e *Engine, k Key) bool {
 	t.Helper()
 	tx := e.BeginKey(k)
@@ -148,7 +148,7 @@ func exists(t testing.TB, e *Engine, k Key) bool {
 	return ent != nil
 }
 
-// recorder collects records.
+// recorder collects journal records.
 type recorder struct {
 	mu      sync.Mutex
 	records []Record
@@ -173,8 +173,7 @@ func (l *recorder) replay(t testing.TB, o Options) *Engine {
 	return e
 }
 
-// checkAccounts holds the counters that are kept to what a walk over everything
-// finds.
+// checkAccounts compares the engine's memory and key counters with a full recount.
 func checkAccounts(t testing.TB, e *Engine) {
 	t.Helper()
 	counted, accounted := e.Recount()
@@ -219,7 +218,7 @@ func checkSpace(t testing.TB, sp *space) {
 	}
 }
 
-// zput gives one member a score.
+// zput sets the score of member in the sorted set at k.
 func zput(tx *Tx, k Key, member []byte, score float64) error {
 	return tx.ZSetPut(k, once(member, score))
 }
@@ -233,7 +232,7 @@ func once(member []byte, score float64) func(*zset.ZSet) ([]byte, float64, bool)
 	}
 }
 
-// attach makes the tape hear of what follows the transaction.
+// attach makes log receive the records of the transactions after tx.
 func attach(tx *Tx, log *recorder) {
 	tx.Attach(tx.eng.Tap(log.sink))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// putIn puts a key into the index: packed, or with a value that is boxed.
+// putIn adds a string key to x, as a packed entry if it fits and otherwise as an object.
 func putIn(x *index, name []byte, hash uint64, value []byte) {
 	if canPack(name, len(value)) {
 		_, e := x.add(hash, packedSpec{key: name, n: len(value)})
@@ -23,7 +23,7 @@ func putIn(x *index, name []byte, hash uint64, value []byte) {
 	x.addObject(newLongString(Key{B: name, Hash: hash}, packedSpec{}, value, false))
 }
 
-// takeFrom takes a key out and reports whether it was there.
+// takeFrom removes a key from x and reports whether it existed.
 func takeFrom(x *index, name []byte, hash uint64) bool {
 	at, e := x.find(name, hash)
 	if e != nil {
@@ -32,8 +32,8 @@ func takeFrom(x *index, name []byte, hash uint64) bool {
 	return e != nil
 }
 
-// runIndex runs a program on an index and on Go's map. Short hashes make most keys
-// neighbours, so that taking one out moves others.
+// runIndex runs a program on an index and on a Go map. With a weak hash function most keys are neighbors, so
+// removing one moves others.
 func runIndex(t *testing.T, program []byte, hash func([]byte) uint64) {
 	var x index
 	twin := map[string]string{}
@@ -69,7 +69,7 @@ func TestIndexMatchesMap(t *testing.T) {
 	}
 }
 
-// scanned is an index for the scan test.
+// scanned adapts an index to dstest.Scanner.
 type scanned struct{ index }
 
 func (s *scanned) Add(name []byte) {
@@ -104,8 +104,8 @@ func TestIndexPicksAreUniform(t *testing.T) {
 	dstest.Uniform(t, counts, 100)
 }
 
-// TestDeleteCompactsHeap deletes most of many keys: what is left moves together, found
-// under its name and by its deadline, and the heap follows.
+// TestDeleteCompactsHeap deletes most keys and checks that the heap shrinks and that the remaining keys keep their
+// values and TTLs.
 func TestDeleteCompactsHeap(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const n = 100_000
@@ -136,8 +136,8 @@ func TestDeleteCompactsHeap(t *testing.T) {
 	}
 }
 
-// TestMemoryPerKey holds what a key takes of Go's heap, and what it is accounted for, to
-// what the table's segments and blocks promise at any size.
+// TestMemoryPerKey bounds the Go heap used per key as the table grows, and checks that the accounted memory is
+// close to it.
 func TestMemoryPerKey(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	for _, c := range []struct {
@@ -167,8 +167,7 @@ func TestMemoryPerKey(t *testing.T) {
 	}
 }
 
-// TestStringsThatGrowAndShrink takes one string through every way to be kept, and back
-// by rollback.
+// TestStringsThatGrowAndShrink takes a string through every representation, and back by rollback.
 func TestStringsThatGrowAndShrink(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, long := key("k"), key("%s", bytes.Repeat([]byte("k"), 300))

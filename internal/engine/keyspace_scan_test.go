@@ -26,8 +26,8 @@ func TestRandomEntryIsUniform(t *testing.T) {
 	dstest.Uniform(t, counts, n)
 }
 
-// TestScanGuarantee scans while keys come and go and stripes grow and shrink: what
-// stays is returned, and nothing that was never there.
+// TestScanGuarantee checks that a scan returns every key that exists throughout, while other keys are added and
+// deleted and the tables resize.
 func TestScanGuarantee(t *testing.T) {
 	for seed := range uint64(6) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -54,7 +54,8 @@ func TestScanGuarantee(t *testing.T) {
 	}
 }
 
-// resize adds or removes passing keys, at most the given number.
+// resize adds or deletes up to limit temporary keys to move their number from size toward goal. It returns the new
+// number.
 func resize(t testing.TB, e *Engine, size, goal, limit int) int {
 	change(t, e, func(tx *Tx) (err error) {
 		for ; limit > 0 && size != goal && err == nil; limit-- {
@@ -87,8 +88,7 @@ func TestScanHidesExpiredKeys(t *testing.T) {
 
 func every([]byte) bool { return true }
 
-// TestScanDeletesExpiredKeys: of the keys that it looks at, not of those that a pattern
-// leaves out.
+// TestScanDeletesExpiredKeys checks that Scan deletes the expired keys that match its filter, and no others.
 func TestScanDeletesExpiredKeys(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock, Stripes: 1})

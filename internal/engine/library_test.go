@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// putLibraries keeps libraries, each with its name as its source.
+// putLibraries stores a library for each name, with a source derived from the name.
 func putLibraries(t testing.TB, e *Engine, names ...string) {
 	change(t, e, func(tx *Tx) error {
 		for _, n := range names {
@@ -25,8 +25,8 @@ func libraries(e *Engine) (names []string) {
 	return names
 }
 
-// TestLibrariesCopiedWithKeys: into snapshots, forks and engines that take a content over. They stay
-// when databases are emptied.
+// TestLibrariesCopiedWithKeys checks that snapshots, forks and SwapData carry libraries, and that FlushDB keeps
+// them.
 func TestLibrariesCopiedWithKeys(t *testing.T) {
 	e := newEngine(t, Options{})
 	putLibraries(t, e, "b", "c", "a")
@@ -49,7 +49,7 @@ func TestLibrariesCopiedWithKeys(t *testing.T) {
 	require.Equal(t, all, libraries(other))
 }
 
-// TestMergeLibraries takes over those of another engine, or keeps what is there.
+// TestMergeLibraries checks that Merge replaces or keeps an existing library, as requested.
 func TestMergeLibraries(t *testing.T) {
 	for keep, want := range map[bool]string{false: "a: source of a", true: "a: old"} {
 		e := newEngine(t, Options{})
@@ -62,7 +62,8 @@ func TestMergeLibraries(t *testing.T) {
 	}
 }
 
-// TestLibrariesAreImmutable: who has made something of a list sees by the pointers what is new.
+// TestLibrariesAreImmutable checks that a library list never changes in place, so that callers can detect changes
+// by comparing pointers.
 func TestLibrariesAreImmutable(t *testing.T) {
 	e := newEngine(t, Options{})
 	require.True(t, e.Libraries().Same(nil))

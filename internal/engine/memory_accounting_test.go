@@ -17,7 +17,7 @@ import (
 // farFuture is an expiration time that no test reaches.
 const farFuture = 1 << 42
 
-// padded returns the decimal digits of i after as many letters as make at least size bytes.
+// padded returns the decimal digits of i, left-padded with 'x' to at least size bytes.
 func padded(i, size int) []byte {
 	digits := strconv.Itoa(i)
 	b := make([]byte, max(size-len(digits), 0), max(size, len(digits)))
@@ -27,7 +27,7 @@ func padded(i, size int) []byte {
 	return append(b, digits...)
 }
 
-// valueType adds element i to the value of a key, or removes it.
+// valueType holds the functions that add element i to, and remove it from, a value of one type.
 type valueType struct {
 	name        string
 	add, remove func(tx *Tx, k Key, i, size int) error
@@ -69,7 +69,7 @@ func collectionTypes() []valueType {
 	}
 }
 
-// keyTypes are values of one element.
+// keyTypes returns value types that have one element per key.
 func keyTypes() []valueType {
 	deleteKey := func(tx *Tx, k Key, _, _ int) error { return errOf(tx.Delete(k)) }
 	putHash := func(tx *Tx, k Key, _, size int) error { return errOf(tx.HashPut(k, []byte("f"), padded(0, size))) }
@@ -86,8 +86,8 @@ func keyTypes() []valueType {
 	}
 }
 
-// heapMeter measures the live heap of an engine. The engine has few stripes, so that a megabyte
-// fills them as a much larger store fills the default number.
+// heapMeter measures the live heap of an engine. The engine has few stripes, so that a megabyte fills them as a
+// much larger store fills the default number.
 type heapMeter struct {
 	t     *testing.T
 	e     *Engine
@@ -187,7 +187,7 @@ func TestAccountingOfKeys(t *testing.T) {
 	}
 }
 
-// One commit frees most of the keys, and no write follows that could compact the rest.
+// TestAccountingAfterLargeDelete frees most keys in one commit, with no later write that could compact the rest.
 func TestAccountingAfterLargeDelete(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const keys = 40_000

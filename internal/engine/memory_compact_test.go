@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// Keys are written and deleted in waves, so that heaps and box slots are compacted many times.
-// Lock-free reads run throughout, and a cut is read during some waves.
+// TestCompactionKeepsKeys writes and deletes keys in waves, so that heaps and object slots are compacted many
+// times. Lock-free reads run throughout, and a snapshot is read during some waves.
 func TestCompactionKeepsKeys(t *testing.T) {
 	const keys = 2000
 	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
@@ -64,12 +64,12 @@ func TestCompactionKeepsKeys(t *testing.T) {
 		}
 	}
 	for range testenv.Short(8, 1) {
-		wave(100, 700+r.IntN(400)) // mostly boxes
+		wave(100, 700+r.IntN(400)) // mostly objects
 		before := e.dumpAll()
 		cut, err := e.TrySnapshot()
 		require.NoError(t, err)
 		parts, read = cut.parts, new(content)
-		wave(20, 10) // only deletes while the cut is read, which must find the other keys in their places
+		wave(20, 10) // only deletes while the snapshot is read; the other keys must not move
 		for len(parts) > 0 {
 			readSome()
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// heapOf is how many bytes of heap are in use after f that were not before.
+// heapOf returns the growth of the live heap, in bytes, caused by f.
 func heapOf(f func()) int64 {
 	before := heapInUse()
 	f()

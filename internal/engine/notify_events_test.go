@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// eventLog collects events as words.
+// eventLog collects events as "key:name" strings.
 type eventLog struct{ words []string }
 
 func (l *eventLog) record(list []Event) {
@@ -25,7 +25,7 @@ func (l *eventLog) record(list []Event) {
 	}
 }
 
-// since is what was heard since the last call.
+// since returns the events received since the last call.
 func (l *eventLog) since() string {
 	s := strings.Join(l.words, " ")
 	l.words = nil
@@ -40,8 +40,8 @@ func listenTo(t testing.TB, e *Engine) *eventLog {
 	return l
 }
 
-// TestListenWaitsForRunningTransactions: what began before anybody listened tells
-// nothing, so Listen returns when it is over.
+// TestListenWaitsForRunningTransactions checks that Listen returns only after earlier transactions, which emit no
+// events, have ended.
 func TestListenWaitsForRunningTransactions(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	for i := range 50 {
@@ -66,8 +66,8 @@ func TestListenWaitsForRunningTransactions(t *testing.T) {
 	}
 }
 
-// TestReplicaEmitsDefaultEvents: where a record is applied nobody knows which command it
-// comes from; each effect is told of as the command that it is written as.
+// TestReplicaEmitsDefaultEvents checks that a replica, which does not know the originating command, emits the
+// default event of each effect.
 func TestReplicaEmitsDefaultEvents(t *testing.T) {
 	clock := newFakeClock()
 	log := new(recorder)
@@ -99,14 +99,14 @@ func TestReplicaEmitsDefaultEvents(t *testing.T) {
 	require.Equal(t, "set:del", l.since())
 }
 
-// TestEveryEffectHasAnEvent but those on databases.
+// TestEveryEffectHasAnEvent checks that every effect has a default event, apart from the listed exceptions.
 func TestEveryEffectHasAnEvent(t *testing.T) {
 	for op := range effect.Op(math.MaxUint8) {
 		switch op {
 		case effect.FlushDB, effect.SwapDB, effect.Rename, effect.Library, effect.Bookmark:
 			continue
 		case effect.StreamGroup, effect.StreamConsumer, effect.StreamDeliver, effect.StreamAcknowledge, effect.StreamGive:
-			continue // commands say what has happened, or Redis says nothing
+			continue // the command names the event, or Redis emits none
 		}
 		if operationOf(op) == nil {
 			continue
@@ -118,8 +118,8 @@ func TestEveryEffectHasAnEvent(t *testing.T) {
 	}
 }
 
-// TestFailedWaiterAttemptCommitsExpiry: what expired on the way is deleted, told of and
-// written down although the attempt finds nothing.
+// TestFailedWaiterAttemptCommitsExpiry checks that a key that expires during a waiter's attempt is deleted,
+// notified and journaled, although the attempt finds nothing.
 func TestFailedWaiterAttemptCommitsExpiry(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Databases: 2, Clock: clock})
@@ -149,7 +149,8 @@ func TestFailedWaiterAttemptCommitsExpiry(t *testing.T) {
 	require.Zero(t, log.replay(t, Options{Databases: 2, Replica: true}).Len(0))
 }
 
-// TestFieldExpiryEmitsNoNewEvent, whatever the last mutator looked for.
+// TestFieldExpiryEmitsNoNewEvent checks that field expiry emits no "new" event, even after a mutator looked up a
+// missing key.
 func TestFieldExpiryEmitsNoNewEvent(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Stripes: 1, Clock: clock})
@@ -167,7 +168,7 @@ func TestFieldExpiryEmitsNoNewEvent(t *testing.T) {
 	require.Equal(t, "h:hexpired", l.since())
 }
 
-// TestNoEventsWithoutListeners: then nothing is kept.
+// TestNoEventsWithoutListeners checks that writes neither collect events nor allocate when there is no listener.
 func TestNoEventsWithoutListeners(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	put(t, e, "a", "b")
@@ -184,7 +185,7 @@ func TestNoEventsWithoutListeners(t *testing.T) {
 	}))
 }
 
-// BenchmarkSetExisting is what a write pays for events.
+// BenchmarkSetExisting measures the cost of events for a write.
 func BenchmarkSetExisting(b *testing.B) {
 	for _, c := range []struct {
 		name string

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/ds/stream"
 )
 
-// testTracker is a tracker that keeps what it is told.
+// testTracker is a Tracker that records its invalidation messages.
 type testTracker struct {
 	Tracker
 	mu   sync.Mutex
@@ -38,7 +38,7 @@ func listen(t testing.TB, e *Engine, mode TrackMode) *testTracker {
 	return x
 }
 
-// drain returns the messages since the last call.
+// drain returns the messages received since the last call.
 func (x *testTracker) drain() []string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -47,7 +47,7 @@ func (x *testTracker) drain() []string {
 	return told
 }
 
-// read remembers keys, as a reading command does.
+// read tracks keys, as a read command does.
 func (x *testTracker) read(e *Engine, keys ...Key) {
 	tx := e.Begin(keys, false, false)
 	tx.TrackKeys(&x.Tracker, keys)
@@ -60,7 +60,7 @@ func trackStats(e *Engine) TrackStats {
 	return tx.TrackStats()
 }
 
-// checkTracked holds the counters to what is there.
+// checkTracked compares the tracking counters with a recount.
 func checkTracked(t testing.TB, e *Engine) {
 	t.Helper()
 	tx := e.Begin(nil, true, false)
@@ -80,7 +80,7 @@ func checkTracked(t testing.TB, e *Engine) {
 	require.Equal(t, items, st.Items)
 }
 
-// values are the keys' values in both databases, by name.
+// values returns the formatted values of the keys in databases 0 and 1, by key name.
 func values(e *Engine) map[string]string {
 	tx := e.beginAll(false)
 	defer tx.Commit()
@@ -97,7 +97,8 @@ func values(e *Engine) map[string]string {
 	return all
 }
 
-// formatTracked is an entry as those see it who are told of its changes: of a stream what was added to it.
+// formatTracked formats the state of e whose changes must invalidate trackers. For a stream, that is only its
+// entries and TTL.
 func formatTracked(e *Entry, db int) string {
 	if e.Kind() != Stream {
 		return e.dump(db)
@@ -111,9 +112,9 @@ func formatTracked(e *Entry, db int) string {
 	return text
 }
 
-// TestTrackersMissNoChange makes random changes through every mutator. Whoever has
-// read a key is told when it is another, whoever listens to a prefix of every
-// change, and what is rolled back has not been.
+// TestTrackersMissNoChange makes random changes through every mutator. It checks that a tracker is notified when a
+// key it read changes, that a broadcast tracker is notified of every change under its prefix, and that a rollback
+// notifies neither.
 func TestTrackersMissNoChange(t *testing.T) {
 	clock := newFakeClock()
 	r := rand.New(rand.NewPCG(7, 7))
@@ -187,8 +188,7 @@ func TestTrackersNotifiedOfEvictionAndExpiry(t *testing.T) {
 	require.Equal(t, left, trackStats(e).Keys)
 }
 
-// TestNoLoopWithWaiters: what a waiter takes is its own change, what it was
-// brought is not.
+// TestNoLoopWithWaiters checks that a waiter's pop counts as its own change, but the push that served it does not.
 func TestNoLoopWithWaiters(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("list")
@@ -213,8 +213,8 @@ func TestNoLoopWithWaiters(t *testing.T) {
 	require.Equal(t, []string{"list"}, cast.drain(), "somebody else changed it too")
 }
 
-// TestWaiterPopNotifiesPusher: what a waiter takes that tracks nothing is no change of
-// whoever brought it.
+// TestWaiterPopNotifiesPusher checks that a pop by a waiter without a tracker is not attributed to the client that
+// pushed.
 func TestWaiterPopNotifiesPusher(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("list")
@@ -236,7 +236,6 @@ func TestWaiterPopNotifiesPusher(t *testing.T) {
 	require.Equal(t, []string{"list"}, pusher.drain())
 }
 
-// TestRestartKeepsTracker: a transaction that begins again works for the same one.
 func TestRestartKeepsTracker(t *testing.T) {
 	e := newEngine(t, Options{})
 	x := listen(t, e, TrackMode{NoLoop: true})
@@ -304,7 +303,6 @@ func TestTrimTracked(t *testing.T) {
 	checkTracked(t, e)
 }
 
-// TestRemovedTrackersDoNotLeak leave nothing behind, however many come and go.
 func TestRemovedTrackersDoNotLeak(t *testing.T) {
 	e := newEngine(t, Options{})
 	stays := listen(t, e, TrackMode{})
@@ -329,8 +327,8 @@ func TestRemovedTrackersDoNotLeak(t *testing.T) {
 	}
 }
 
-// TestTrackerModes: one that is off hears nothing, what was remembered for it
-// stays, and one that broadcasts does not hear of it.
+// TestTrackerModes checks that a disabled tracker receives nothing, that tracked keys survive mode changes, and
+// that a broadcast tracker is not notified about them.
 func TestTrackerModes(t *testing.T) {
 	e := newEngine(t, Options{})
 	x := listen(t, e, TrackMode{})

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// parkMove makes a waiter that moves an element from one list to another.
+// parkMove parks and returns a waiter that moves an element from src to dst.
 func parkMove(e *Engine, src, dst Key) *Waiter {
 	w := &Waiter{Keys: []Key{src}, ExtraKeys: []Key{dst}, Kind: List, Try: func(tx *Tx) error {
 		popped, err := tx.ListPop(src, false, 1)
@@ -21,7 +21,8 @@ func parkMove(e *Engine, src, dst Key) *Waiter {
 	return w
 }
 
-// pushOne pushes an element in a transaction that begins with the key's stripe, and returns the stripes it took.
+// pushOne pushes an element to k in a transaction that starts with the key's stripe, and returns the stripes it
+// locked.
 func pushOne(t *testing.T, e *Engine, k Key) (held []*stripe) {
 	tx := e.BeginKey(k)
 	_, err := tx.ListPush(k, true, []byte("v"))
@@ -42,8 +43,8 @@ func served(w *Waiter) bool {
 	}
 }
 
-// TestWaitQueues parks, cancels and serves waiters in queues of every length. Each moves an element to a list for
-// which another waiter waits. A writer must hold the stripes of both, and no others.
+// TestWaitQueues parks, cancels and serves waiters in queues of varying length. Each waiter moves an element to a
+// list on which another waiter blocks. A writer must lock the stripes of both, and no others.
 func TestWaitQueues(t *testing.T) {
 	type pair struct{ mover, taker *Waiter }
 	r, e, k := rand.New(rand.NewPCG(1, 2)), newEngine(t, Options{}), key("queue")

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// park makes a waiter for any element of a list.
+// park parks and returns a waiter that pops from the first of keys that exists.
 func park(e *Engine, keys ...Key) *Waiter {
 	w := &Waiter{Keys: keys, Kind: List, Try: func(tx *Tx) error {
 		for _, k := range keys {
@@ -22,7 +22,7 @@ func park(e *Engine, keys ...Key) *Waiter {
 	return w
 }
 
-// TestCancelAfterServing: who was served stays served, whatever comes after.
+// TestCancelAfterServing checks that Cancel reports false for a waiter that was already served or canceled.
 func TestCancelAfterServing(t *testing.T) {
 	e := newEngine(t, Options{})
 	a, b := key("a"), key("b")
@@ -40,8 +40,8 @@ func TestCancelAfterServing(t *testing.T) {
 	}
 }
 
-// TestServingNeedsNoOtherKeys: who is served looks at another of his keys first, for which
-// somebody waits whose own key cannot be had at the moment.
+// TestServingNeedsNoOtherKeys serves a waiter that first tries another of its keys. A second waiter on that key
+// also waits on a key that is currently locked, which must not block serving.
 func TestServingNeedsNoOtherKeys(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	owned, empty, filled := keyIn(e, 0), keyIn(e, 1), keyIn(e, 2)
@@ -67,8 +67,8 @@ func TestServingNeedsNoOtherKeys(t *testing.T) {
 	require.True(t, e.Cancel(other))
 }
 
-// TestWaitersOfOneTransaction: a transaction that brings several keys something
-// serves the waiters of each, after it, and each is a record of its own.
+// TestWaitersOfOneTransaction checks that a transaction that fills several keys then serves the waiters of each, in
+// separate journal records.
 func TestWaitersOfOneTransaction(t *testing.T) {
 	e, log := newEngine(t, Options{}), new(recorder)
 	e.Attach(e.Tap(log.sink))
@@ -89,7 +89,6 @@ func TestWaitersOfOneTransaction(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// TestRollbackWakesNoWaiter: what was undone wakes no waiter.
 func TestRollbackWakesNoWaiter(t *testing.T) {
 	e := newEngine(t, Options{})
 	w := park(e, key("a"))
@@ -100,8 +99,8 @@ func TestRollbackWakesNoWaiter(t *testing.T) {
 	require.True(t, e.Cancel(w))
 }
 
-// TestWaitersServedAtCurrentTime: a transaction's time stands still, but not that of those whom
-// it serves.
+// TestWaitersServedAtCurrentTime checks that waiters see the current time, not the fixed time of the transaction
+// that serves them.
 func TestWaitersServedAtCurrentTime(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stale is what EXEC asks.
+// stale reports whether EXEC would abort because of w.
 func stale(t testing.TB, e *Engine, w *Watch) bool {
 	t.Helper()
 	tx := e.Begin(w.Keys(), false, true)
@@ -69,7 +69,6 @@ func TestWatchOfFlushedMissingKeys(t *testing.T) {
 	require.True(t, stale(t, e, &w), "it is there now")
 }
 
-// TestRollbackDoesNotDirtyWatch: what was undone has not happened to a watch either.
 func TestRollbackDoesNotDirtyWatch(t *testing.T) {
 	e := newEngine(t, Options{})
 	var w Watch

@@ -12,7 +12,8 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// sample is an engine with a key of every kind, whose records log has.
+// sample returns an engine with a string, a list, a set, a sorted set and a hash. If log is not nil, it receives
+// the records.
 func sample(t testing.TB, log *recorder) *Engine {
 	e := newEngine(t, Options{Databases: 2, Stripes: 2, Clock: newFakeClock()})
 	if log != nil {
@@ -33,8 +34,7 @@ func float(f float64) int64 { return int64(math.Float64bits(f)) }
 
 func be(n int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(n))) }
 
-// TestApplyRejectsInvalidEffects has effects that cannot be: each is refused, and with it the
-// good effect before it.
+// TestApplyRejectsInvalidEffects also checks that a valid effect earlier in the same record is rolled back.
 func TestApplyRejectsInvalidEffects(t *testing.T) {
 	e := sample(t, nil)
 	before, position := e.Dump(), e.Position()
@@ -108,8 +108,7 @@ func TestApplyRejectsInvalidEffects(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// FuzzApply applies any bytes: they never panic, and change nothing when they are
-// refused.
+// FuzzApply checks that Apply never panics and changes nothing when it fails.
 func FuzzApply(f *testing.F) {
 	log, r := new(recorder), rand.New(rand.NewPCG(1, 1))
 	e := sample(f, log)
@@ -132,8 +131,7 @@ func FuzzApply(f *testing.F) {
 	})
 }
 
-// tooLargeToFuzz reports whether the effects are allowed but need more memory than a fuzzer
-// should take.
+// tooLargeToFuzz reports whether the effects in b, even if valid, need more memory than a fuzz run should use.
 func tooLargeToFuzz(b []byte) bool {
 	r := effect.NewReader(b)
 	for e, ok := r.Next(); ok; e, ok = r.Next() {

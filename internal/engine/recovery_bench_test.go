@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// newStringEngine is an engine with so many strings of 64 bytes, their keys of 16.
+// newStringEngine returns an engine with n strings of 64 bytes under keys of 16 bytes.
 func newStringEngine(b *testing.B, n int) *Engine {
 	e := newEngine(b, Options{})
 	value := make([]byte, 64)
@@ -24,7 +24,7 @@ func newStringEngine(b *testing.B, n int) *Engine {
 
 const benchKeys = 1_000_000
 
-// BenchmarkExport writes the chunks of a million strings, by one goroutine.
+// BenchmarkExport exports a million strings on one goroutine.
 func BenchmarkExport(b *testing.B) {
 	e := newStringEngine(b, benchKeys)
 	bytes := 0
@@ -43,7 +43,7 @@ func BenchmarkExport(b *testing.B) {
 	b.ReportMetric(float64(bytes)/benchKeys, "bytes/key")
 }
 
-// BenchmarkLoad loads the chunks of a million strings from memory, by two goroutines.
+// BenchmarkLoad loads a million strings from in-memory chunks on two goroutines.
 func BenchmarkLoad(b *testing.B) {
 	e := newStringEngine(b, benchKeys)
 	parts := exported(b, e)

@@ -13,14 +13,13 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// effectOf lays out one effect on the key k of database 0.
+// effectOf encodes one effect on the key "k" in database 0.
 func effectOf(op effect.Op, ints []int64, blobs ...string) []byte {
 	return effect.Append(nil, false, op, 0, []byte("k"), ints, bytesOf(blobs...))
 }
 
 func numbersOf(n ...int64) []int64 { return n }
 
-// TestLoadRejectsMalformedChunks has chunks that no cut has.
 func TestLoadRejectsMalformedChunks(t *testing.T) {
 	build := func(kind Kind, n int64, blobs ...string) []byte {
 		return effectOf(effect.Build, numbersOf(int64(kind), 0, 0, n), blobs...)
@@ -83,7 +82,8 @@ func TestLoadRejectsMalformedChunks(t *testing.T) {
 	}
 }
 
-// TestLoadIgnoresDeclaredStringLength: that it says it will be does not cost memory.
+// TestLoadIgnoresDeclaredStringLength checks that Load allocates for the bytes received, not for the length that a
+// chunk declares.
 func TestLoadIgnoresDeclaredStringLength(t *testing.T) {
 	e := newEngine(t, Options{})
 	r := e.Recover()
@@ -96,7 +96,7 @@ func TestLoadIgnoresDeclaredStringLength(t *testing.T) {
 	require.ErrorIs(t, r.End(nil), ErrMalformed)
 }
 
-// TestLoadAfterReplayFails as the recovery holds the store.
+// TestLoadAfterReplayFails checks that Load fails once Replay has locked the store.
 func TestLoadAfterReplayFails(t *testing.T) {
 	r := newEngine(t, Options{}).Recover()
 	require.NoError(t, r.Replay(Record{Seq: 1, Effects: effectOf(effect.StringPut, numbersOf(0, 0), "v")}))
@@ -104,7 +104,7 @@ func TestLoadAfterReplayFails(t *testing.T) {
 	require.NoError(t, r.End(nil))
 }
 
-// FuzzLoad loads any bytes. They never panic, and what is there is accounted for.
+// FuzzLoad checks that Load never panics and that the data it accepts is accounted for and can be exported again.
 func FuzzLoad(f *testing.F) {
 	s := newScene(&testing.T{}, rand.NewPCG(1, 43))
 	for range 60 {
@@ -134,9 +134,8 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// TestAssembleMatchesIncrementalAdds: a collection that is made of all its elements at once has
-// the encoding of one that has got them one by one, at every threshold, and does not take
-// more memory, for it had room for them from the beginning.
+// TestAssembleMatchesIncrementalAdds checks, at every encoding threshold, that a collection built in one step has
+// the same encoding as one built element by element, and is not significantly larger.
 func TestAssembleMatchesIncrementalAdds(t *testing.T) {
 	lim := DefaultLimits()
 	for _, n := range []int{1, 20, 127, 128, 129, 511, 512, 513} {
@@ -162,7 +161,7 @@ func TestAssembleMatchesIncrementalAdds(t *testing.T) {
 	}
 }
 
-// elementsOf are elements that are all different.
+// elementsOf returns the parts of n distinct elements of the given kind, each long bytes in size.
 func elementsOf(kind Kind, n, long int) (parts [][]byte) {
 	for i := range n {
 		parts = append(parts, fmt.Append(nil, strings.Repeat("x", long-4), fmt.Sprintf("%04d", i)))

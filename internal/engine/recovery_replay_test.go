@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// history runs random transactions, undone ones too, while time passes.
+// history runs random transactions, some of them rolled back, while the clock advances. It returns the engine and
+// its records.
 func history(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
 	clock := newFakeClock()
 	e, log := newEngine(t, Options{Clock: clock, Stripes: 8, Databases: 3}), new(recorder)
@@ -35,7 +36,8 @@ func history(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
 	return e, log
 }
 
-// TestReplayMatchesOriginal with the records of random histories.
+// TestReplayMatchesOriginal replays the records of random histories and compares the result with the engine that
+// wrote them.
 func TestReplayMatchesOriginal(t *testing.T) {
 	for seed := range uint64(testenv.Short(10, 3)) {
 		e, log := history(t, seed, 300)
@@ -56,7 +58,8 @@ func TestReplayMatchesOriginal(t *testing.T) {
 	}
 }
 
-// TestSnapshotPlusLogRestoresState at every position of a history.
+// TestSnapshotPlusLogRestoresState loads snapshots from many positions of a history and replays the later records
+// on each.
 func TestSnapshotPlusLogRestoresState(t *testing.T) {
 	s := newScene(t, rand.NewPCG(1, 62))
 	log := new(recorder)
@@ -98,7 +101,7 @@ func TestSnapshotPlusLogRestoresState(t *testing.T) {
 	s.end()
 }
 
-// TestReplayRejectsInvalidRecords records that cannot be, or not in this place.
+// TestReplayRejectsInvalidRecords covers malformed and out-of-sequence records.
 func TestReplayRejectsInvalidRecords(t *testing.T) {
 	good := effectOf(effect.StringPut, numbersOf(0, 0), "v")
 	for name, recs := range map[string][]Record{
@@ -123,8 +126,8 @@ func TestReplayRejectsInvalidRecords(t *testing.T) {
 	}
 }
 
-// TestReplayIgnoresCurrentTime: they alone say which key's time has come, and when it was
-// used.
+// TestReplayIgnoresCurrentTime checks that keys do not expire during replay and that access times come from the
+// records.
 func TestReplayIgnoresCurrentTime(t *testing.T) {
 	e := newEngine(t, Options{Clock: newFakeClock()})
 	e.Configure(func(c *Config) { c.Policy = AllKeysLFU })
@@ -138,7 +141,7 @@ func TestReplayIgnoresCurrentTime(t *testing.T) {
 	}))
 }
 
-// TestReplayRejectsIncompleteLoad: none comes before the last chunk.
+// TestReplayRejectsIncompleteLoad checks that Replay fails while a key is only partly loaded.
 func TestReplayRejectsIncompleteLoad(t *testing.T) {
 	e := newEngine(t, Options{})
 	r := e.Recover()
@@ -150,7 +153,7 @@ func TestReplayRejectsIncompleteLoad(t *testing.T) {
 	put(t, e, "others may use it")
 }
 
-// TestSetPosition is before transactions of stripes that count, and behind them.
+// TestSetPosition checks that later transactions are numbered from the new position, with and without a journal.
 func TestSetPosition(t *testing.T) {
 	e := newEngine(t, Options{})
 	put(t, e, "a", "b", "c")
@@ -169,7 +172,7 @@ func TestSetPosition(t *testing.T) {
 	c.Close()
 }
 
-// TestReplayAllocatesNothing for records of keys that are there.
+// TestReplayAllocatesNothing checks that replaying a write to an existing key does not allocate.
 func TestReplayAllocatesNothing(t *testing.T) {
 	r := newEngine(t, Options{}).Recover()
 	rec := Record{Clock: 1, Effects: effectOf(effect.StringPut, numbersOf(0, 0), "value")}
@@ -184,7 +187,7 @@ func TestReplayAllocatesNothing(t *testing.T) {
 	require.NoError(t, r.End(nil))
 }
 
-// TestReplayReleasesMemory: what records delete does not stay.
+// TestReplayReleasesMemory checks that the memory of deleted keys is freed before the recovery ends.
 func TestReplayReleasesMemory(t *testing.T) {
 	testenv.Sequential(t)
 	const n = 100_000
@@ -209,7 +212,7 @@ func TestReplayReleasesMemory(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// FuzzReplay replays any bytes. They never panic, and what they do is accounted for.
+// FuzzReplay checks that Replay never panics, keeps the accounting correct, and agrees with Apply.
 func FuzzReplay(f *testing.F) {
 	_, log := history(f, 1, 40)
 	for _, rec := range log.records {

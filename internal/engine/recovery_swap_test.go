@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// loadTemp is a sibling of e with the content of parts, at a position.
+// loadTemp returns a temporary engine for e, loaded from parts and set to position.
 func loadTemp(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine {
 	t.Helper()
 	n := e.NewTemp()
@@ -26,8 +26,7 @@ func loadTemp(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine
 	return n
 }
 
-// TestSwapDataDuringSnapshots gives an engine other content again and again, between
-// transactions and steps of cuts.
+// TestSwapDataDuringSnapshots calls SwapData repeatedly between transactions and snapshot steps.
 func TestSwapDataDuringSnapshots(t *testing.T) {
 	testenv.Sequential(t)
 	whole := 0
@@ -40,12 +39,12 @@ func TestSwapDataDuringSnapshots(t *testing.T) {
 			for range 10 {
 				other.transaction()
 			}
-			if i%4 == 3 { // the engine's own content of a moment ago
+			if i%4 == 3 { // swap in a recent copy of the engine's own data
 				other.e.Close()
 				other.e = s.e.Fork(s.clock)
 			}
 			from := loadTemp(t, s.e, exported(t, other.e), int64(1000*i))
-			if i%2 == 0 { // boxes that cuts have read
+			if i%2 == 0 { // use objects that a snapshot has already read
 				c, err := from.TrySnapshot()
 				require.NoError(t, err)
 				require.NoError(t, c.Visit(t.Context(), new(tally)))
@@ -76,7 +75,7 @@ func TestSwapDataRejectsIncompatibleEngine(t *testing.T) {
 	require.False(t, exists(t, e, key("k")))
 }
 
-// TestSwapDataNotifiesObservers: watches, trackers, and waiters.
+// TestSwapDataNotifiesObservers covers watches, trackers and waiters.
 func TestSwapDataNotifiesObservers(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 4})
 	put(t, e, "both", "before")
@@ -110,7 +109,6 @@ func TestSwapDataNotifiesObservers(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// TestSwappedKeysExpireAndAreEvicted as if it had always been there.
 func TestSwappedKeysExpireAndAreEvicted(t *testing.T) {
 	for _, policy := range []Policy{AllKeysTinyLFU, AllKeysLFU, AllKeysLRU, VolatileTTL} {
 		clock := newFakeClock()
@@ -136,7 +134,8 @@ func TestSwappedKeysExpireAndAreEvicted(t *testing.T) {
 	}
 }
 
-// TestSnapshotAfterSwapData: the numbers of cuts do not meet.
+// TestSnapshotAfterSwapData checks that a snapshot includes objects that a snapshot of the other engine had already
+// read. The snapshot IDs of the two engines must not collide.
 func TestSnapshotAfterSwapData(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 2})
 	from := e.NewTemp()
@@ -149,8 +148,7 @@ func TestSnapshotAfterSwapData(t *testing.T) {
 	require.Equal(t, want, loaded(t, Options{}, exported(t, e)).dumpAll())
 }
 
-// TestSwapDataKeepsFrequencies although the stripes of the other engine have another
-// time.
+// TestSwapDataKeepsFrequencies checks that frequencies survive although the two engines' TinyLFU clocks differ.
 func TestSwapDataKeepsFrequencies(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Configure(func(c *Config) { c.Policy = AllKeysTinyLFU })
@@ -174,8 +172,7 @@ func TestSwapDataKeepsFrequencies(t *testing.T) {
 	require.Equal(t, want, freq(e))
 }
 
-// TestSwapDataIsAtomic: transactions on several keys go on meanwhile, and none
-// sees some keys of before and some of behind.
+// TestSwapDataIsAtomic checks that concurrent multi-key transactions never see a mix of old and new data.
 func TestSwapDataIsAtomic(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	keys := []Key{key("a"), key("b"), key("c"), key("d"), key("e")}

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestApplierReproducesPrimary of its records, while others read, and tells of the same
-// records byte for byte.
+// TestApplierReproducesPrimary applies a primary's records during concurrent reads, and checks that the replica has
+// the same data and journals identical records.
 func TestApplierReproducesPrimary(t *testing.T) {
 	seed := testenv.Seed(t)
 	e, log := newEngine(t, Options{Stripes: 8, Databases: 3}), new(recorder)
@@ -22,7 +22,7 @@ func TestApplierReproducesPrimary(t *testing.T) {
 	for range 5000 {
 		transact(t, e, w)
 	}
-	e.Close() // time changes nothing more
+	e.Close() // stop further expiration
 	f, again := newEngine(t, Options{Stripes: 4, Databases: 3, Replica: true}), new(recorder)
 	change(t, f, func(tx *Tx) error { attach(tx, again); return nil })
 	var readers sync.WaitGroup
@@ -46,7 +46,7 @@ func TestApplierReproducesPrimary(t *testing.T) {
 	require.Equal(t, counted, accounted)
 }
 
-// readPairs reads two keys at a time, so that an applier has to give way.
+// readPairs locks two keys at a time until over is closed, to contend with an Applier.
 func readPairs(e *Engine, w writer, over <-chan struct{}) {
 	for {
 		select {
@@ -60,7 +60,8 @@ func readPairs(e *Engine, w writer, over <-chan struct{}) {
 	}
 }
 
-// TestApplierRejectsTruncatedRecord changes nothing; one that changes nothing has a number still.
+// TestApplierRejectsTruncatedRecord checks that a failed record changes nothing and that an empty record still
+// advances the position.
 func TestApplierRejectsTruncatedRecord(t *testing.T) {
 	e, log := newEngine(t, Options{}), new(recorder)
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
@@ -89,8 +90,8 @@ func TestApplierRejectsTruncatedRecord(t *testing.T) {
 	require.Equal(t, before, f.dumpAll())
 }
 
-// TestObserverMatchesJournal hears what the journal hears, from a position that is told,
-// while both come and go.
+// TestObserverMatchesJournal attaches and detaches an observer and a journal during writes. It checks that the
+// observer receives every journaled record, starting after the position that Follow returned.
 func TestObserverMatchesJournal(t *testing.T) {
 	e := newEngine(t, Options{})
 	over := make(chan struct{})
@@ -133,11 +134,11 @@ func TestObserverMatchesJournal(t *testing.T) {
 	tx.Commit()
 }
 
-// observerRecorder is a tape that is an observer.
+// observerRecorder is a recorder that can be attached with Tx.Follow.
 type observerRecorder struct {
 	recorder
 	first    int64
-	replaced int // how often
+	replaced int // number of Replaced calls
 }
 
 func (f *observerRecorder) Record(r Record) { f.sink(r) }
@@ -145,7 +146,8 @@ func (f *observerRecorder) Record(r Record) { f.sink(r) }
 func (f *observerRecorder) Replaced(int64)       { f.replaced++ }
 func (f *observerRecorder) Followers() Followers { return Followers{} }
 
-// dense holds the records to have no gap, but for what was replaced.
+// dense checks that the sequence numbers are consecutive, except for one gap at SwapData. It returns the number of
+// records.
 func (f *observerRecorder) dense(t *testing.T) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -161,7 +163,7 @@ func (f *observerRecorder) dense(t *testing.T) int {
 	return len(f.records)
 }
 
-// requireAll holds the observer to have heard what the journal has.
+// requireAll fails the test unless the observer received every record in log.
 func (f *observerRecorder) requireAll(t *testing.T, log *recorder) {
 	heard := map[int64]bool{}
 	for _, n := range f.seqs() {
@@ -181,7 +183,7 @@ func (l *recorder) seqs() (list []int64) {
 	return list
 }
 
-// TestPromotion: a replica takes no writes and expires nothing, and then it does.
+// TestPromotion checks that a replica rejects writes and expires no keys until it is promoted.
 func TestPromotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := New(Options{Replica: true})

@@ -9,10 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkCutHolds tells for how long a snapshot holds locks: all of them while the cut is
-// made, and one at each step of the visit, of which some are strings, some members of a sorted set
-// of a fourth of the size. Go's scheduler takes the processor from some steps in the middle,
-// so the longest is told beside the one that a thousandth takes longer than.
+// BenchmarkCutHolds measures how long a snapshot holds locks: all stripes while it starts, and one stripe per visit
+// step. The data is n strings and a sorted set of n/4 members. Preemption inflates the maximum, so it also reports
+// the 99.9th percentile.
 func BenchmarkCutHolds(b *testing.B) {
 	for _, n := range []int{benchKeys, 5 * benchKeys} {
 		b.Run(fmt.Sprint("keys=", n), func(b *testing.B) {
@@ -38,7 +37,7 @@ func BenchmarkCutHolds(b *testing.B) {
 
 func us(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 }
 
-// stepTimes visits a cut with a visitor that does nothing.
+// stepTimes visits c with a counting visitor and returns the duration of each step.
 func stepTimes(b *testing.B, c *Snapshot) (all []time.Duration) {
 	for _, p := range c.parts {
 		for more := true; more; {

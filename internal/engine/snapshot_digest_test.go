@@ -24,13 +24,12 @@ func digest(t testing.TB, e *Engine) Digest {
 	return d
 }
 
-// rebuilt is an engine with other stripes and limits that gets the same content key by
-// key and element by element, in another order.
+// rebuilt returns a copy of e with different stripes and limits, built key by key and element by element.
 func rebuilt(t *testing.T, e *Engine) *Engine {
 	t.Helper()
 	n := newEngine(t, Options{Stripes: 1, Databases: e.Databases(), Clock: e.Clock(), Replica: true})
 	from, to := e.Begin(nil, true, false), n.Begin(nil, true, false)
-	to.replaying = true // time deletes nothing meanwhile
+	to.replaying = true // keep expired keys
 	for db := range e.counts {
 		for i := range e.stripes {
 			sp := e.stripes[i].space(db)
@@ -53,7 +52,7 @@ func rebuilt(t *testing.T, e *Engine) *Engine {
 	return n
 }
 
-// rebuildValue makes a value of its elements.
+// rebuildValue stores a copy of e's value at k, one element at a time.
 func rebuildValue(tx *Tx, k Key, e *Entry) (err error) {
 	if e.Kind() == String {
 		return errors.Join(tx.PutText(k, []byte("before"), 5), tx.PutText(k, e.Bytes(), 0))
@@ -81,8 +80,8 @@ func rebuildValue(tx *Tx, k Key, e *Entry) (err error) {
 	return err
 }
 
-// TestDigestDependsOnlyOnContent whatever its history, encodings and stripes are, and
-// other content has another one.
+// TestDigestDependsOnlyOnContent checks that two digests are equal exactly when the data is, regardless of history,
+// encodings and stripes.
 func TestDigestDependsOnlyOnContent(t *testing.T) {
 	testenv.Sequential(t)
 	for seed := range uint64(testenv.Long(3, 1)) {
@@ -109,7 +108,7 @@ func TestDigestDependsOnlyOnContent(t *testing.T) {
 	require.Equal(t, Digest{}, digest(t, newEngine(t, Options{})))
 }
 
-// TestDigestDetectsEveryChange makes the same store again and again but for one thing.
+// TestDigestDetectsEveryChange checks that stores that differ in one detail have different digests.
 func TestDigestDetectsEveryChange(t *testing.T) {
 	list := func(v ...string) func(tx *Tx) error {
 		return func(tx *Tx) error { _, err := tx.ListPush(key("k"), true, bytesOf(v...)...); return err }
@@ -167,8 +166,7 @@ func TestDigestString(t *testing.T) {
 	require.NotEqual(t, digest(t, newEngine(t, Options{})).String(), digest(t, e).String())
 }
 
-// TestSnapshotWaitersAreFIFO: who waits for one gets it in the order of the calls, unless its
-// context ends before.
+// TestSnapshotWaitersAreFIFO also checks that a waiting call fails when its context is done.
 func TestSnapshotWaitersAreFIFO(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Options{Stripes: 2})
@@ -210,7 +208,8 @@ func TestSnapshotWaitersAreFIFO(t *testing.T) {
 	})
 }
 
-// TestSnapshotDigestCanceled as do other visits of all parts.
+// TestSnapshotDigestCanceled checks that EachPart cancels the other parts after an error and that Digest honors its
+// context.
 func TestSnapshotDigestCanceled(t *testing.T) {
 	e := newEngine(t, Options{})
 	for _, n := range numbers(0, 100) {

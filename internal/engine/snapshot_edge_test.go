@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// hookVisitor is a content that does something at the first element.
+// hookVisitor is a content visitor that calls do before the first element.
 type hookVisitor struct {
 	content
 	do func()
@@ -26,8 +26,8 @@ func (d *hookVisitor) Element(parts ...[]byte) error {
 	return d.content.Element(parts...)
 }
 
-// TestSharedBlocksStableDuringVisit writes to elements so long that a visit shares their
-// memory, while it hands on the last of them.
+// TestSharedBlocksStableDuringVisit overwrites long elements, whose memory a visit shares, while the visit emits
+// its last batch.
 func TestSharedBlocksStableDuringVisit(t *testing.T) {
 	k := key("k")
 	long := func(c byte) []byte { return bytes.Repeat([]byte{c}, 20_000) }
@@ -57,7 +57,7 @@ func TestSharedBlocksStableDuringVisit(t *testing.T) {
 	}
 }
 
-// heapNow is how many bytes of the heap are in use.
+// heapNow returns the size of the live heap in bytes.
 func heapNow() int64 {
 	runtime.GC()
 	runtime.GC()
@@ -66,7 +66,8 @@ func heapNow() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestForkDoesNotRetainDeletedObject deletes from an engine what a fork had once as well.
+// TestForkDoesNotRetainDeletedObject checks that a fork does not keep alive a collection that its parent grew and
+// then deleted.
 func TestForkDoesNotRetainDeletedObject(t *testing.T) {
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 1)
@@ -79,7 +80,7 @@ func TestForkDoesNotRetainDeletedObject(t *testing.T) {
 	runtime.KeepAlive(f)
 }
 
-// TestRenameReleasesPreimage renames a hash while it is visited.
+// TestRenameReleasesPreimage renames a hash during a snapshot and checks that no memory is retained afterward.
 func TestRenameReleasesPreimage(t *testing.T) {
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
 	fill(t, e, 0, k, 100_000)
@@ -96,7 +97,6 @@ func TestRenameReleasesPreimage(t *testing.T) {
 	runtime.KeepAlive(e)
 }
 
-// TestSnapshotIDWraps takes so many that they begin anew.
 func TestSnapshotIDWraps(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 1, key("k"), 1)
@@ -109,7 +109,8 @@ func TestSnapshotIDWraps(t *testing.T) {
 	require.Equal(t, e.dumpAll(), got.String())
 }
 
-// TestRenamedCollectionsAreAccountedFor renames collections, whose nests stay.
+// TestRenamedCollectionsAreAccountedFor checks the accounting of renamed collections, whose original embedded
+// objects stay allocated.
 func TestRenamedCollectionsAreAccountedFor(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	for kind, k := range bigKinds {

@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// exported is the chunks of all parts of a cut.
+// exported takes a snapshot of e and returns its chunks, by part.
 func exported(t testing.TB, e *Engine) [][][]byte {
 	t.Helper()
 	c, err := e.TrySnapshot()
@@ -45,8 +45,7 @@ func exportSnapshot(t testing.TB, c *Snapshot) [][][]byte {
 	return parts
 }
 
-// loaded is a new engine with the content of parts, each of which is loaded by a
-// goroutine.
+// loaded returns a new engine loaded from parts, with one goroutine per part.
 func loaded(t testing.TB, o Options, parts [][][]byte) *Engine {
 	t.Helper()
 	e := newEngine(t, o)
@@ -67,7 +66,7 @@ func loaded(t testing.TB, o Options, parts [][][]byte) *Engine {
 	return e
 }
 
-// forms is how strings and sorted sets are kept.
+// forms returns the entries of details for strings, streams and sorted sets.
 func (e *Engine) forms() map[string]string {
 	all := map[string]string{}
 	for k, v := range e.details() {
@@ -78,7 +77,7 @@ func (e *Engine) forms() map[string]string {
 	return all
 }
 
-// TestExportLoadRoundTrip loads random content into engines with other stripes.
+// TestExportLoadRoundTrip exports random data and loads it into engines with different numbers of stripes.
 func TestExportLoadRoundTrip(t *testing.T) {
 	keys := 0
 	for seed := range uint64(testenv.Long(12, 4)) {
@@ -100,8 +99,8 @@ func TestExportLoadRoundTrip(t *testing.T) {
 	require.Greater(t, keys, testenv.Long(200, 50))
 }
 
-// TestExportChunksLargeCollections: the first effect of a collection says how many elements
-// there will be, no chunk is much longer than it should be, and each names its keys.
+// TestExportChunksLargeCollections checks that a collection's first effect declares its length, that chunks stay
+// near the target size, and that each chunk names its keys.
 func TestExportChunksLargeCollections(t *testing.T) {
 	testenv.Sequential(t)
 	n := 50_000
@@ -141,7 +140,7 @@ func TestExportChunksLargeCollections(t *testing.T) {
 	}
 }
 
-// TestExportSplitsLongStrings has strings of a page, a byte more, and many pages.
+// TestExportSplitsLongStrings covers lengths around the packing limit and the page size, and one of many pages.
 func TestExportSplitsLongStrings(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 2})
 	r := rand.New(rand.NewPCG(1, 42))
@@ -166,7 +165,7 @@ func TestExportSplitsLongStrings(t *testing.T) {
 	checkAccounts(t, f)
 }
 
-// TestExportIsolatesLongElement between shorter ones.
+// TestExportIsolatesLongElement checks that a long element between short ones gets its own chunk.
 func TestExportIsolatesLongElement(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	long := bytes.Repeat([]byte("long"), 100_000)
@@ -180,7 +179,7 @@ func TestExportIsolatesLongElement(t *testing.T) {
 	require.Equal(t, e.dumpAll(), loaded(t, Options{}, parts).dumpAll())
 }
 
-// TestExportKeepsSignOfZero of scores in a large sorted set that is small by now.
+// TestExportKeepsSignOfZero checks a score of -0 in a sorted set that has the large encoding but few members.
 func TestExportKeepsSignOfZero(t *testing.T) {
 	minus := math.Copysign(0, -1)
 	e, k := newEngine(t, Options{Stripes: 1}), key("k")
@@ -209,7 +208,7 @@ func peek(tx *Tx, k Key) *Entry {
 	return e
 }
 
-// TestExportStopsOnError or with that of its context.
+// TestExportStopsOnError covers an error from the callback and a canceled context.
 func TestExportStopsOnError(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 0, key("k"), 20_000)
@@ -227,7 +226,8 @@ func TestExportStopsOnError(t *testing.T) {
 	require.ErrorIs(t, c.Export(ctx, 0, nil), context.Canceled)
 }
 
-// TestRetainedChunksNotReused what they were while the export goes on.
+// TestRetainedChunksNotReused checks that Export does not overwrite a chunk after the callback returns
+// ErrChunkRetained.
 func TestRetainedChunksNotReused(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	fill(t, e, 0, key("k"), 20_000)
@@ -243,7 +243,7 @@ func TestRetainedChunksNotReused(t *testing.T) {
 	require.Equal(t, copies, kept)
 }
 
-// TestExportAndLoadAllocateLittle for each of many strings.
+// TestExportAndLoadAllocateLittle checks that neither Export nor Load allocates per key.
 func TestExportAndLoadAllocateLittle(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	for i := range 20_000 {
@@ -269,7 +269,8 @@ func TestExportAndLoadAllocateLittle(t *testing.T) {
 	require.Less(t, allocs, 500.0)
 }
 
-// TestKeysExpireAfterRecovery and not before; what the end attaches hears of it.
+// TestKeysExpireAfterRecovery checks that keys do not expire before End, and that a journal attached in End records
+// their deletion.
 func TestKeysExpireAfterRecovery(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Stripes: 4, Clock: clock})

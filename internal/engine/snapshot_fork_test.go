@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestForksAreIndependent changes an engine and its forks at random, rolled back or
-// not, while keys expire: none sees what another does.
+// TestForksAreIndependent changes an engine and its forks at random, with rollbacks and expiration, and checks that
+// no change is visible in another engine.
 func TestForksAreIndependent(t *testing.T) {
 	testenv.Sequential(t)
 	r := rand.New(rand.NewPCG(13, 13))
@@ -34,7 +34,7 @@ func TestForksAreIndependent(t *testing.T) {
 			require.Equal(t, e.details(), f.details())
 			require.Equal(t, e.Config(), f.Config())
 			checkAccounts(t, f)
-			if len(engines) > 5 { // one of the others ends
+			if len(engines) > 5 { // replace one of the engines
 				j := r.IntN(len(engines))
 				engines[j].Close()
 				engines[j], clocks[j], before[j] = f, c, f.Dump()
@@ -73,8 +73,7 @@ func snapshots(engines []*Engine) (dumps []string) {
 	return dumps
 }
 
-// TestSharedMemoryIsNotWritten changes what a fork shares in the ways that would
-// reuse its memory.
+// TestSharedMemoryIsNotWritten applies the changes that normally work in place to values that a fork shares.
 func TestSharedMemoryIsNotWritten(t *testing.T) {
 	long := strings.Repeat("x", 200)
 	k, other := key("k"), key("other")
@@ -115,7 +114,7 @@ func TestSharedMemoryIsNotWritten(t *testing.T) {
 	}
 }
 
-// TestForksInParallel is for the race detector: what is shared is only read.
+// TestForksInParallel lets the race detector check that memory shared by forks is only read.
 func TestForksInParallel(t *testing.T) {
 	e := newEngine(t, Options{})
 	w := writer{rand.New(rand.NewPCG(5, 5)), e.Now() + time.Hour.Milliseconds()}
@@ -147,7 +146,7 @@ func TestForksInParallel(t *testing.T) {
 	wg.Wait()
 }
 
-// TestForkExpiresByItself has its own timer, on its own clock.
+// TestForkExpiresByItself checks that a fork has its own expiry timer and clock.
 func TestForkExpiresByItself(t *testing.T) {
 	clock := newFakeClock()
 	e := newEngine(t, Options{Clock: clock})
@@ -161,7 +160,7 @@ func TestForkExpiresByItself(t *testing.T) {
 	require.EqualValues(t, 0, e.Stats().Expired)
 }
 
-// TestForkDoesNotInheritWaiters: a waiter and a watch belong to the engine they began in.
+// TestForkDoesNotInheritWaiters checks that waiters and watches stay with the original engine.
 func TestForkDoesNotInheritWaiters(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("k")
@@ -179,7 +178,8 @@ func TestForkDoesNotInheritWaiters(t *testing.T) {
 	require.True(t, e.Cancel(w))
 }
 
-// huge is an engine with one key of each kind, with so many elements.
+// huge returns an engine with a list, a set, a sorted set and a hash of n elements each, and a string of 100*n
+// bytes.
 func huge(tb testing.TB, n int) *Engine {
 	e := newEngine(tb, Options{})
 	tx := e.Begin(nil, true, false)
@@ -198,8 +198,7 @@ func huge(tb testing.TB, n int) *Engine {
 	return e
 }
 
-// TestForkSharesValues holds the memory that a fork takes, and so its time, to the
-// number of keys.
+// TestForkSharesValues checks that the allocations of Fork do not depend on the size of the values.
 func TestForkSharesValues(t *testing.T) {
 	testenv.Sequential(t)
 	allocated := func(n int) float64 {

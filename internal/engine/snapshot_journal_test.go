@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// churn runs random transactions, of which some are undone, on an engine until it is
-// told that it is over. Some evict, and some forks are written to.
+// churn runs random transactions on e, some of them rolled back, until over is set. It occasionally evicts a key or
+// writes to a new fork.
 func churn(t *testing.T, e *Engine, seed uint64, over *atomic.Bool, forks *sync.WaitGroup) {
 	w := writer{rand.New(rand.NewPCG(seed, 77)), 0}
 	for !over.Load() {
@@ -49,7 +49,7 @@ func churn(t *testing.T, e *Engine, seed uint64, over *atomic.Bool, forks *sync.
 	}
 }
 
-// mutateSome makes a few changes, among them ones of whole databases and of long strings.
+// mutateSome makes a few random changes, including to whole databases and long strings.
 func (w writer) mutateSome(tx *Tx) error {
 	for range 1 + w.IntN(4) {
 		err := w.grow(tx)
@@ -72,7 +72,7 @@ func (w writer) mutateSome(tx *Tx) error {
 	return nil
 }
 
-// scribble writes to a fork.
+// scribble makes random changes to the fork f, verifies its accounting, and closes it.
 func scribble(t *testing.T, f *Engine, seed uint64) {
 	w := writer{rand.New(rand.NewPCG(seed, 78)), f.Now()}
 	for range 60 {
@@ -84,7 +84,8 @@ func scribble(t *testing.T, f *Engine, seed uint64) {
 	f.Close()
 }
 
-// visitParts visits all parts of a cut at once, or only begins to.
+// visitParts visits all parts of c concurrently and returns their contents. If abandon is set, it stops each part
+// early.
 func visitParts(t *testing.T, c *Snapshot, abandon bool) (all content) {
 	parts := make([]content, c.Parts())
 	var visits sync.WaitGroup
@@ -109,8 +110,8 @@ func visitParts(t *testing.T, c *Snapshot, abandon bool) (all content) {
 	return all
 }
 
-// TestSnapshotMatchesJournal takes cuts while transactions of all kinds go on, and
-// compares each with an engine that has applied the journal up to its position.
+// TestSnapshotMatchesJournal takes snapshots during concurrent transactions and compares each with an engine that
+// applied the journal up to the snapshot's position.
 func TestSnapshotMatchesJournal(t *testing.T) {
 	options := Options{Stripes: 8, Databases: 3, Seed: 1}
 	e, log := newEngine(t, options), new(recorder)
@@ -155,7 +156,7 @@ func TestSnapshotMatchesJournal(t *testing.T) {
 	}
 }
 
-// requireNoVisit finds no trace of a cut in an engine, whose keys may expire meanwhile.
+// requireNoVisit fails the test if e retains any snapshot state. Keys may expire concurrently.
 func requireNoVisit(t *testing.T, e *Engine) {
 	t.Helper()
 	for i := range e.stripes {
@@ -163,7 +164,7 @@ func requireNoVisit(t *testing.T, e *Engine) {
 	}
 }
 
-// isVisited reports whether a cut has left something.
+// isVisited reports whether s retains any snapshot state or preimage.
 func (s *stripe) isVisited() bool {
 	s.lock()
 	defer s.unlock()

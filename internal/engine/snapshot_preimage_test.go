@@ -17,11 +17,12 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// bigKinds are collections too large to be copied, with a way to write all over them.
+// bigKinds lists, for each collection type, functions that fill and modify a collection too large for a snapshot to
+// copy at once.
 var bigKinds = []struct {
 	name  string
 	fill  func(tx *Tx, k Key, from, to int) error
-	write func(tx *Tx, k Key, i int) error // element i of them, and one that is new
+	write func(tx *Tx, k Key, i int) error // overwrite element i and add a new element
 	clear func(tx *Tx, k Key, i int) error // remove element i, or one like it
 }{
 	{
@@ -89,14 +90,15 @@ func zfill(tx *Tx, k Key, score float64, members [][]byte) error {
 	})
 }
 
-// fill makes a collection of n elements.
+// fill creates a collection of n elements at k. kind is an index into bigKinds.
 func fill(t testing.TB, e *Engine, kind int, k Key, n int) {
 	for from := 0; from < n; from += 1000 {
 		change(t, e, func(tx *Tx) error { return bigKinds[kind].fill(tx, k, from, min(from+1000, n)) })
 	}
 }
 
-// counted is a visitor that knows the elements of bigKinds.
+// counted is a visitor that collects the elements of bigKinds collections. It fails on elements written after the
+// snapshot.
 type counted struct {
 	t    *testing.T
 	got  map[string]map[string]bool
@@ -120,8 +122,8 @@ func (c *counted) Element(parts ...[]byte) error {
 	return nil
 }
 
-// TestSnapshotOfLargeCollectionsUnderWrites writes all over collections, removes
-// what they had, renames and deletes them, while a cut is visited.
+// TestSnapshotOfLargeCollectionsUnderWrites overwrites, shrinks, renames and deletes large collections while a
+// snapshot is visited.
 func TestSnapshotOfLargeCollectionsUnderWrites(t *testing.T) {
 	n := testenv.Long(200_000, 30_000)
 	e := newEngine(t, Options{Stripes: 8})
@@ -194,8 +196,7 @@ func (e *Engine) delete(k Key) error {
 	return err
 }
 
-// TestSnapshotStepIsBounded looks at what each step of a visit reads, which is done
-// under one lock.
+// TestSnapshotStepIsBounded bounds the data that each visit step reads and copies under one lock.
 func TestSnapshotStepIsBounded(t *testing.T) {
 	const small = 60
 	e := newEngine(t, Options{Stripes: 2})
@@ -219,7 +220,7 @@ func TestSnapshotStepIsBounded(t *testing.T) {
 			more, err = p.step(&all)
 			require.NoError(t, err)
 			require.LessOrEqual(t, all.bytes-was.bytes, stringPage)
-			if all.kind != List { // a block of a list is small, but has many
+			if all.kind != List { // a list block is small but holds many elements
 				require.LessOrEqual(t, all.elements-was.elements, max(batchEntries, small))
 			}
 			copied := 0
@@ -233,7 +234,7 @@ func TestSnapshotStepIsBounded(t *testing.T) {
 	require.Equal(t, 4*20_000+4*400*small+10_000+10<<20/stringPage, all.elements)
 }
 
-// tally is a visitor that counts.
+// tally is a visitor that counts elements and bytes.
 type tally struct {
 	kind            Kind
 	elements, bytes int
@@ -252,8 +253,8 @@ func (c *tally) Element(parts ...[]byte) error {
 	return nil
 }
 
-// TestWriteDuringSnapshotCopiesOneElement changes collections that stand in a cut which nobody
-// reads yet: what is saved at a time is as long as an element, however big they are.
+// TestWriteDuringSnapshotCopiesOneElement checks that a write to a collection in an unread snapshot saves about one
+// element, however large the collection is.
 func TestWriteDuringSnapshotCopiesOneElement(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const n = 100_000
@@ -277,14 +278,15 @@ func TestWriteDuringSnapshotCopiesOneElement(t *testing.T) {
 	}
 }
 
-// allocated is how many bytes were allocated ever.
+// allocated returns the cumulative number of bytes allocated.
 func allocated() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.TotalAlloc
 }
 
-// TestSnapshotCopiesStringByPage edits a string in place while a cut has it.
+// TestSnapshotCopiesStringByPage edits a long string in place during a snapshot and checks that only the affected
+// pages are saved.
 func TestSnapshotCopiesStringByPage(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 8<<20/4)
@@ -306,7 +308,8 @@ func TestSnapshotCopiesStringByPage(t *testing.T) {
 	require.True(t, bytes.Equal(was, got.b))
 }
 
-// TestSnapshotKeepsReplacedString gives a string another value that would fit its memory.
+// TestSnapshotKeepsReplacedString replaces a long string during a snapshot with a value that would fit in the same
+// memory.
 func TestSnapshotKeepsReplacedString(t *testing.T) {
 	e := newEngine(t, Options{})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 1000)
@@ -320,8 +323,8 @@ func TestSnapshotKeepsReplacedString(t *testing.T) {
 	require.True(t, bytes.Equal(was, got.b))
 }
 
-// TestForkDuringSnapshot writes to a fork while the engine's cut is visited, and takes a
-// cut of the fork: under the race detector, what they share is only read.
+// TestForkDuringSnapshot snapshots and writes to a fork while its parent's snapshot is visited. The race detector
+// checks that shared memory is only read.
 func TestForkDuringSnapshot(t *testing.T) {
 	const n = 5000
 	e := newEngine(t, Options{Stripes: 1})
@@ -331,7 +334,7 @@ func TestForkDuringSnapshot(t *testing.T) {
 	c, err := e.TrySnapshot()
 	require.NoError(t, err)
 	defer c.Close()
-	change(t, e, func(tx *Tx) error { return bigKinds[0].write(tx, k, 1) }) // the hash is visited from now on
+	change(t, e, func(tx *Tx) error { return bigKinds[0].write(tx, k, 1) }) // starts the visit of the hash
 	f := e.Fork(SystemClock{})
 	t.Cleanup(f.Close)
 	now, fork := f.dumpAll(), new(content)
@@ -358,7 +361,7 @@ func TestForkDuringSnapshot(t *testing.T) {
 	require.Equal(t, now, fork.String())
 }
 
-// joined is a visitor of one string.
+// joined is a visitor that concatenates the pieces of one string.
 type joined struct{ b []byte }
 
 func (j *joined) Key(Item) error { return nil }

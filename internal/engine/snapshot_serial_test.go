@@ -12,9 +12,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestSnapshotMatchesSerialReplay takes hundreds of cuts, with -long thousands, while transactions on several keys
-// go on. Each is exported and loaded, and is equal to an engine that has replayed the
-// journal one record after another up to the cut's position.
+// TestSnapshotMatchesSerialReplay takes hundreds of snapshots (thousands with -long) during multi-key transactions.
+// Each is exported, loaded and compared with a serial replay of the journal up to its position.
 func TestSnapshotMatchesSerialReplay(t *testing.T) {
 	cuts, seed := testenv.Long(300, 100), testenv.Seed(t)
 	if *longFlag {
@@ -25,7 +24,7 @@ func TestSnapshotMatchesSerialReplay(t *testing.T) {
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
 	var over atomic.Bool
-	var comparing sync.RWMutex // holds the writers up
+	var comparing sync.RWMutex // pauses the writers
 	var writers sync.WaitGroup
 	for g := range uint64(2) {
 		writers.Go(func() {
@@ -40,7 +39,7 @@ func TestSnapshotMatchesSerialReplay(t *testing.T) {
 	defer writers.Wait()
 	defer over.Store(true)
 
-	options.Replica = true // time is the journal's
+	options.Replica = true // keys expire only through the journal
 	f := newEngine(t, options)
 	f.Configure(func(c *Config) { c.Limits = smallLimits })
 	last, different := int64(0), 0
@@ -63,7 +62,7 @@ func TestSnapshotMatchesSerialReplay(t *testing.T) {
 	require.Greater(t, different, cuts/2, "cuts at different positions")
 }
 
-// requireSerial replays records in f, which has the content that parts load then.
+// requireSerial replays records into f and checks that f then equals an engine loaded from parts.
 func requireSerial(t *testing.T, f *Engine, records []Record, parts [][][]byte) {
 	serial := f.Recover()
 	for _, rec := range records {
@@ -85,7 +84,7 @@ func requireSerial(t *testing.T, f *Engine, records []Record, parts [][][]byte) 
 	}
 }
 
-// take hands over the records up to a position.
+// take removes and returns the records up to and including position.
 func (l *recorder) take(position int64) (records []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +97,7 @@ func (l *recorder) take(position int64) (records []Record) {
 	return records
 }
 
-// transact runs a transaction on several keys, which is undone now and then.
+// transact runs a random multi-key transaction and sometimes rolls it back.
 func transact(t *testing.T, e *Engine, w writer) {
 	w.now = e.Now()
 	tx := e.Begin([]Key{w.key(), w.key(), w.key()}, false, true)

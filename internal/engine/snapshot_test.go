@@ -18,13 +18,13 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// content is what a visitor is told, as Dump would have it.
+// content is a snapshot visitor that formats the data as Dump does.
 type content struct {
 	lines    []string
 	item     Item
 	key      string
 	parts    []string
-	elements int // all
+	elements int // total over all keys
 	bytes    int
 }
 
@@ -56,7 +56,7 @@ func (c *content) element(parts ...[]byte) {
 	c.parts = append(c.parts, string(b))
 }
 
-// flush ends the key.
+// flush appends the line of the current key.
 func (c *content) flush() {
 	if c.item.Kind == None {
 		return
@@ -84,7 +84,7 @@ func (c *content) String() string {
 	return strings.Join(c.lines, "\n")
 }
 
-// dumpAll is Dump with the keys whose time has come.
+// dumpAll is like Dump but includes expired keys.
 func (e *Engine) dumpAll() string {
 	tx := e.beginAll(false)
 	defer tx.Commit()
@@ -102,7 +102,7 @@ func (e *Engine) dumpAll() string {
 	return strings.Join(lines, "\n")
 }
 
-// programSource are random numbers that begin with those of a program.
+// programSource is a random source that draws from a fuzz program until it is exhausted, and then from rest.
 type programSource struct {
 	*dstest.Program
 	rest rand.Source
@@ -115,8 +115,7 @@ func (d *programSource) Uint64() uint64 {
 	return uint64(d.Int(1<<16)) * 0x0001000100010001
 }
 
-// scene is an engine that is changed at random, and a cut of it that is visited a step
-// at a time.
+// scene interleaves random changes to an engine with the steps of a snapshot visit.
 type scene struct {
 	t     *testing.T
 	w     writer
@@ -124,11 +123,11 @@ type scene struct {
 	clock *fakeClock
 
 	snapshot *Snapshot
-	want     string // what the cut contains
+	want     string // expected contents of the snapshot
 	got      content
 	part     int
 
-	completed int // cuts visited to the end
+	completed int // number of snapshots visited to the end
 }
 
 func newScene(t *testing.T, src rand.Source) *scene {
@@ -139,7 +138,7 @@ func newScene(t *testing.T, src rand.Source) *scene {
 	return s
 }
 
-// transaction makes some changes, undone or not.
+// transaction makes a few random changes and commits or rolls them back.
 func (s *scene) transaction() {
 	tx := s.e.Begin(nil, true, true)
 	for range 1 + s.w.IntN(4) {
@@ -153,7 +152,7 @@ func (s *scene) transaction() {
 	}
 }
 
-// grow makes big what mutate keeps small, and copies.
+// grow makes a random change of a kind that mutate does not: it creates a large value, or copies or moves a key.
 func (w writer) grow(tx *Tx) (err error) {
 	k := w.key()
 	switch w.IntN(16) {
@@ -207,7 +206,7 @@ func (w writer) copy(tx *Tx, k Key) error {
 	return tx.Replace(w.key(), e.Kind(), e.CloneCollection(), e.Deadline())
 }
 
-// step does one of what can happen.
+// step performs one random action: a clock advance, an eviction, a fork, a transaction or a snapshot step.
 func (s *scene) step() {
 	switch s.w.IntN(16) {
 	case 0:
@@ -226,7 +225,7 @@ func (s *scene) step() {
 	}
 }
 
-// evict deletes the key that the policy would.
+// evict occasionally evicts a random key.
 func (s *scene) evict() {
 	if s.w.IntN(5) == 0 {
 		s.e.evictor.mu.Lock()
@@ -237,7 +236,8 @@ func (s *scene) evict() {
 	}
 }
 
-// fork goes on with a fork or with what it was made from: the other one is changed too.
+// fork forks the engine, checks that a transaction on the parent leaves the fork unchanged, then writes to the fork
+// and closes it.
 func (s *scene) fork() {
 	f := s.e.Fork(s.clock)
 	before := f.dumpAll()
@@ -273,7 +273,7 @@ func (s *scene) visit() {
 	}
 }
 
-// close ends the cut: nothing of it is left behind.
+// close closes the snapshot and checks that none of its state remains.
 func (s *scene) close() {
 	s.snapshot.Close()
 	s.snapshot = nil
@@ -298,8 +298,8 @@ func (s *scene) end() {
 	s.e.Close()
 }
 
-// TestSnapshotIsPointInTime visits cuts step by step between
-// transactions of every kind, undone ones too, expiry and eviction.
+// TestSnapshotIsPointInTime visits snapshots step by step, interleaved with commits, rollbacks, expiration and
+// eviction.
 func TestSnapshotIsPointInTime(t *testing.T) {
 	testenv.Sequential(t)
 	whole := 0

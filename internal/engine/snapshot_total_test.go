@@ -13,26 +13,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bank is accounts on many stripes: packed strings, long strings, and fields of hashes,
-// which have one of two names at a time.
+// bank holds accounts on many stripes, stored as packed strings, long strings and hash fields. Each hash alternates
+// between two key names.
 type bank struct{ e *Engine }
 
 const (
-	bankEach   = 24  // accounts of each kind of string, and hashes
-	bankFields = 10  // of each hash, which is a table
-	bankStart  = 100 // in every account
+	bankEach   = 24  // number of packed strings, of long strings, and of hashes
+	bankFields = 10  // fields per hash, enough for the hash table encoding
+	bankStart  = 100 // initial balance of every account
 	bankKeys   = 3 * bankEach
 	bankTotal  = (2*bankEach + bankEach*bankFields) * bankStart
 )
 
-// account is one of the bank.
+// account identifies an account in the bank.
 type account struct{ kind, i, field int }
 
 func (b *bank) draw(r *rand.Rand) account {
 	return account{r.IntN(3), r.IntN(bankEach), r.IntN(bankFields)}
 }
 
-// names are those that the account's key may have.
+// names returns the possible keys of the account.
 func (a account) names() []Key {
 	switch a.kind {
 	case 0:
@@ -43,7 +43,7 @@ func (a account) names() []Key {
 	return []Key{key("hash:%d:a", a.i), key("hash:%d:b", a.i)}
 }
 
-// key is the name that the key has.
+// key returns the current key of the account.
 func (a account) key(tx *Tx) Key {
 	names := a.names()
 	for _, k := range names {
@@ -54,7 +54,7 @@ func (a account) key(tx *Tx) Key {
 	return names[0]
 }
 
-// add changes what is in the account.
+// add adds n to the balance of a.
 func (b *bank) add(tx *Tx, a account, n int) (err error) {
 	k := a.key(tx)
 	e, _ := tx.LookupNoEffects(k)
@@ -82,7 +82,7 @@ func (b *bank) add(tx *Tx, a account, n int) (err error) {
 	return err
 }
 
-// move moves an amount, and gives hashes their other name now and then.
+// move transfers a random amount between two accounts and sometimes renames the destination hash.
 func (b *bank) move(r *rand.Rand) error {
 	from, to := b.draw(r), b.draw(r)
 	tx := b.e.Begin(append(from.names(), to.names()...), false, r.IntN(2) == 0)
@@ -105,7 +105,7 @@ func (b *bank) move(r *rand.Rand) error {
 	return err
 }
 
-// audit adds up what a part of a cut has.
+// audit is a visitor that sums the balances in a snapshot part.
 type audit struct {
 	kind        Kind
 	keys, total int
@@ -127,8 +127,8 @@ func (a *audit) Element(parts ...[]byte) error {
 	return err
 }
 
-// TestSnapshotPreservesTotal moves amounts between accounts on many stripes while cuts are
-// visited, by one goroutine or by one for each part: no cut has half of a transaction.
+// TestSnapshotPreservesTotal transfers amounts between accounts while snapshots are visited, sequentially or in
+// parallel. It checks that no snapshot contains half of a transaction.
 func TestSnapshotPreservesTotal(t *testing.T) {
 	const cuts, movers = 200, 2
 	e := newEngine(t, Options{Stripes: 4})
@@ -163,7 +163,7 @@ func TestSnapshotPreservesTotal(t *testing.T) {
 	last := int64(0)
 	for i := range cuts {
 		for before := moved.Load(); moved.Load() < before+5 && !t.Failed(); {
-			runtime.Gosched() // no cut is as the one before
+			runtime.Gosched() // wait for transfers since the last snapshot
 		}
 		c, err := e.TrySnapshot()
 		require.NoError(t, err)
@@ -198,8 +198,8 @@ func TestSnapshotPreservesTotal(t *testing.T) {
 	requireNoVisit(t, e)
 }
 
-// TestWritesDoNotAllocateForSnapshots changes keys that are there while no cut is open,
-// before the first one and after one.
+// TestWritesDoNotAllocateForSnapshots checks that writes to existing keys do not allocate while no snapshot is
+// open, both before and after one.
 func TestWritesDoNotAllocateForSnapshots(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Configure(func(c *Config) { c.Limits.Hash.Packed = 4 })
@@ -238,7 +238,7 @@ func TestWritesDoNotAllocateForSnapshots(t *testing.T) {
 	for _, when := range []string{"before a cut", "after a cut"} {
 		for _, w := range writes {
 			for range 1000 {
-				w.f() // whatever a cut shared is the writer's own again
+				w.f() // copy any memory that the snapshot shared
 			}
 			require.Zero(t, testing.AllocsPerRun(1000, w.f), "%s %s", w.name, when)
 		}

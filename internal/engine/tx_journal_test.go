@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSequenceNumbersAreDense attaches and detaches sinks while writers run. Every record
-// has the number behind the one before, whoever counts.
+// TestSequenceNumbersAreDense attaches and detaches journals during writes and checks that the sequence numbers
+// stay consecutive.
 func TestSequenceNumbersAreDense(t *testing.T) {
 	e := newEngine(t, Options{})
 	const writers, each = 4, 2000
@@ -48,8 +48,8 @@ func (l *recorder) len() int {
 	return len(l.records)
 }
 
-// TestPositionCountsChanges: a transaction without a change has no number, one with
-// many has one.
+// TestPositionCountsChanges checks that a transaction advances the position by one if it changes anything, and
+// otherwise not at all.
 func TestPositionCountsChanges(t *testing.T) {
 	for _, attached := range []bool{false, true} {
 		clock := newFakeClock()

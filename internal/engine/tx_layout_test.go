@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOneTransactionTouchesFewCacheLines holds the stripe and its Tx to what is said of
-// their layout.
+// TestOneTransactionTouchesFewCacheLines verifies the documented memory layout of a stripe and its Tx.
 func TestOneTransactionTouchesFewCacheLines(t *testing.T) {
 	const line = 64
 	var s stripe

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// move moves one from a key to another by a lease, with code between the steps; the keys
-// become known one after another.
+// move transfers 1 between two keys under l. It discovers the keys one at a time, yields between the steps, and
+// restarts when necessary.
 func move(l *Lease, from, to Key) error {
 	for {
 		err := step(l, from, -1)
@@ -31,7 +31,7 @@ func move(l *Lease, from, to Key) error {
 	}
 }
 
-// step adds to a number inside a lease.
+// step adds n to the integer at k under l.
 func step(l *Lease, k Key, n int) error {
 	tx, err := l.Enter()
 	if err != nil {
@@ -53,9 +53,8 @@ func plus(tx *Tx, k Key, n int) error {
 	return tx.PutString(k, []byte(strconv.Itoa(was+n)), 0)
 }
 
-// TestLeaseStress moves numbers by leases, of which some are rolled back, some
-// end with their context, and the last with the engine, while others add up all of them, use single keys,
-// read counters and take cuts: the sum is always 0.
+// TestLeaseStress transfers amounts under leases that commit, roll back, time out or end with Close. Meanwhile
+// other goroutines lock keys, read counters and take snapshots. The sum must always be 0.
 func TestLeaseStress(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	const keys = 12
@@ -131,8 +130,8 @@ func requireSum(t *testing.T, e *Engine, keys int) {
 	require.Zero(t, sum)
 }
 
-// TestLeaseWaitCanceled with the context of whoever waits, for a key, a set, the whole store,
-// and what is not known before; he keeps nothing then.
+// TestLeaseWaitCanceled checks that waiting for a leased stripe ends with the context, for every way to begin or
+// extend a transaction, and that the caller then holds no locks.
 func TestLeaseWaitCanceled(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 8})
 	l, _ := e.Lease(t.Context())
@@ -168,8 +167,8 @@ func TestLeaseWaitCanceled(t *testing.T) {
 	e.BeginKey(mine).Commit()
 }
 
-// TestBeginFailsAfterClose: who was let in before the engine was closed, and has waited for
-// his key since, does not get it. (One who only reads may: nothing is lost by that.)
+// TestBeginFailsAfterClose checks that a transaction that was already waiting for its key when the engine closed
+// gets ErrClosed. A reader may still proceed, which loses no data.
 func TestBeginFailsAfterClose(t *testing.T) {
 	for name, begin := range map[string]func(e *Engine, k Key) (*Tx, error){
 		"a key": func(e *Engine, k Key) (*Tx, error) { return e.BeginKeyCtx(t.Context(), k) },
@@ -177,7 +176,7 @@ func TestBeginFailsAfterClose(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := New(Options{Stripes: 4})
-			l, _ := e.Lease(t.Context()) // so that others look twice
+			l, _ := e.Lease(t.Context()) // forces the slow path, which checks again after locking
 			defer l.End()
 			k := keyIn(e, 2)
 			held, closed, came := e.BeginKey(k), make(chan struct{}), make(chan error, 1)
@@ -188,7 +187,7 @@ func TestBeginFailsAfterClose(t *testing.T) {
 				}
 				came <- err
 			}()
-			<-time.After(20 * time.Millisecond) // until it waits; it is refused in any case
+			<-time.After(20 * time.Millisecond) // let it start waiting; it fails either way
 			go func() {
 				defer close(closed)
 				e.Close()

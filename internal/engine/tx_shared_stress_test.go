@@ -16,8 +16,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// register is a key of some kind, whose elements are all its number of the last write.
-// It has one writer, so a reader knows between which writes it has read.
+// register is a key whose elements all hold the number of the last write. It has one writer, so a reader knows
+// which numbers it may see.
 type register struct {
 	key         Key
 	kind        Kind
@@ -26,7 +26,7 @@ type register struct {
 
 const registerParts = 5
 
-// write gives the register its next number, in one transaction.
+// write stores the next number in the register, in one transaction.
 func (g *register) write(e *Engine, now int64) error {
 	n := g.begun.Add(1)
 	b := strconv.AppendInt(nil, n, 10)
@@ -34,7 +34,7 @@ func (g *register) write(e *Engine, now int64) error {
 	defer g.done.Store(n)
 	defer tx.Commit()
 	if g.kind == String {
-		return tx.PutString(g.key, b, now+n%3) // due soon, or never seen
+		return tx.PutString(g.key, b, now+n%3) // expires almost immediately
 	}
 	if _, err := tx.Delete(g.key); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (g *register) add(tx *Tx, part, number []byte) (err error) {
 	return err
 }
 
-// read returns the number and how many parts have it; 0 for no key.
+// read returns the register's number and how many elements hold it, or 0 if the key does not exist.
 func (g *register) read(tx *Tx) (number int64, parts int, err error) {
 	ent, err := tx.LookupAs(g.key, g.kind)
 	if ent == nil || err != nil {
@@ -101,7 +101,8 @@ func (g *register) read(tx *Tx) (number int64, parts int, err error) {
 	return number, parts, nil
 }
 
-// check reads the register beside others and holds what it sees to what was written.
+// check reads the register, under a shared lock if possible, and verifies the result against the writes. It returns
+// the number of lookups counted.
 func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 	least := g.done.Load()
 	tx, err := e.ReadKeyCtx(context.Background(), g.key)
@@ -109,7 +110,7 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 	n, parts, err := g.read(tx)
 	for lookups = 1; err == ErrRestart; lookups++ {
 		if tx.shared != nil {
-			lookups-- // it has found nothing
+			lookups-- // a restarted shared lookup is not counted
 		}
 		tx = tx.Restart()
 		n, parts, err = g.read(tx)
@@ -131,9 +132,8 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 	return lookups
 }
 
-// TestSharedReadStress lets readers of all kinds come together while their keys
-// are written, expire and are evicted, while cuts and forks are taken, and while somebody
-// remembers keys for a tracker. No reader sees half of a write, or an old one.
+// TestSharedReadStress runs shared readers on all types while the keys are written, expired, evicted, snapshotted,
+// forked and tracked. No reader may see a partial or stale write.
 func TestSharedReadStress(t *testing.T) {
 	seed, limit := testenv.Seed(t), 20_000
 	e := newEngine(t, Options{Stripes: 2})
@@ -160,7 +160,7 @@ func TestSharedReadStress(t *testing.T) {
 			}
 		})
 	}
-	others.Go(func() { // who copies
+	others.Go(func() { // snapshots and forks
 		for !over.Load() {
 			c, err := e.TrySnapshot()
 			assert.NoError(t, err)
@@ -169,7 +169,7 @@ func TestSharedReadStress(t *testing.T) {
 			e.Fork(e.Clock()).Close()
 		}
 	})
-	others.Go(func() { // who tracks
+	others.Go(func() { // a tracker
 		x := &Tracker{Invalidate: func([]string, bool, bool) {}}
 		all := e.Begin(nil, true, false)
 		all.Track(x, TrackMode{On: true})

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// beginSharedRead begins a transaction that only reads, beside others. Another goroutine that opens
-// the gate shuts it for a moment, and who comes then is alone: he tries again.
+// beginSharedRead begins a read-only transaction on k that holds a shared lock. It retries because another
+// goroutine that opens the gate closes it briefly, and a reader that arrives then locks exclusively.
 func beginSharedRead(t *testing.T, e *Engine, k Key) *Tx {
 	t.Helper()
 	for range 1000 {
@@ -44,7 +44,7 @@ func TestReadersShareStripe(t *testing.T) {
 	require.Equal(t, "xy", string(x)+string(y), "each has memory of its own")
 	a.Commit()
 	ent, err := b.LookupNoTouch(key("none"))
-	for err == ErrRestart { // of another stripe
+	for err == ErrRestart { // the key is in another stripe
 		b = b.Restart()
 		ent, err = b.LookupNoTouch(key("none"))
 	}
@@ -56,7 +56,8 @@ func TestReadersShareStripe(t *testing.T) {
 	require.EqualValues(t, 1, s.Misses)
 }
 
-// TestSharedReaderRestartsToExpire: the reader who finds it begins again, alone.
+// TestSharedReaderRestartsToExpire checks that a shared reader that finds an expired key or field restarts with an
+// exclusive lock to delete it. A replica only hides it.
 func TestSharedReaderRestartsToExpire(t *testing.T) {
 	for _, replica := range []bool{false, true} {
 		clock := newFakeClock()
@@ -116,14 +117,14 @@ func TestSharedReaderRestartsToExpire(t *testing.T) {
 	}
 }
 
-// TestSharedReadsRecordAccess under every policy that has to know of them, although they
-// come together.
+// TestSharedReadsRecordAccess checks that concurrent shared reads are all counted under every policy that tracks
+// accesses.
 func TestSharedReadsRecordAccess(t *testing.T) {
 	const readers, each = 4, 50
 	for _, p := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
 		clock := newFakeClock()
 		e := newEngine(t, Options{Clock: clock, Seed: 1})
-		e.Configure(func(c *Config) { c.Policy, c.LFULogFactor = p, 0 }) // each use counts
+		e.Configure(func(c *Config) { c.Policy, c.LFULogFactor = p, 0 }) // count every access
 		put(t, e, "k")
 		clock.advance(10 * time.Second)
 		var all sync.WaitGroup
@@ -155,7 +156,7 @@ func TestSharedReadsRecordAccess(t *testing.T) {
 	}
 }
 
-// TestSharedReadersHaveOwnRand random numbers, of which the stripe's source knows nothing.
+// TestSharedReadersHaveOwnRand checks that shared readers do not use the stripe's random source.
 func TestSharedReadersHaveOwnRand(t *testing.T) {
 	e := newEngine(t, Options{Seed: 7})
 	k := key("k")
@@ -167,7 +168,6 @@ func TestSharedReadersHaveOwnRand(t *testing.T) {
 	require.Nil(t, e.stripe(k.Hash).rng)
 }
 
-// TestSharedReaderRestartsForMoreStripes, with all that it needs.
 func TestSharedReaderRestartsForMoreStripes(t *testing.T) {
 	e := newEngine(t, Options{})
 	for _, need := range []func(*Tx) error{
@@ -186,7 +186,8 @@ func TestSharedReaderRestartsForMoreStripes(t *testing.T) {
 	}
 }
 
-// TestReadInsideTransactionFails: a call that did not join its transaction is refused.
+// TestReadInsideTransactionFails checks that a read with a transaction's context that did not join the transaction
+// returns ErrInTx.
 func TestReadInsideTransactionFails(t *testing.T) {
 	e := newEngine(t, Options{})
 	l, ctx := e.Lease(t.Context())
@@ -198,7 +199,7 @@ func TestReadInsideTransactionFails(t *testing.T) {
 	tx.Commit()
 }
 
-// TestReaderMustNotWrite: the checked build panics.
+// TestReaderMustNotWrite checks that a write under a shared lock panics in the invariants build.
 func TestReaderMustNotWrite(t *testing.T) {
 	if !invariants.Enabled {
 		t.Skip("with -tags invariants only")
@@ -216,8 +217,7 @@ func TestReaderMustNotWrite(t *testing.T) {
 	}
 }
 
-// TestReaderContentionOpensGate: where goroutines wait for one another, the gate opens
-// by itself, and the next who writes shuts it.
+// TestReaderContentionOpensGate also checks that the next write closes the gate.
 func TestReaderContentionOpensGate(t *testing.T) {
 	e := newEngine(t, Options{})
 	put(t, e, "k")

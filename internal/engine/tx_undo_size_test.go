@@ -103,7 +103,7 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 	}
 }
 
-// TestUndoBytesMatchesHeap makes changes that leave the size of the data as it is.
+// TestUndoBytesMatchesHeap compares UndoBytes with the heap growth for changes that leave the data size unchanged.
 func TestUndoBytesMatchesHeap(t *testing.T) {
 	testenv.Sequential(t)
 	const n = 5000

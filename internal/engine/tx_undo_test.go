@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// smallLimits make collections outgrow their packed form soon.
+// smallLimits makes collections outgrow their packed encodings quickly.
 var smallLimits = Limits{
 	List: list.Limits{Size: 4},
 	Set:  set.Limits{Intset: 4, Packed: 3, MaxSize: 12},
@@ -54,8 +54,8 @@ func (w writer) deadline() int64 {
 	return w.now + 1 + w.Int64N(50)
 }
 
-// index decides on an index of the key's list, with room for some elements behind
-// it; ok is false if there is no such list.
+// index returns a random index into the list at k and the number of elements from that index on. It reports false
+// if k is not a list.
 func (w writer) index(tx *Tx, k Key) (i, room int, ok bool) {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil || e == nil || e.Kind() != List {
@@ -65,7 +65,7 @@ func (w writer) index(tx *Tx, k Key) (i, room int, ok bool) {
 	return i, e.List().Len() - i, true
 }
 
-// object makes a collection.
+// object returns a random collection and its kind.
 func (w writer) object(tx *Tx) (Kind, Collection) {
 	kind := List + Kind(w.IntN(4))
 	parts := w.words([]int{1, 1, 2, 3}[kind-List])
@@ -79,18 +79,18 @@ func (w writer) object(tx *Tx) (Kind, Collection) {
 		}
 	}
 	coll, err := tx.Assemble(kind, parts, int64(w.IntN(2)))
-	if err != nil { // a word that is there twice
+	if err != nil { // duplicate element
 		return w.object(tx)
 	}
 	return kind, coll
 }
 
-// build makes a string out of repeated words.
+// build stores words at k using BuildString.
 func (w writer) build(tx *Tx, k Key, words []byte) error {
 	return tx.BuildString(k, len(words), func(piece []byte, at int) { copy(piece, words[at:]) })
 }
 
-// mutators are the ways to change something, one at a time.
+// mutators holds one random change for each mutator.
 var mutators = []func(w writer, tx *Tx, k Key) error{
 	func(w writer, tx *Tx, k Key) error { return tx.PutString(k, w.word(), w.deadline()) },
 	func(w writer, tx *Tx, k Key) error { return tx.PutText(k, w.word(), w.deadline()) },
@@ -175,7 +175,7 @@ var mutators = []func(w writer, tx *Tx, k Key) error{
 	},
 }
 
-// mutateGlobal are the rare ones that concern a whole database, or libraries.
+// mutateGlobal makes a random change to a whole database or to the libraries.
 func (w writer) mutateGlobal(tx *Tx) (err error) {
 	switch name := string('a' + rune(w.IntN(3))); w.IntN(4) {
 	case 0:
@@ -190,7 +190,7 @@ func (w writer) mutateGlobal(tx *Tx) (err error) {
 	return err
 }
 
-// mutate makes one change. A key of the wrong kind is no failure.
+// mutate makes one random change. It ignores ErrWrongType.
 func (w writer) mutate(tx *Tx) (err error) {
 	if tx.keepUndo && w.IntN(8) == 0 {
 		tx.retained += trackUndoFrom // behave as a long transaction from here on
@@ -206,7 +206,7 @@ func (w writer) mutate(tx *Tx) (err error) {
 	return err
 }
 
-// details is what Dump leaves out: how each value is kept.
+// details returns the state that Dump omits: each value's encoding and next expiration time, and the libraries.
 func (e *Engine) details() map[string]string {
 	tx := e.beginAll(false)
 	defer tx.Commit()
@@ -226,8 +226,7 @@ func (e *Engine) details() map[string]string {
 	return all
 }
 
-// TestRollback makes random changes under undo and rolls back: everything is as it
-// was before, with its encoding and its deadlines.
+// TestRollback checks that rolling back random changes restores all values, encodings and TTLs.
 func TestRollback(t *testing.T) {
 	testenv.Sequential(t)
 	clock := newFakeClock()
@@ -276,8 +275,8 @@ func checkReplay(t *testing.T, e *Engine, log *recorder, clock Clock) {
 	}
 }
 
-// TestUndoRecordsEndWithTheirTransaction: what one keeps, although it changes
-// nothing, is not undone by the next.
+// TestUndoRecordsEndWithTheirTransaction checks that the undo records of a transaction that changed nothing are not
+// applied by the next one.
 func TestUndoRecordsEndWithTheirTransaction(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("k")
@@ -293,7 +292,7 @@ func TestUndoRecordsEndWithTheirTransaction(t *testing.T) {
 	require.Zero(t, e.Memory())
 }
 
-// TestRestartUndoes has a transaction fail to grow after a change.
+// TestRestartUndoes checks that Restart undoes the changes of a transaction that failed to lock another stripe.
 func TestRestartUndoes(t *testing.T) {
 	e := newEngine(t, Options{})
 	high, low := keyIn(e, 40), keyIn(e, 3)
@@ -313,7 +312,7 @@ func TestRestartUndoes(t *testing.T) {
 	checkAccounts(t, e)
 }
 
-// keyIn finds a key that stands in a stripe.
+// keyIn returns a key that hashes to the given stripe.
 func keyIn(e *Engine, stripe int) Key {
 	for i := 0; ; i++ {
 		if k := key("k%d", i); int(e.stripe(k.Hash).index) == stripe {
@@ -322,8 +321,7 @@ func keyIn(e *Engine, stripe int) Key {
 	}
 }
 
-// TestNeedAllRestartsOnce: a transaction that needs the whole store and cannot have
-// a stripe takes all at the next attempt.
+// TestNeedAllRestartsOnce checks that after NeedAll fails, a single Restart locks all stripes.
 func TestNeedAllRestartsOnce(t *testing.T) {
 	e := newEngine(t, Options{})
 	var others []*Tx
@@ -343,13 +341,13 @@ func TestNeedAllRestartsOnce(t *testing.T) {
 	tx.Commit()
 }
 
-// TestUndoOfLongStringSavesOnlyEdits: a rollback needs the bytes that were overwritten,
-// not the string. What was behind its end is no part of it afterwards.
+// TestUndoOfLongStringSavesOnlyEdits checks that undo saves the overwritten bytes, not the whole string, and that
+// rolled-back bytes past the end do not reappear.
 func TestUndoOfLongStringSavesOnlyEdits(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	k, was := key("k"), bytes.Repeat([]byte("was "), 1<<20/4)
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, was, 0) })
-	change(t, e, func(tx *Tx) error { _, err := tx.WriteString(k, len(was), []byte("+")); return err }) // now it has room
+	change(t, e, func(tx *Tx) error { _, err := tx.WriteString(k, len(was), []byte("+")); return err }) // now it has spare capacity
 	was = append(was, '+')
 	write := func(tx *Tx, offset int, b string) {
 		t.Helper()
@@ -377,7 +375,6 @@ func TestUndoOfLongStringSavesOnlyEdits(t *testing.T) {
 	holds(append(was, "\x00\x00\x00\x00\x00x"...))
 }
 
-// TestLargeTransactionReleasesBuffers: a stripe does not keep the buffers of a huge one.
 func TestLargeTransactionReleasesBuffers(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	e.Attach(e.Tap(func(Record) {}))

@@ -8,19 +8,19 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// Notes is a data type that only tests have: titles in the order in which they came, each
-// with any number of lines. All that it takes to have it stands in this file.
+// Notes is a data type that exists only in tests: titles in insertion order, each with any number of lines. This
+// file is everything that the engine needs to support it.
 const Notes Kind = 7
 
 func init() { kinds[Notes] = notesKind{} }
 
-// Note is an element of it.
+// Note is an element of a Notes value.
 type Note struct {
 	Title []byte
 	Lines [][]byte
 }
 
-// notes is its container.
+// notes is the collection that stores a Notes value.
 type notes struct {
 	all   []Note
 	bytes int64
@@ -48,7 +48,7 @@ func (n *notes) dropLast() {
 	n.all = n.all[:len(n.all)-1]
 }
 
-// notesKind is its type. An element has its title, the number of its lines, and those.
+// notesKind describes Notes to the engine. An element's parts are its title, its number of lines, and the lines.
 type notesKind struct {
 	container[notes, *notes]
 }
@@ -88,10 +88,10 @@ func (notesKind) visit(coll Collection, _ bool) reader {
 	return &notesReader{all: coll.(*notes).Clone().all}
 }
 
-// notesReader reads a copy.
+// notesReader reads a copy of the notes for a snapshot.
 type notesReader struct {
 	all []Note
-	n   int // of those that were read
+	n   int // size of the current batch
 	at  int
 }
 
@@ -110,7 +110,7 @@ func (r *notesReader) Len() int    { return len(r.all) }
 func (r *notesReader) Whole() bool { return true }
 func (r *notesReader) Close()      {}
 
-// NotesAdd is its effect.
+// NotesAdd is the effect of AddNote.
 const NotesAdd effect.Op = 7<<4 + 0
 
 var notesOperations = [...]operation{
@@ -119,7 +119,7 @@ var notesOperations = [...]operation{
 	}, fixedEvent(event.RPush)},
 }
 
-// AddNote is its mutator.
+// AddNote appends a note to the value at k, creating the key if necessary.
 func (tx *Tx) AddNote(k Key, title []byte, lines ...[]byte) error {
 	s, e, err := tx.edit(k, Notes)
 	if err != nil {
@@ -137,5 +137,5 @@ func (tx *Tx) AddNote(k Key, title []byte, lines ...[]byte) error {
 	return nil
 }
 
-// Notes are those of an entry.
+// Notes returns the notes stored in e.
 func (e *Entry) Notes() []Note { return e.Collection().(*notes).all }

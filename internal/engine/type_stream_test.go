@@ -16,7 +16,7 @@ import (
 
 func init() { mutators = append(mutators, streamMutators...) }
 
-// onStream calls fn if the key holds a stream.
+// onStream returns a mutator that calls fn if the key holds a stream.
 func onStream(fn func(w writer, tx *Tx, k Key, s *stream.Stream) error) func(writer, *Tx, Key) error {
 	return func(w writer, tx *Tx, k Key) error {
 		e, err := tx.LookupNoEffects(k)
@@ -194,7 +194,8 @@ func TestStreamMemoryFollowsTheHeap(t *testing.T) {
 	}
 }
 
-// TestStreamUndoCostsAsMuchAsTheChange runs every mutator beside a large group that it does not touch.
+// TestStreamUndoCostsAsMuchAsTheChange runs every stream mutator on a stream with a large group and checks that
+// undo does not copy the group.
 func TestStreamUndoCostsAsMuchAsTheChange(t *testing.T) {
 	e := newEngine(t, Options{Stripes: 1})
 	change(t, e, streamShape{keys: 1, entries: 5, groups: 1, consumers: 5000, pending: 5000}.fill)
@@ -208,7 +209,7 @@ func TestStreamUndoCostsAsMuchAsTheChange(t *testing.T) {
 	require.Less(t, allocated()-before, uint64(400<<10))
 }
 
-// TestStreamEffectsAreChecked: what does not fit the stream is refused.
+// TestStreamEffectsAreChecked checks that Apply rejects effects that are invalid for the stream.
 func TestStreamEffectsAreChecked(t *testing.T) {
 	e := newEngine(t, Options{})
 	k := key("k")

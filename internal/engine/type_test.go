@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// notesDefs returns the rows of NOTE.ADD key title [line ...] and NOTE.ALL key.
+// notesDefs returns the command definitions of NOTE.ADD key title [line ...] and NOTE.ALL key.
 func notesDefs() []command.Command {
 	return []command.Command{
 		&command.Base{Info: command.Info{Name: "note.add", Flags: command.Write | command.DenyOOM}, NewCall: func() command.Call { return &notesCall{adds: true} }},
@@ -71,7 +71,7 @@ func (c *notesCall) Run(tx *engine.Tx, out *wire.Writer) error {
 	return nil
 }
 
-// durableStore are a store on a disk, and lines that it runs as a client's.
+// durableStore is a persistent store that runs commands as a client would.
 type durableStore struct {
 	t     *testing.T
 	eng   *engine.Engine
@@ -111,9 +111,8 @@ func (r *durableStore) digest() engine.Digest {
 	return d
 }
 
-// TestCustomDataType: all that the engine has to know of a data type is one value. It goes
-// from a command to the log, to a snapshot, and back; the commands on keys of any kind,
-// rollback, forks and effects know it.
+// TestCustomDataType checks that a data type defined in one file works with commands, the log, snapshots, generic
+// key commands, rollback and forks.
 func TestCustomDataType(t *testing.T) {
 	disk := vfs.NewMem()
 	r := open(t, disk)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// requireRoundTrip writes what v points to and reads it again.
+// requireRoundTrip encodes *v, decodes it, and fails the test unless the result is equal.
 func requireRoundTrip(t *testing.T, v any) {
 	t.Helper()
 	b, err := Append(nil, v)
@@ -22,8 +22,8 @@ func requireRoundTrip(t *testing.T, v any) {
 	require.Equal(t, v, have.Interface())
 }
 
-// TestChangedTypes reads values as other types than they were written as: numbers that fit,
-// nil as the zero value, and errors for what would be something else.
+// TestChangedTypes decodes values into types other than the encoded one. Numbers convert if they fit, nil becomes
+// the zero value, and conversions that would change the value fail.
 func TestChangedTypes(t *testing.T) {
 	type was[T any] struct{ V T }
 	at := time.Unix(5, 6).UTC()

@@ -41,7 +41,7 @@ type interned struct {
 	Word string `msgpack:",intern"`
 }
 
-// targets are pointers to types that hostile bytes are read as.
+// targets returns pointers to the types into which hostile input is decoded.
 func targets() []any {
 	return []any{
 		new(any), new([]any), new([]int), new([]string), new([]struct{}), new([]knot), new([]everything), new([][4096]int64), new([]*[4096]int64), new([][]any),
@@ -51,8 +51,8 @@ func targets() []any {
 	}
 }
 
-// TestHostileBytes reads bytes that promise more than they have, or nest for ever. They are
-// errors, and take memory by their own length.
+// TestHostileBytes decodes input with oversized lengths or extreme nesting. It checks that allocation is
+// proportional to the input length and that short invalid input fails.
 func TestHostileBytes(t *testing.T) {
 	const long = 1 << 17
 	for name, b := range map[string]string{
@@ -90,7 +90,7 @@ func TestHostileBytes(t *testing.T) {
 	}
 }
 
-// decodeWithin is Decode, which may take memory by the length of b alone.
+// decodeWithin calls Decode and fails the test if it allocates more than the budget for len(b) bytes.
 func decodeWithin(t *testing.T, b []byte, p any) error {
 	t.Helper()
 	var before, after runtime.MemStats
@@ -101,8 +101,8 @@ func decodeWithin(t *testing.T, b []byte, p any) error {
 	return err
 }
 
-// FuzzDecode holds any bytes to give a value or an error, in memory by their length, and the
-// value to come back.
+// FuzzDecode checks that arbitrary input yields a value or an error within the memory budget, and that the value
+// round-trips.
 func FuzzDecode(f *testing.F) {
 	for i, v := range []any{everything{Text: "a", Any: []any{1, "b"}, Next: &everything{}, Base: &Base{ID: 1}}, []two{{1, 2}}, map[any]any{1: "a", "b": time.Unix(1, 2)}, 1.5} {
 		if b, err := Append(nil, &v); err == nil {
@@ -110,7 +110,7 @@ func FuzzDecode(f *testing.F) {
 		}
 	}
 	for i := range targets() {
-		f.Add([]byte("\xdc\x10\x00"+strings.Repeat("\xc0", 4096)), uint8(i)) // a nil can be a large array
+		f.Add([]byte("\xdc\x10\x00"+strings.Repeat("\xc0", 4096)), uint8(i)) // a nil can decode to a large array
 	}
 	f.Fuzz(func(t *testing.T, b []byte, which uint8) {
 		all := targets()
@@ -120,7 +120,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		again, err := Append(nil, p)
 		if err != nil {
-			return // a value that no Append has written
+			return // decodable, but not encodable
 		}
 		have := reflect.New(reflect.TypeOf(p).Elem())
 		require.NoError(t, Decode(again, have.Interface()), "%T", p)

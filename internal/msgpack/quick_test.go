@@ -13,7 +13,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// scalars has every field that is read quickly, also behind embedded structs.
+// scalars has a field of every type with a decoding fast path, including fields of embedded structs.
 type scalars struct {
 	A bool
 	B int8
@@ -37,11 +37,11 @@ type scalars struct {
 type (
 	// Near is embedded by value.
 	Near struct{ P, Q int16 }
-	// Far is embedded by a pointer.
+	// Far is embedded by pointer.
 	Far struct{ R int }
 )
 
-// decodeWithoutFastPath reads by the coders alone.
+// decodeWithoutFastPath decodes b using only the general coders.
 func decodeWithoutFastPath(b []byte) (v scalars, err error) {
 	k := statePool.New().(*state)
 	c := k.coderFor(reflect.TypeFor[scalars]()).(*record)
@@ -50,7 +50,7 @@ func decodeWithoutFastPath(b []byte) (v scalars, err error) {
 	return v, err
 }
 
-// canonical are bytes that equal values have, NaNs too.
+// canonical returns an encoding of v that is the same for equal values, treating float32 NaNs as equal.
 func (v scalars) canonical(t *testing.T) []byte {
 	if math.IsNaN(float64(v.L)) {
 		v.L = float32(math.NaN())
@@ -60,7 +60,8 @@ func (v scalars) canonical(t *testing.T) []byte {
 	return b
 }
 
-// checkFastPath holds the shortcuts to the coders for any bytes, and to msgpack for the value that they have.
+// checkFastPath checks that the fast path and the general coders agree on b, and that the msgpack library agrees on
+// the re-encoded value.
 func checkFastPath(t *testing.T, b []byte) {
 	have, err := Value[scalars](b)
 	want, wanted := decodeWithoutFastPath(b)
@@ -77,7 +78,7 @@ func checkFastPath(t *testing.T, b []byte) {
 	require.Equal(t, theirs.canonical(t), have.canonical(t), "%x", again)
 }
 
-// someScalars are values of chance as msgpack writes them.
+// someScalars returns n random scalars values, encoded by the msgpack library.
 func someScalars(t testing.TB, n int) (all [][]byte) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range n {
@@ -108,7 +109,7 @@ func TestFastPathOnCorruptInput(t *testing.T) {
 	}
 }
 
-// retainer keeps what it is read from, and where.
+// retainer retains the slice and the receiver passed to UnmarshalBinary.
 type retainer struct {
 	b    []byte
 	self *retainer
@@ -135,7 +136,8 @@ func TestValuesShareNothing(t *testing.T) {
 	require.Equal(t, "one", string(first.K.self.b))
 }
 
-// TestFalseLengthsDoNotAllocate but the error, also where there are as many bytes as a length says.
+// TestFalseLengthsDoNotAllocate checks that a false length costs little more than the error, even if the input has
+// as many bytes as the length claims.
 func TestFalseLengthsDoNotAllocate(t *testing.T) {
 	filler := "\xda\x20\x00" + strings.Repeat("x", 0x2000)
 	for _, lie := range []string{"\xdd\xff\xff\xff\xff", "\xdb\xff\xff\xff\xff", "\xdc\x10\x00" + filler, "\xde\x10\x00" + filler, "\xda\x30\x00" + filler} {

@@ -22,14 +22,14 @@ import (
 type (
 	level int8
 	label string
-	// Base is embedded in structs that chance makes.
+	// Base is embedded in randomly generated structs.
 	Base struct {
 		ID   int
 		Tags []label
 	}
 )
 
-// plainTypes are what types of chance are made of.
+// plainTypes returns the leaf types from which random types are built.
 func plainTypes() []reflect.Type {
 	return []reflect.Type{
 		reflect.TypeFor[bool](), reflect.TypeFor[int](), reflect.TypeFor[int8](), reflect.TypeFor[int16](), reflect.TypeFor[int32](), reflect.TypeFor[int64](),
@@ -40,7 +40,7 @@ func plainTypes() []reflect.Type {
 	}
 }
 
-// anyType makes a type of chance.
+// anyType returns a random type nested at most depth levels deep.
 func anyType(r *rand.Rand, depth int) reflect.Type {
 	plain := plainTypes()
 	if depth == 0 {
@@ -54,7 +54,7 @@ func anyType(r *rand.Rand, depth int) reflect.Type {
 	case 2:
 		return reflect.ArrayOf(r.IntN(4), anyType(r, depth-1))
 	case 3:
-		key := anyType(r, 0) // not with pointers: they never come back equal
+		key := anyType(r, 0) // no pointers: they never compare equal after decoding
 		for !key.Comparable() {
 			key = anyType(r, 0)
 		}
@@ -72,7 +72,7 @@ func anyType(r *rand.Rand, depth int) reflect.Type {
 	return anyType(r, 0)
 }
 
-// fill gives a value some content, of which nothing is lost in an interface.
+// fill sets v to a random value. Interfaces get only values that round-trip exactly.
 func fill(r *rand.Rand, v reflect.Value) {
 	switch p := v.Addr().Interface().(type) {
 	case *time.Time:
@@ -117,7 +117,7 @@ func fill(r *rand.Rand, v reflect.Value) {
 	}
 }
 
-// fillMore makes what a pointer points to, or elements.
+// fillMore allocates and fills the pointer, slice or map v.
 func fillMore(r *rand.Rand, v reflect.Value) {
 	n := []int{0, 1, 2, 17}[r.IntN(4)]
 	switch v.Kind() {
@@ -142,8 +142,8 @@ func fillMore(r *rand.Rand, v reflect.Value) {
 	}
 }
 
-// TestRandomTypesRoundTrip writes values of types that chance has made. They come back equal, or
-// are refused; what msgpack can read, too, is the same there.
+// TestRandomTypesRoundTrip checks that values of random types either round-trip or are rejected by Append, and that
+// the encoding matches the msgpack library's.
 func TestRandomTypesRoundTrip(t *testing.T) {
 	seed := testenv.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -168,7 +168,7 @@ func TestRandomTypesRoundTrip(t *testing.T) {
 	t.Log(refused)
 }
 
-// untyped writes a value in an interface. What is written can be read, as some type.
+// untyped encodes v as an interface value and checks that, if that succeeds, the result decodes.
 func untyped(t *testing.T, v any, seed uint64) {
 	t.Helper()
 	var have any
@@ -177,7 +177,8 @@ func untyped(t *testing.T, v any, seed uint64) {
 	}
 }
 
-// sameBytes compares with what msgpack writes, if it can. It has no order for most maps.
+// sameBytes compares b with the msgpack library's encoding of v, if it has one. The bytes are sorted first, because
+// the library does not order most maps.
 func sameBytes(t *testing.T, v reflect.Value, b []byte, seed uint64) {
 	t.Helper()
 	theirs, err := func() (b []byte, err error) {

@@ -80,7 +80,7 @@ func (p *two) EncodeMsgpack(e *msgpack.Encoder) error     { return e.EncodeMulti
 func (p *two) DecodeMsgpack(d *msgpack.Decoder) error     { return d.DecodeMulti(&p.a, &p.b) }
 func (l onlyText) MarshalText() ([]byte, error)           { return []byte("level"), nil }
 
-// TestAppendRejectsLossyValues has values that would not come back as they were.
+// TestAppendRejectsLossyValues covers values that would not round-trip.
 func TestAppendRejectsLossyValues(t *testing.T) {
 	tied := &knot{}
 	tied.Next = tied
@@ -139,8 +139,8 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 	}
 }
 
-// TestEncodeStopsAtLimit writes a small value that would be endless, almost: each list has the next one
-// twice.
+// TestEncodeStopsAtLimit encodes small values whose encoding is exponentially large, because each level refers to
+// the next twice.
 func TestEncodeStopsAtLimit(t *testing.T) {
 	var doubled any
 	for range 60 {
@@ -159,7 +159,7 @@ func TestEncodeStopsAtLimit(t *testing.T) {
 	}
 }
 
-// TestUnusualValuesRoundTrip has values that look like those, and come back.
+// TestUnusualValuesRoundTrip covers values that resemble the rejected ones but do round-trip.
 func TestUnusualValuesRoundTrip(t *testing.T) {
 	at := time.Unix(1, 0).UTC()
 	for _, v := range []any{
@@ -188,7 +188,7 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 		}{&Base{}, 1},
 		&struct{ level }{3},
 		&map[any]any{1.5: "a", "b": nil, nil: true},
-		&url.URL{Scheme: "http", Host: "a.b"}, big.NewInt(77), // their methods are those of pointers
+		&url.URL{Scheme: "http", Host: "a.b"}, big.NewInt(77), // their methods have pointer receivers
 		&struct {
 			At  url.URL
 			Sum big.Int
@@ -207,7 +207,8 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 	require.True(t, l.Mu.TryLock(), "nobody holds the lock of what is read")
 }
 
-// TestErrorsWrapButHideCauses are reached through the errors, which do not tell them to every log.
+// TestErrorsWrapButHideCauses checks that errors from marshaling methods are reachable with errors.Is but do not
+// appear in the message.
 func TestErrorsWrapButHideCauses(t *testing.T) {
 	_, err := Append(nil, &failing{1})
 	require.ErrorIs(t, err, errSecret)

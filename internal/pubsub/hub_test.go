@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// messageLog keeps what it takes.
+// messageLog records the messages it receives.
 type messageLog struct{ heard []string }
 
 func (e *messageLog) Take(m *Message) {
 	e.heard = append(e.heard, fmt.Sprintf("%d %s %s %s", m.Kind, m.Pattern, m.Channel, m.Payload))
 }
 
-// TestHub subscribes and publishes at random, beside a plain list of who subscribes to what.
+// TestHub subscribes and publishes at random and compares the deliveries with a plain list of subscriptions.
 func TestHub(t *testing.T) {
 	type entry struct {
 		s    *Subscription
@@ -91,7 +91,8 @@ func TestNamesAndSubscribers(t *testing.T) {
 	require.Zero(t, h.Subscribers(Shard, []byte("a")))
 }
 
-// TestQueueCountsDroppedItems at its place, by number and by bytes.
+// TestQueueCountsDroppedItems checks that items over the count or byte limit are dropped and that each gap is
+// reported at its position.
 func TestQueueCountsDroppedItems(t *testing.T) {
 	q := NewQueue[int](3, 100)
 	add := func(v int, size int64) {
@@ -108,7 +109,7 @@ func TestQueueCountsDroppedItems(t *testing.T) {
 		require.Equal(t, want, v)
 		require.Equal(t, lost, n)
 	}
-	add(1, 1000) // a single one may be larger
+	add(1, 1000) // a single item may exceed the byte limit
 	add(2, 1)
 	take(1, 0)
 	add(3, 50)

@@ -60,7 +60,7 @@ func runModel(t *testing.T, program []byte) {
 	check(t, l, twin)
 }
 
-// randomIndexes decides on some ascending indexes below n.
+// randomIndexes returns ascending indexes below n, chosen by p.
 func randomIndexes(p *dstest.Program, n int) (at []int) {
 	for i := p.Int(3); i < n; i += 1 + p.Int(9) {
 		at = append(at, i)
@@ -78,13 +78,13 @@ func check(t *testing.T, l *List, twin [][]byte) {
 	for i := range l.blocks.Len() {
 		b := l.blocks.At(i)
 		mem += b.Bytes()
-		require.True(t, b.Len() > 0 || len(twin) == 0, "block %d is empty", i) // an empty list may have room for what is expected
+		require.True(t, b.Len() > 0 || len(twin) == 0, "block %d is empty", i) // an empty list may keep a block that Expect preallocated
 		if i > 0 {
 			before := l.blocks.At(i - 1)
 			require.Equal(t, before.start+before.Len(), b.start, "block %d", i)
 		}
 		if b.Len() > 1 {
-			require.LessOrEqual(t, b.SizeWith(0), longBlock+4, "block %d", i) // Need counts one more length
+			require.LessOrEqual(t, b.SizeWith(0), longBlock+4, "block %d", i) // SizeWith includes the length of one more element
 		}
 	}
 	require.Equal(t, mem, l.bytes, "memory of the blocks")
@@ -114,7 +114,7 @@ func checkEach(t *testing.T, l *List, twin [][]byte, from int) {
 	require.True(t, limit == 0 || at == -1)
 }
 
-// checkRuns reads up to 700 elements.
+// checkRuns compares up to 700 elements, read with Runs from index from, with the model.
 func checkRuns(t *testing.T, l *List, twin [][]byte, from int) {
 	n, at := min(700, len(twin)-from), from
 	l.Runs(from, n, func(r packed.Run) {
@@ -139,7 +139,8 @@ func FuzzModel(f *testing.F) {
 	f.Fuzz(runModel)
 }
 
-// TestPushesStayOutOfLongBlocks: a long element leaves room in its block, where a change of a short one would move all of it.
+// TestPushesStayOutOfLongBlocks checks that short elements are not pushed into the spare capacity of a long
+// element's block, where changing them would move the long element.
 func TestPushesStayOutOfLongBlocks(t *testing.T) {
 	for _, size := range []int{15_000, 17_000, 1<<20 + 1} {
 		for _, back := range []bool{false, true} {
@@ -158,7 +159,7 @@ func TestPushesStayOutOfLongBlocks(t *testing.T) {
 	}
 }
 
-// TestRangesOfBigLists deletes and removes in the middle of a list of many blocks.
+// TestRangesOfBigLists deletes ranges from the middle of a list of many blocks.
 func TestRangesOfBigLists(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 3))
 	for range 20 {
@@ -178,7 +179,7 @@ func TestRangesOfBigLists(t *testing.T) {
 	}
 }
 
-// TestMemoryPerElement counts bytes while lists of short elements grow at either end.
+// TestMemoryPerElement bounds the bytes per element while a list of short elements grows at either end.
 func TestMemoryPerElement(t *testing.T) {
 	for _, back := range []bool{true, false} {
 		l, v := New(), []byte("sixteen bytes at")
@@ -247,8 +248,8 @@ func TestEncoding(t *testing.T) {
 	require.Equal(t, "quicklist", l.Encoding())
 }
 
-// TestStartWraps lets the places of elements overflow, as those of a queue on a 32-bit
-// machine do.
+// TestStartWraps checks indexing when block start positions overflow, as they do in a long-lived queue on a 32-bit
+// machine.
 func TestStartWraps(t *testing.T) {
 	l := New()
 	for i := range 3000 {

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
-// runVisits runs a program on a list, visiting it meanwhile, now and then not to the end.
+// runVisits runs a program on a list while visiting it. The last visit may be left unfinished.
 func runVisits(t *testing.T, program []byte) {
 	l, twin := New(), [][]byte(nil)
 	var v *Visit
@@ -55,7 +55,7 @@ func runVisits(t *testing.T, program []byte) {
 			fixed := p.Int(9) == 0
 			v, got, want = l.visitFrom(fixed, p.Int(2)*maxEagerBlocks), nil, slices.Clone(twin)
 			if fixed {
-				l = l.Clone() // the other one does not change
+				l = l.Clone() // the visited list does not change
 			}
 		case v != nil:
 			more := v.Read(1)
@@ -85,7 +85,8 @@ func FuzzVisits(f *testing.F) {
 	f.Fuzz(runVisits)
 }
 
-// TestVisitSharesLongElement replaces and removes an element that a visit shares.
+// TestVisitSharesLongElement checks that a long element is not copied when it is replaced and removed during a
+// visit.
 func TestVisitSharesLongElement(t *testing.T) {
 	l, long := New(), make([]byte, 1<<20)
 	l.Push(true, long)
@@ -101,7 +102,8 @@ func TestVisitSharesLongElement(t *testing.T) {
 	require.True(t, same)
 }
 
-// TestVisitOfLongListIsLazy and shares no more blocks than it has come to.
+// TestVisitOfLongListIsLazy checks that starting a visit allocates little and that each Read takes a bounded number
+// of blocks.
 func TestVisitOfLongListIsLazy(t *testing.T) {
 	l, long := New(), make([]byte, 9000)
 	const n = 5000 // blocks
@@ -122,15 +124,15 @@ func TestVisitOfLongListIsLazy(t *testing.T) {
 	}
 }
 
-// allocated is how many bytes were allocated ever.
+// allocated returns the cumulative number of bytes allocated.
 func allocated() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.TotalAlloc
 }
 
-// TestVisitReadableAfterClose of the hold: the list goes on with a copy, as it does when
-// a fork shares it.
+// TestVisitReadableAfterClose closes a visit early and continues with a clone of the list, as happens when a fork
+// shares it. The visit must still return the original elements.
 func TestVisitReadableAfterClose(t *testing.T) {
 	l := New()
 	var want [][]byte
@@ -154,7 +156,7 @@ func TestVisitReadableAfterClose(t *testing.T) {
 	requireSame(t, want, got)
 }
 
-// TestBlockSplitsDuringVisit of what stands before, among and behind what is read yet.
+// TestBlockSplitsDuringVisit splits blocks before, at and after the visit's read position.
 func TestBlockSplitsDuringVisit(t *testing.T) {
 	l := New()
 	var want, got [][]byte

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNextRejectsTruncatedElement: not even one whose last bytes could be its length.
+// TestNextRejectsTruncatedElement includes prefixes whose last bytes look like a valid back length.
 func TestNextRejectsTruncatedElement(t *testing.T) {
 	check := func(whole []byte) {
 		for n := range whole {

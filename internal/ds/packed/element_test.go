@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestElements are read as they were written, from both ends.
+// TestElements checks that elements round-trip and can be located from either end.
 func TestElements(t *testing.T) {
 	for _, text := range []string{"", "a", "0", "127", "128", "-1", "-4096", "4095", "4096", "-32768", "32768", "-8388608", "8388608", "-2147483648", "2147483648",
 		"9223372036854775807", "-9223372036854775808", "9223372036854775808", "01", strings.Repeat("x", 63), strings.Repeat("x", 64),
@@ -28,7 +28,7 @@ func TestElements(t *testing.T) {
 	}
 }
 
-// TestValkeyBackLength has a byte less behind it where Redis begins to need another one.
+// TestValkeyBackLength decodes an element at the size where Valkey's back length is one byte shorter than Redis's.
 func TestValkeyBackLength(t *testing.T) {
 	b := append([]byte("\xf0\xfa\x3f\x00\x00"+strings.Repeat("v", 16378)), 0x7f, 0xff)
 	e, size, reason := Next(b)

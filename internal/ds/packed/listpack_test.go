@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestListpackSize has sizes read off Redis's listpack format: header, data, and
-// the length backwards.
+// TestListpackSize checks sizes derived from Redis's listpack format: header, data and back length.
 func TestListpackSize(t *testing.T) {
 	for _, c := range []struct {
 		text string

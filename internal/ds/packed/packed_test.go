@@ -75,7 +75,7 @@ func checkSeq(t *testing.T, s *Seq, twin [][]byte, word []byte) {
 	}
 }
 
-// checkSeqEach walks from everywhere, both ways.
+// checkSeqEach iterates in both directions from several starting points.
 func checkSeqEach(t *testing.T, s *Seq, twin [][]byte) {
 	for from := 0; from < len(twin); from += 1 + len(twin)/3 {
 		at := from
@@ -102,7 +102,7 @@ func FuzzSeq(f *testing.F) {
 	f.Fuzz(runSeq)
 }
 
-// TestSeqExpectPreallocates: then nothing moves, and little is left over.
+// TestSeqExpectPreallocates checks that pushes after Expect do not reallocate and leave little spare capacity.
 func TestSeqExpectPreallocates(t *testing.T) {
 	for _, long := range []int{3, 255, 256} {
 		var s Seq
@@ -117,7 +117,7 @@ func TestSeqExpectPreallocates(t *testing.T) {
 	}
 }
 
-// TestSeqReleasesMemory replaces and removes big elements.
+// TestSeqReleasesMemory checks that a Seq shrinks after large elements are replaced or removed.
 func TestSeqReleasesMemory(t *testing.T) {
 	var s Seq
 	s.PushBack([]byte("stays"))

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRunSplit cuts runs into strings, with empty ones everywhere.
+// TestRunSplit splits every sub-run of a sequence that has empty strings at the start, middle and end.
 func TestRunSplit(t *testing.T) {
 	for _, long := range []string{"x", strings.Repeat("long", 100)} {
 		var s Seq
@@ -25,7 +25,7 @@ func TestRunSplit(t *testing.T) {
 	}
 }
 
-// TestSums adds up lengths of so many elements that a lane would overflow.
+// TestSums sums the lengths of enough elements to overflow one lane of the accumulator.
 func TestSums(t *testing.T) {
 	var s Seq
 	for range 3000 {

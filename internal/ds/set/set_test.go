@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
-// runModel runs a program on a set and on a map. Limits change as it goes on.
+// runModel runs a program on a set and on a map. The limits change during the run.
 func runModel(t *testing.T, program []byte) {
 	limits := []Limits{DefaultLimits(), {Intset: 4, Packed: 10, MaxSize: 8}, {Intset: 0, Packed: 0, MaxSize: 64}}
 	twin := map[string]bool{}
@@ -45,7 +45,7 @@ func runModel(t *testing.T, program []byte) {
 	check(t, s, twin)
 }
 
-// restore adds a member for which the encoding may change, and undoes it.
+// restore adds m, which may change the encoding, undoes that, and checks that the encoding is restored.
 func restore(t *testing.T, s *Set, m []byte) {
 	was := s.Encoding()
 	if s.Add(m, Limits{}) {
@@ -84,7 +84,7 @@ func check(t *testing.T, s *Set, twin map[string]bool) {
 	require.Equal(t, recount, s.Bytes())
 }
 
-// checkJoin compares a set with others, of all forms, that share a part of it.
+// checkJoin checks the intersection and difference of s with overlapping sets of every encoding.
 func checkJoin(t *testing.T, s *Set, twin map[string]bool) {
 	s.Join(nil, true, nil)
 	for _, lim := range []Limits{{Intset: 1000, Packed: 1000, MaxSize: 64}, {Packed: 1000, MaxSize: 64}, {}} {
@@ -122,7 +122,7 @@ func FuzzModel(f *testing.F) {
 	f.Fuzz(runModel)
 }
 
-// TestEncoding follows Redis's rules of when a set changes its form.
+// TestEncoding checks that a set changes its encoding by Redis's rules.
 func TestEncoding(t *testing.T) {
 	lim := Limits{Intset: 4, Packed: 3, MaxSize: 5}
 	for _, c := range []struct {
@@ -150,7 +150,7 @@ func TestEncoding(t *testing.T) {
 	}
 }
 
-// scanned is a set for the scan test.
+// scanned adapts a Set to dstest.Scanner.
 type scanned struct{ *Set }
 
 func (s scanned) Add(name []byte)    { s.Set.Add(name, DefaultLimits()) }

@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// owner keeps blocks that begin with their length and are filled with one byte.
+// owner is a Heap with a model of its blocks. Each block starts with its length and is filled with one repeated
+// byte.
 type owner struct {
 	Heap
 	t      *testing.T
@@ -71,7 +72,7 @@ func (o *owner) check() {
 	require.GreaterOrEqual(o.t, o.Reserved(), used)
 }
 
-// size is mostly small: the first byte of a length is never the mark of a free block.
+// size returns a random block size, usually small. Its low byte is never the Free marker.
 func (o *owner) size() int {
 	n := 4 + o.r.IntN(120)
 	switch o.r.IntN(100) {

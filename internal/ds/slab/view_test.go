@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestViewMatchesHeap holds a view that is made anew when Viewed says so to the heap, which
-// grows and moves.
+// TestViewMatchesHeap compares a View, refreshed whenever Viewed reports false, with a heap that grows and
+// compacts.
 func TestViewMatchesHeap(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var h Heap
@@ -58,7 +58,7 @@ func TestViewMatchesHeap(t *testing.T) {
 	require.Nil(t, v.Block(h.era|1<<29))
 }
 
-// refOf is the reference of a block in the era before.
+// refOf returns the reference of b, a live block of the previous era.
 func refOf(h *Heap, live map[Ref]int, b []byte) Ref {
 	for ref := range live {
 		if ref&largeBit == 0 && ref&eraBit != h.era && unsafe.SliceData(h.Block(ref)) == unsafe.SliceData(b) {

@@ -11,7 +11,7 @@ import (
 
 func lengthOf(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }
 
-// rewrite fills a block with another byte.
+// rewrite fills the block ref with a new random byte, or reallocates it if it cannot be written in place.
 func (o *owner) rewrite(ref Ref) {
 	x := o.blocks[ref]
 	if !o.PrepareWrite(ref, x.n) {
@@ -27,7 +27,7 @@ func (o *owner) rewrite(ref Ref) {
 	o.blocks[ref] = x
 }
 
-// visitor is a visit with what it has to give.
+// visitor is a Visit with the blocks that it has yet to return.
 type visitor struct {
 	*Visit
 	want map[block]int
@@ -42,7 +42,7 @@ func (o *owner) begin() *visitor {
 	return v
 }
 
-// next takes some blocks from what is wanted.
+// next reads a batch of blocks and removes them from v.want. It reports whether more remain.
 func (v *visitor) next(t *testing.T, n int) (more bool) {
 	waiting := v.saved.size
 	v.used, more = v.Next(v.used, n)
@@ -70,7 +70,7 @@ func (v *visitor) next(t *testing.T, n int) (more bool) {
 	return more
 }
 
-// fillOfEmpty is that of any block which has no byte to fill.
+// fillOfEmpty returns the fill byte recorded for some expected block that consists only of its length.
 func (v *visitor) fillOfEmpty() byte {
 	for x := range v.want {
 		if x.n == 4 {
@@ -80,8 +80,7 @@ func (v *visitor) fillOfEmpty() byte {
 	return 0
 }
 
-// TestVisitSeesInitialBlocks changes a heap while visits go on, some of which
-// are given up.
+// TestVisitSeesInitialBlocks modifies a heap during visits, some of which are closed early.
 func TestVisitSeesInitialBlocks(t *testing.T) {
 	whole := 0
 	for seed := range uint64(12) {
@@ -124,7 +123,8 @@ func TestVisitSeesInitialBlocks(t *testing.T) {
 	require.Greater(t, whole, 40)
 }
 
-// TestWriteDuringVisitCopiesOneBlock overwrites all of a heap twice while a visit stands still.
+// TestWriteDuringVisitCopiesOneBlock overwrites every block twice while a visit is paused, and checks that each is
+// saved once.
 func TestWriteDuringVisitCopiesOneBlock(t *testing.T) {
 	o := &owner{t: t, r: rand.New(rand.NewPCG(1, 4)), blocks: map[Ref]block{}}
 	for range 10_000 {
@@ -144,7 +144,7 @@ func TestWriteDuringVisitCopiesOneBlock(t *testing.T) {
 	require.Empty(t, v.want)
 }
 
-// TestVisitSharesLargeBlocks visits a block that is too long to be copied.
+// TestVisitSharesLargeBlocks checks that a visit aliases a large block instead of copying it.
 func TestVisitSharesLargeBlocks(t *testing.T) {
 	o := &owner{t: t, r: rand.New(rand.NewPCG(1, 5)), blocks: map[Ref]block{}}
 	o.alloc(1 << 20)

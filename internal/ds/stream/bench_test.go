@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// long is a stream of n entries, which a group was given and has not acknowledged.
+// long returns a stream of n entries, all delivered to a group and not acknowledged.
 func long(n int) *Stream {
 	s := New()
 	g := s.SetGroup([]byte("g"), ID{}, 0)
@@ -23,7 +23,7 @@ func long(n int) *Stream {
 	return s
 }
 
-// calls are what has to cost the same however long a stream is.
+// calls holds the operations whose cost must not grow linearly with the length of the stream.
 var calls = map[string]func(s *Stream, id ID){
 	"add": func(s *Stream, _ ID) {
 		s.Add(ID{s.State().Last.Ms + 10, 0}, [][]byte{[]byte("temperature"), []byte("21.5")}, DefaultLimits())
@@ -36,7 +36,8 @@ var calls = map[string]func(s *Stream, id ID){
 	},
 }
 
-// TestLongStreamsAreNotSlower: what costs more for each entry that there is takes a thousand times as long.
+// TestLongStreamsAreNotSlower detects linear costs by timing each operation on two streams, one 1000 times as long
+// as the other.
 func TestLongStreamsAreNotSlower(t *testing.T) {
 	const short, times = 500, 1000
 	streams := map[int]*Stream{short: long(short), short * times: long(short * times)}
@@ -57,8 +58,8 @@ func TestLongStreamsAreNotSlower(t *testing.T) {
 	}
 }
 
-// BenchmarkStream calls for one of the last thousand entries, as those do who follow a stream: older ones
-// of ten million are in no cache of the processor.
+// BenchmarkStream operates on the last thousand entries, as consumers that follow a stream do. Older entries of a
+// stream of ten million would miss the CPU caches.
 func BenchmarkStream(b *testing.B) {
 	for _, n := range []int{1000, 10_000_000} {
 		var s *Stream

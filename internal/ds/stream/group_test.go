@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
-// groupModel is a group as plain maps.
+// groupModel is the reference model of a consumer group.
 type groupModel struct {
-	pending   map[ID]string // the consumer
+	pending   map[ID]string // owning consumer, by ID
 	consumers map[string]bool
 }
 
@@ -110,8 +110,8 @@ func TestGroups(t *testing.T) {
 	})
 }
 
-// TestCountersSaturate: a group that has read as many entries as can be counted stays there, and
-// the greatest numbers come back from pieces.
+// TestCountersSaturate checks that a group's entries-read counter stops at MaxInt64 and that maximal values survive
+// a round trip through Pieces.
 func TestCountersSaturate(t *testing.T) {
 	s := New()
 	s.Add(ID{1, 1}, [][]byte{[]byte("f"), []byte("v")}, DefaultLimits())
@@ -129,7 +129,7 @@ func TestCountersSaturate(t *testing.T) {
 	require.Equal(t, int64(math.MaxInt64), p.Time)
 }
 
-// FuzzPieces: whatever bytes say of themselves, what is made of them can be read.
+// FuzzPieces checks that any stream that AddPiece accepts can be read and modified.
 func FuzzPieces(f *testing.F) {
 	s := New()
 	for i := range 20 {

@@ -10,13 +10,14 @@ import (
 	"github.com/residedb/reside/internal/ds/btreeref"
 )
 
-// listed are pending entries, and the same in a sorted list.
+// listed is a pendingList with a sorted slice as its reference model.
 type listed struct {
 	pendingList
 	want []Pending
 }
 
-// TestPendingListModel holds runs to a list while they grow, split and go, and clones to their own.
+// TestPendingListModel compares pending lists and their clones with sorted slices while runs grow, split and are
+// removed.
 func TestPendingListModel(t *testing.T) {
 	const ids = 300
 	r := rand.New(rand.NewPCG(1, 2))

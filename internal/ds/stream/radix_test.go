@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRadixNodes compares the running count with a count from scratch while blocks come and go.
+// TestRadixNodes compares the incremental node count with a full recount while blocks are added and removed.
 func TestRadixNodes(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 200 {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/ds/dstest"
 )
 
-// model is a stream as a plain list.
+// model is the reference model of a stream: a slice of entries.
 type model struct {
 	all   []modelEntry
 	state State
@@ -22,7 +22,7 @@ type modelEntry struct {
 	pairs string
 }
 
-// harness is a stream, its model, and copies that have to stay what they are.
+// harness holds a stream, its model, and earlier clones that must not change.
 type harness struct {
 	t    *testing.T
 	p    *dstest.Program
@@ -99,7 +99,7 @@ func (w *harness) deleteLast() {
 	}
 }
 
-// setID lets the IDs after the last entry come again.
+// setID lowers the last ID to that of the last entry, so that later IDs can be reused.
 func (w *harness) setID() {
 	if n := len(w.m.all); n > 0 {
 		w.m.state.Last = w.m.all[n-1].id
@@ -174,7 +174,7 @@ func (w *harness) step() {
 	}
 }
 
-// rebuild makes a stream of the pieces of the other.
+// rebuild replaces the stream with one reassembled from its pieces.
 func (w *harness) rebuild() {
 	n, c := 0, new(Stream)
 	w.s.Pieces(func(b []byte) {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGhostReplacement fills one bucket: of ghosts that are worth as much the
-// oldest goes, and one that was used more often stays.
+// TestGhostReplacement fills one bucket and checks that the oldest of equally frequent ghosts is replaced while a
+// more frequent one stays.
 func TestGhostReplacement(t *testing.T) {
 	u := new(Frequency)
 	const keys = 1
@@ -30,8 +30,8 @@ func TestGhostReplacement(t *testing.T) {
 	require.Zero(t, u.TakeGhost(hash(1)))
 }
 
-// TestFutureStamps: what another part has written whose time is ahead is no old
-// use, and what another policy has written is one.
+// TestFutureStamps checks that a stamp slightly in the future, from a shard whose clock is ahead, has age zero, and
+// that one far in the future, from another policy, counts as a single access.
 func TestFutureStamps(t *testing.T) {
 	u := &Frequency{time: 1000 << 32}
 	require.Zero(t, u.Age(1001<<8))
@@ -81,7 +81,7 @@ func TestScoreBreaksTiesByAge(t *testing.T) {
 	require.Greater(t, u.Score(old), u.Score(u.Stamp(3)))
 }
 
-// TestGhostsAreBounded holds what is known to the memory that it may take.
+// TestGhostsAreBounded checks that the ghost table takes 8 bytes per key.
 func TestGhostsAreBounded(t *testing.T) {
 	require.Zero(t, unsafe.Sizeof(Frequency{})%64, "parts share no cache line")
 	const n = 20_000

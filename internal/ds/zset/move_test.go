@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// nameOf is the name of a member: one of three is longer than what stands in a leaf, with
-// bytes that are alike at first.
+// nameOf returns the name of member i. Every third name is too long to be stored inline in a leaf, and those share
+// a prefix.
 func nameOf(i int) string {
 	if i%3 == 0 {
 		return fmt.Sprintf("a longer member %d", i)
@@ -20,8 +20,8 @@ func nameOf(i int) string {
 	return fmt.Sprintf("a member %d", i)
 }
 
-// shrinking is a set that is about to lose most of its members, and its twin. Every
-// score stands for many members, so that the order asks for their bytes.
+// shrinking returns a sorted set of n members and its model. Many members share each score, so ordering has to
+// compare their names.
 func shrinking(n int) (*ZSet, twin) {
 	z, m := new(ZSet), twin{}
 	for i := range n {
@@ -32,7 +32,7 @@ func shrinking(n int) (*ZSet, twin) {
 	return z, m
 }
 
-// remove takes members out until so many are left.
+// remove removes members from z and m until left remain.
 func remove(z *ZSet, m twin, left int) {
 	for member := range m {
 		if len(m) == left {
@@ -43,8 +43,7 @@ func remove(z *ZSet, m twin, left int) {
 	}
 }
 
-// TestOrderSurvivesCompaction removes so many members that the others move
-// together, and looks at the order while they do.
+// TestOrderSurvivesCompaction removes enough members to trigger heap compaction and checks the order while it runs.
 func TestOrderSurvivesCompaction(t *testing.T) {
 	z, m := shrinking(30_000)
 	moved, follow := 0, z.big.names.Moved
@@ -61,8 +60,7 @@ func TestOrderSurvivesCompaction(t *testing.T) {
 	require.Greater(t, moved, 1000)
 }
 
-// TestClonesAreIndependent changes a set and its clone, which are made while members
-// move, too.
+// TestClonesAreIndependent modifies a set and its clones, including clones made during compaction.
 func TestClonesAreIndependent(t *testing.T) {
 	z, m := shrinking(20_000)
 	r := rand.New(rand.NewPCG(1, 1))
@@ -80,8 +78,7 @@ func TestClonesAreIndependent(t *testing.T) {
 	}
 }
 
-// TestBytesTracksMembers: what the set says of its memory follows it up and
-// down.
+// TestBytesTracksMembers checks that Bytes grows and shrinks with the number of members.
 func TestBytesTracksMembers(t *testing.T) {
 	z, m := shrinking(50_000)
 	each := float64(z.Bytes()) / 50_000
@@ -92,8 +89,8 @@ func TestBytesTracksMembers(t *testing.T) {
 	require.Less(t, z.Bytes(), int64(1000))
 }
 
-// TestSmallScoreChanges gives members scores near those they have, which leaves them in
-// their leaves or takes them to the next one, the first and the last of all among them.
+// TestSmallScoreChanges makes score changes that keep a member in its leaf or move it to a neighbor, including for
+// the first and last members.
 func TestSmallScoreChanges(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 7))
 	z, m := new(ZSet), twin{}

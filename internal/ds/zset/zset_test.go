@@ -31,7 +31,7 @@ func (m twin) sorted() []Entry {
 
 var scores = []float64{0, 1, -1, 1.5, math.Inf(1), math.Inf(-1), 1e300, math.SmallestNonzeroFloat64}
 
-// runModel runs a program on a sorted set and on its twin.
+// runModel runs a program on a sorted set and on its reference model.
 func runModel(t *testing.T, program []byte) {
 	z, m := new(ZSet), twin{}
 	p := dstest.NewProgram(program)
@@ -131,7 +131,7 @@ func check(t *testing.T, z *ZSet, m twin) {
 	}
 }
 
-// checkAppend reads ranges from some places on.
+// checkAppend checks Append and AppendFrom in both directions from several ranks and scores.
 func checkAppend(t *testing.T, z *ZSet, want []Entry) {
 	before := Entry{1, []byte("before")}
 	for from := 0; from < len(want); from += 1 + len(want)/7 {
@@ -163,7 +163,7 @@ func requireEntries(t *testing.T, want, got []Entry) {
 
 func sameEntry(a, b Entry) bool { return a.Score == b.Score && string(a.Member) == string(b.Member) }
 
-// checkTree holds every node to what the tree promises of it.
+// checkTree verifies the invariants of every node and the tree's counters.
 func checkTree(t *testing.T, tr *tree) {
 	seen := tree{names: tr.names}
 	if tr.root != nil {
@@ -173,7 +173,7 @@ func checkTree(t *testing.T, tr *tree) {
 	require.Equal(t, seen.leafBytes, tr.leafBytes, "bytes of leaves")
 }
 
-// checkNode counts the node and those below it.
+// checkNode verifies the subtree at r and adds its node counts and bytes to seen.
 func checkNode(t *testing.T, r *node, seen *tree) {
 	require.Positive(t, r.size())
 	if r.height == 0 {
@@ -200,12 +200,11 @@ func FuzzModel(f *testing.F) {
 	f.Fuzz(runModel)
 }
 
-// TestBigModel has more members than a word of a program can name, so that the
-// tree has branches, and removes nearly all again.
+// TestBigModel uses enough members for the tree to have branch nodes, then removes most of them.
 func TestBigModel(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 5))
 	z, m := new(ZSet), twin{}
-	for _, share := range []int{9, 5, 1} { // of ten operations, those that add
+	for _, share := range []int{9, 5, 1} { // insertions per ten operations
 		for range 15_000 {
 			member := nameOf(r.IntN(10_000))
 			if r.IntN(10) < share {
@@ -233,7 +232,7 @@ func TestCountLexBelow(t *testing.T) {
 	}
 }
 
-// TestSignOfZero: 0 and -0 are the same score, so a member keeps the one it has.
+// TestSignOfZero checks that 0 and -0 are the same score, so a member keeps its original sign.
 func TestSignOfZero(t *testing.T) {
 	z, minus := new(ZSet), math.Copysign(0, -1)
 	z.Put([]byte("a"), minus, Limits{})
@@ -243,8 +242,7 @@ func TestSignOfZero(t *testing.T) {
 	require.True(t, math.Signbit(z.ByRank(0).Score))
 }
 
-// TestRankIsNotLinear counts the nodes that a rank visits: at most so many per
-// level, and a thousand times the members are few levels more.
+// TestRankIsNotLinear checks that the number of nodes examined by a rank query grows logarithmically.
 func TestRankIsNotLinear(t *testing.T) {
 	big := testenv.Long(1_000_000, 100_000)
 	for name, place := range map[string]func(i, n int) int{
@@ -262,7 +260,7 @@ func TestRankIsNotLinear(t *testing.T) {
 	}
 }
 
-// visits is the most nodes that a rank of some members looks at.
+// visits builds a set of n members and returns the maximum number of nodes examined by a sample of rank queries.
 func visits(n int, place func(i, n int) int) (most int) {
 	b := newBig()
 	member := func(i int) []byte { return fmt.Appendf(nil, "%08d", i) }
@@ -280,8 +278,8 @@ func visits(n int, place func(i, n int) int) (most int) {
 	return most
 }
 
-// TestNamesOfEveryLength has members around the length that fits a leaf, all with one
-// score, some of them the beginning of others, and takes them out as the set lends them.
+// TestNamesOfEveryLength uses members of equal score with lengths around the inline limit, some of them prefixes of
+// others. It removes them using slices that alias the set's own memory.
 func TestNamesOfEveryLength(t *testing.T) {
 	z, m := new(ZSet), twin{}
 	for n := range 300 {
@@ -306,8 +304,8 @@ func TestNamesOfEveryLength(t *testing.T) {
 	require.Zero(t, z.Len())
 }
 
-// TestLeafMemoryPerMember: leaves are not half empty after splits, and full where members come in
-// order.
+// TestLeafMemoryPerMember checks that leaves are not left half empty by splits, and are full after ordered
+// insertion.
 func TestLeafMemoryPerMember(t *testing.T) {
 	const n = 60_000
 	for name, c := range map[string]struct {
@@ -322,7 +320,7 @@ func TestLeafMemoryPerMember(t *testing.T) {
 	}
 }
 
-// scanned is a sorted set for the scan test.
+// scanned adapts a ZSet to dstest.Scanner.
 type scanned struct{ *ZSet }
 
 func (s scanned) Add(name []byte)    { s.Put(name, 1, DefaultLimits()) }
@@ -349,8 +347,8 @@ func TestAtIsUniform(t *testing.T) {
 	}
 }
 
-// TestLeavesAreWellFilled adds and removes in the orders that leave leaves nearly empty
-// if only one neighbour is looked at, or if every full leaf is split at its end.
+// TestLeavesAreWellFilled inserts and removes in orders that would leave leaves nearly empty if merging considered
+// only one neighbor or if every full leaf were split at its end.
 func TestLeavesAreWellFilled(t *testing.T) {
 	name := func(i int) []byte { return fmt.Appendf(nil, "member:%08d", i) }
 	perMember := func(z *ZSet) int64 { return z.Bytes() / int64(z.Len()) }

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGateMutualExclusion lets both run against each other: whoever is alone
-// changes two numbers, one after the other, and no reader sees them differ.
+// TestGateMutualExclusion runs readers against writers that increment two numbers in turn, and checks that no
+// reader sees them differ.
 func TestGateMutualExclusion(t *testing.T) {
 	var g Gate
 	var first, second, alone int64
@@ -50,7 +50,7 @@ func TestGateMutualExclusion(t *testing.T) {
 				}
 				alone++
 				write(n%2 == 0)
-				runtime.Gosched() // so that readers come
+				runtime.Gosched() // let readers in
 			}
 		})
 		all.Go(func() {
@@ -66,8 +66,7 @@ func TestGateMutualExclusion(t *testing.T) {
 	require.Positive(t, alone)
 }
 
-// TestGateAllowsConcurrentReaders: readers are inside together, and whoever locks keeps others
-// out and waits until the last of them has left.
+// TestGateAllowsConcurrentReaders also checks that Lock keeps new readers out and waits for the last active one.
 func TestGateAllowsConcurrentReaders(t *testing.T) {
 	var g Gate
 	require.Nil(t, g.TryRLock(), "a gate is shut at first")
@@ -102,7 +101,8 @@ func TestGateAllowsConcurrentReaders(t *testing.T) {
 	require.Nil(t, g.TryRLock())
 }
 
-// TestTryLockWaitsForReaders, as they wait for nobody, but not for somebody who is alone.
+// TestTryLockWaitsForReaders checks that TryLock waits for readers, which never block, but fails if the lock is
+// held exclusively.
 func TestTryLockWaitsForReaders(t *testing.T) {
 	var g Gate
 	g.Lock()
@@ -122,8 +122,8 @@ func TestTryLockWaitsForReaders(t *testing.T) {
 	require.True(t, <-done)
 }
 
-// TestStaleReaderCannotJoin: one who has seen the gate open, and comes when it
-// was shut and opened again, is not taken for inside.
+// TestStaleReaderCannotJoin checks that a reader that saw the gate open cannot join after it was closed and
+// reopened.
 func TestStaleReaderCannotJoin(t *testing.T) {
 	var g Gate
 	g.Lock()
@@ -137,8 +137,8 @@ func TestStaleReaderCannotJoin(t *testing.T) {
 	require.Nil(t, g.tryJoin(old))
 }
 
-// TestLoneReaderRevokesGate at the end of a round, but not while others are inside; and
-// any does before their count overflows.
+// TestLoneReaderRevokesGate checks that a reader closes the gate at the end of a round without overlapping readers,
+// and that any reader does so before the arrival count overflows.
 func TestLoneReaderRevokesGate(t *testing.T) {
 	var g Gate
 	g.Lock()
@@ -167,7 +167,7 @@ func TestLoneReaderRevokesGate(t *testing.T) {
 	require.Nil(t, g.TryRLock(), "no more can be counted")
 }
 
-// TestHitsAreCountedOnce, however many lookups a reader makes.
+// TestHitsAreCountedOnce checks the totals for readers that make different numbers of lookups.
 func TestHitsAreCountedOnce(t *testing.T) {
 	var g Gate
 	g.Lock()
@@ -179,7 +179,8 @@ func TestHitsAreCountedOnce(t *testing.T) {
 	require.Equal(t, []int64{4, 5, 8}, []int64{n, hits, misses})
 }
 
-// TestRLockSlowOpensGateForWaiters if somebody waits behind, who comes in through it.
+// TestRLockSlowOpensGateForWaiters checks that a waiting reader opens the gate only if another reader waits after
+// it.
 func TestRLockSlowOpensGateForWaiters(t *testing.T) {
 	var g Gate
 	var j Contention
@@ -217,8 +218,8 @@ func TestRLockSlowOpensGateForWaiters(t *testing.T) {
 	require.Nil(t, <-in, "and nobody is behind the other")
 }
 
-// TestFrequentWaitsOpenGate: so two of them are a crowd if they meet again and
-// again, and not if they rarely do.
+// TestFrequentWaitsOpenGate checks that two readers open the gate if they contend often, but not if they contend
+// rarely.
 func TestFrequentWaitsOpenGate(t *testing.T) {
 	var j Contention
 	waits := func(every int64) (n int, opens bool) {
@@ -238,7 +239,8 @@ func TestFrequentWaitsOpenGate(t *testing.T) {
 	}
 }
 
-// TestContentionBacksOff where few came in before.
+// TestContentionBacksOff checks that the threshold doubles after each opening that few readers used, and resets
+// after a useful one.
 func TestContentionBacksOff(t *testing.T) {
 	var j Contention
 	crowds := func() (n int) {
