@@ -10,7 +10,7 @@ import (
 
 // TestOptimisticReadsDisabled checks that this build always locks. Lock-free reads are proven only for amd64 and
 // are data races.
-func TestThisBuildTakesTheLock(t *testing.T) {
+func TestOptimisticReadsDisabled(t *testing.T) {
 	g := newReadHarness(t, 1)
 	g.write(0)
 	sure, _ := g.look(0, false)
