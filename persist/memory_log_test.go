@@ -14,7 +14,7 @@ func TestMemoryLog(t *testing.T) {
 	persisttest.TestLog(t, func() persist.Log { return &m })
 }
 
-func TestMemoryLogKeepsNoMoreThanItMust(t *testing.T) {
+func TestMemoryLogTrimFreesRecords(t *testing.T) {
 	var m persist.MemoryLog
 	require.NoError(t, m.Begin("00112233445566778899aabbccddeeff", 0))
 	for at := int64(1); at <= 100; at++ {

@@ -15,7 +15,7 @@ func TestMemorySnapshots(t *testing.T) {
 	persisttest.TestSnapshotter(t, func() persist.Snapshotter { return &m })
 }
 
-func TestMemorySnapshotsHaveNoOtherParts(t *testing.T) {
+func TestMemorySnapshotsRejectInvalidPart(t *testing.T) {
 	var m persist.MemorySnapshots
 	for _, part := range []int{-1, 1} {
 		w, err := m.Create(t.Context(), persist.Snapshot{Parts: 1})
@@ -27,7 +27,7 @@ func TestMemorySnapshotsHaveNoOtherParts(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrNoSnapshot)
 }
 
-func TestMemorySnapshotsEnd(t *testing.T) {
+func TestMemorySnapshotsUseAfterClose(t *testing.T) {
 	var m persist.MemorySnapshots
 	w, err := m.Create(t.Context(), persist.Snapshot{Parts: 1})
 	require.NoError(t, err)

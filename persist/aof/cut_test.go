@@ -17,8 +17,8 @@ import (
 
 // small is a directory of Redis 7.
 var small = map[string]string{
-	"appendonly.aof.1.base.aof": line("SELECT", "0") + line("SET", "a", "1"),
-	"appendonly.aof.1.incr.aof": line("SELECT", "2") + line("INCR", "a") + line("MULTI") + line("RPUSH", "l", "x") + line("DEL", "a") + line("EXEC") + "#TS:17\r\n" + line("SET", "b", "\r\n"),
+	"appendonly.aof.1.base.aof": respCommand("SELECT", "0") + respCommand("SET", "a", "1"),
+	"appendonly.aof.1.incr.aof": respCommand("SELECT", "2") + respCommand("INCR", "a") + respCommand("MULTI") + respCommand("RPUSH", "l", "x") + respCommand("DEL", "a") + respCommand("EXEC") + "#TS:17\r\n" + respCommand("SET", "b", "\r\n"),
 	"appendonly.aof.manifest":   "file appendonly.aof.1.base.aof seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\n",
 }
 
@@ -29,8 +29,8 @@ func with(files map[string]string, name, text string) map[string]string {
 	return all
 }
 
-// line is a command as it stands in a file.
-func line(words ...string) string {
+// respCommand is a command as it stands in a file.
+func respCommand(words ...string) string {
 	var s strings.Builder
 	s.WriteString("*" + itoa(len(words)) + "\r\n")
 	for _, w := range words {
@@ -53,14 +53,14 @@ func loaded(t testing.TB, files map[string]string, last string) (shown string, l
 	return oracle.Contents(t, c), info.Size()
 }
 
-// TestCutAtEveryByte cuts the last file after every byte: what is loaded of it, and where
+// TestTruncationAtEveryByte cuts the last file after every byte: what is loaded of it, and where
 // it is cut, is as redis-server has it. (But where both a transaction and a command have no
 // end, that leaves MULTI there, though it does not run it; Reside cuts before MULTI.) The
 // file before it must not be cut anywhere but between two commands.
-func TestCutAtEveryByte(t *testing.T) {
+func TestTruncationAtEveryByte(t *testing.T) {
 	const base, incr = "appendonly.aof.1.base.aof", "appendonly.aof.1.incr.aof"
 	text := small[incr]
-	multi := int64(strings.Index(text, line("MULTI")))
+	multi := int64(strings.Index(text, respCommand("MULTI")))
 	for i := range len(text) + 1 {
 		files := with(small, incr, text[:i])
 		s := newStore(t)
@@ -78,11 +78,11 @@ func TestCutAtEveryByte(t *testing.T) {
 		}
 		require.Equal(t, aof.Cut{Place: aof.Place{File: incr, Offset: left}, Bytes: int64(i) - left, What: report.Cut.What}, *report.Cut)
 		_, err = newStore(t).ImportAOF(t.Context(), write(t, files), store.AOFOptions{Options: aof.Options{Strict: true}})
-		requireDamage(t, err, incr, left)
+		requireCorruption(t, err, incr, left)
 	}
 	for i := range small[base] {
 		_, err := newStore(t).ImportAOF(t.Context(), write(t, with(small, base, small[base][:i])), store.AOFOptions{})
-		if i == 0 || i == len(line("SELECT", "0")) {
+		if i == 0 || i == len(respCommand("SELECT", "0")) {
 			require.NoError(t, err)
 			continue
 		}
@@ -90,8 +90,8 @@ func TestCutAtEveryByte(t *testing.T) {
 	}
 }
 
-// requireDamage holds an error to a place.
-func requireDamage(t testing.TB, err error, file string, offset int64) {
+// requireCorruption holds an error to a place.
+func requireCorruption(t testing.TB, err error, file string, offset int64) {
 	t.Helper()
 	var d *persist.CorruptionError
 	require.ErrorAs(t, err, &d)
@@ -100,8 +100,8 @@ func requireDamage(t testing.TB, err error, file string, offset int64) {
 	require.Equal(t, offset, d.Offset, "%s", err)
 }
 
-// TestPreambleCut: what an RDB file lacks cannot be left out, as in Redis.
-func TestPreambleCut(t *testing.T) {
+// TestTruncatedPreamble: what an RDB file lacks cannot be left out, as in Redis.
+func TestTruncatedPreamble(t *testing.T) {
 	c, dir := startAOF(t)
 	do(t, c, "SET", "a", "b")
 	rewrite(t, c)
@@ -119,15 +119,15 @@ func TestPreambleCut(t *testing.T) {
 	}
 }
 
-// TestOldFile reads the one file of Redis 4 to 6, with and without a preamble, and holds
+// TestSingleFileAOF reads the one file of Redis 4 to 6, with and without a preamble, and holds
 // that to what redis-server makes of it.
-func TestOldFile(t *testing.T) {
+func TestSingleFileAOF(t *testing.T) {
 	c, dir := startAOF(t)
 	run(t, c)
 	rewrite(t, c)
 	preamble, err := os.ReadFile(filepath.Join(dir, "appendonly.aof.2.base.rdb"))
 	require.NoError(t, err)
-	tail := line("SELECT", "1") + line("INCR", "n") + line("MULTI") + line("SET", "a", "b") + line("EXEC") + line("SELECT", "0") + line("SADD", "set", "more")
+	tail := respCommand("SELECT", "1") + respCommand("INCR", "n") + respCommand("MULTI") + respCommand("SET", "a", "b") + respCommand("EXEC") + respCommand("SELECT", "0") + respCommand("SADD", "set", "more")
 	for name, text := range map[string]string{"with": string(preamble) + tail, "without": tail, "only": string(preamble), "torn": string(preamble) + tail + "*1\r\n$5\r\nMULTI\r\n"} {
 		t.Run(name, func(t *testing.T) {
 			old := write(t, map[string]string{"appendonly.aof": text})
@@ -145,7 +145,7 @@ func TestOldFile(t *testing.T) {
 // TestEveryFileBeginsWithDatabase0, whatever the one before has selected.
 func TestEveryFileBeginsWithDatabase0(t *testing.T) {
 	files := map[string]string{
-		"i.1": line("SELECT", "2") + line("SET", "a", "1"), "i.2": line("SET", "b", "1"),
+		"i.1": respCommand("SELECT", "2") + respCommand("SET", "a", "1"), "i.2": respCommand("SET", "b", "1"),
 		"appendonly.aof.manifest": "file i.1 seq 1 type i\nfile i.2 seq 2 type i\n",
 	}
 	s := newStore(t)

@@ -17,9 +17,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// damaged are texts behind a command that is whole, and where they are damaged, counted
+// corruptInputs are texts behind a command that is whole, and where they are damaged, counted
 // from its end.
-var damaged = []struct {
+var corruptInputs = []struct {
 	name, text string
 	at         int64
 }{
@@ -41,29 +41,29 @@ var damaged = []struct {
 	{"second preamble", "REDIS0009\xff", 0},
 }
 
-// TestDamage finds damage where it is, whatever follows, and imports nothing.
-func TestDamage(t *testing.T) {
-	before := line("SET", "a", "1")
-	for _, d := range damaged {
+// TestCorruptionIsLocated finds damage where it is, whatever follows, and imports nothing.
+func TestCorruptionIsLocated(t *testing.T) {
+	before := respCommand("SET", "a", "1")
+	for _, d := range corruptInputs {
 		t.Run(d.name, func(t *testing.T) {
-			for _, after := range []string{"", line("SET", "b", "2")} {
+			for _, after := range []string{"", respCommand("SET", "b", "2")} {
 				dir := write(t, map[string]string{"x": before + d.text + after})
 				s := newStore(t)
 				_, err := s.ImportAOF(t.Context(), filepath.Join(dir, "x"), store.AOFOptions{})
-				requireDamage(t, err, "x", int64(len(before))+d.at)
+				requireCorruption(t, err, "x", int64(len(before))+d.at)
 				require.Empty(t, contents(t, s))
 			}
 		})
 	}
 }
 
-// TestRedisAgrees: redis-check-aof finds the same texts not valid, up to the same command;
+// TestRedisRejectsSameCorruption: redis-check-aof finds the same texts not valid, up to the same command;
 // or, of what it does not look at, redis-server refuses it.
-func TestRedisAgrees(t *testing.T) {
+func TestRedisRejectsSameCorruption(t *testing.T) {
 	bin := oracle.Program(t, "redis-check-aof")
-	before := line("SET", "a", "1")
+	before := respCommand("SET", "a", "1")
 	valid := regexp.MustCompile(`ok_up_to=(\d+)`)
-	for _, d := range damaged {
+	for _, d := range corruptInputs {
 		if strings.HasPrefix(d.name, "annotation") { // of which it reads 127 bytes at once
 			continue
 		}
@@ -71,15 +71,15 @@ func TestRedisAgrees(t *testing.T) {
 		out, err := exec.Command(bin, filepath.Join(dir, "x")).CombinedOutput()
 		if err == nil {
 			require.NoError(t, os.Rename(filepath.Join(dir, "x"), filepath.Join(dir, "appendonly.aof")))
-			require.Contains(t, refusal(t, dir), "Bad file format")
+			require.Contains(t, redisStartupError(t, dir), "Bad file format")
 			continue
 		}
 		require.Equal(t, strconv.Itoa(len(before)), valid.FindStringSubmatch(string(out))[1], "%s: %s", d.name, out)
 	}
 }
 
-// TestLengthsAreNotBelieved: a file of a few bytes takes little memory, whatever it says.
-func TestLengthsAreNotBelieved(t *testing.T) {
+// TestDeclaredLengthsDoNotAllocate: a file of a few bytes takes little memory, whatever it says.
+func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	dir := write(t, map[string]string{"words": "*2147483647\r\n$1\r\na\r\n", "bytes": "*1\r\n$536870912\r\na"})
 	for _, name := range []string{"words", "bytes"} {
 		var m0, m1 runtime.MemStats
@@ -87,7 +87,7 @@ func TestLengthsAreNotBelieved(t *testing.T) {
 		r, err := aof.Open(filepath.Join(dir, name), aof.Options{Strict: true})
 		require.NoError(t, err)
 		_, err = r.Next()
-		requireDamage(t, err, name, 0)
+		requireCorruption(t, err, name, 0)
 		require.NoError(t, r.Close())
 		runtime.ReadMemStats(&m1)
 		require.Less(t, m1.TotalAlloc-m0.TotalAlloc, uint64(1<<20))

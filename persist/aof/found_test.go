@@ -22,9 +22,9 @@ func importPath(t testing.TB, path string, o store.AOFOptions) (string, store.AO
 	return contents(t, s), report
 }
 
-// TestManifestsThroughAnEditor are read as those that Redis has written. It would refuse
+// TestEditedManifests are read as those that Redis has written. It would refuse
 // them: there nobody but itself writes to the directory, while here people bring copies.
-func TestManifestsThroughAnEditor(t *testing.T) {
+func TestEditedManifests(t *testing.T) {
 	want, _ := importPath(t, write(t, small), store.AOFOptions{})
 	require.NotEmpty(t, want)
 	const name = "appendonly.aof.manifest"
@@ -48,30 +48,30 @@ func TestManifestsThroughAnEditor(t *testing.T) {
 		require.Equal(t, want, got, "%s, under another name", what)
 	}
 	_, err := aof.Open(write(t, with(small, name, "\xff\xfef\x00i\x00l\x00e\x00")), aof.Options{})
-	requireDamage(t, err, name, 0)
+	requireCorruption(t, err, name, 0)
 	require.ErrorContains(t, err, "UTF-16")
 }
 
-// TestDataUnderAnyName: what it is decides, not what it is called.
-func TestDataUnderAnyName(t *testing.T) {
-	commands := line("SET", "k", "v") + line("INCR", "n")
+// TestFormatDetectedByContent: what it is decides, not what it is called.
+func TestFormatDetectedByContent(t *testing.T) {
+	commands := respCommand("SET", "k", "v") + respCommand("INCR", "n")
 	dump := "VALKEY080\xfe\x00\x00\x01k\x01v\xff" + strings.Repeat("\x00", 8)
 	want, _ := importPath(t, filepath.Join(write(t, map[string]string{"appendonly.aof": commands}), "appendonly.aof"), store.AOFOptions{})
 	for name, text := range map[string]string{
 		"appendonly.aof.bak": commands, "a.rdb": commands, "monday": "\ufeff" + commands + "\r\n\n", "b.manifest.old": "#TS:17\r\n" + commands,
-		"c.aof": dump + line("INCR", "n"),
+		"c.aof": dump + respCommand("INCR", "n"),
 	} {
 		got, _ := importPath(t, filepath.Join(write(t, map[string]string{name: text}), name), store.AOFOptions{})
 		require.Equal(t, want, got, name)
 	}
 }
 
-// TestZerosAtTheEnd are left out, and reported. Redis refuses them; they are what fills the
+// TestTrailingZeros are left out, and reported. Redis refuses them; they are what fills the
 // last page of a copy, or what a file system leaves when the power goes.
-func TestZerosAtTheEnd(t *testing.T) {
-	commands := line("SET", "k", "v")
+func TestTrailingZeros(t *testing.T) {
+	commands := respCommand("SET", "k", "v")
 	for begin, cut := range map[string]string{
-		commands: "zeros", commands + line("MULTI") + line("INCR", "n"): "a transaction without its end, and zeros",
+		commands: "zeros", commands + respCommand("MULTI") + respCommand("INCR", "n"): "a transaction without its end, and zeros",
 		"REDIS0010\xfe\x00\x00\x01k\x01v\xff" + strings.Repeat("\x00", 8): "zeros",
 	} {
 		text := begin + strings.Repeat("\x00", 100_000)
@@ -93,24 +93,24 @@ func TestEmptyFiles(t *testing.T) {
 	shown, _ := importPath(t, filepath.Join(dir, "appendonly.aof"), store.AOFOptions{})
 	require.Empty(t, shown)
 	_, err := aof.Open(filepath.Join(dir, "dump.rdb"), aof.Options{})
-	requireDamage(t, err, "dump.rdb", 0)
+	requireCorruption(t, err, "dump.rdb", 0)
 	require.ErrorContains(t, err, "empty")
 	_, err = aof.Open(dir, aof.Options{})
-	requireDamage(t, err, "base.RDB", 0)
+	requireCorruption(t, err, "base.RDB", 0)
 }
 
-// TestWhatIsNoData names what people take for append-only data.
-func TestWhatIsNoData(t *testing.T) {
+// TestImportDiagnosesNonAOFFile names what people take for append-only data.
+func TestImportDiagnosesNonAOFFile(t *testing.T) {
 	for says, text := range map[string]string{"compressed with gzip": "\x1f\x8b\x08\x00\x00", "zero-filled": strings.Repeat("\x00", 4096), "text mode": "*1\n$4\nPING\n"} {
 		_, err := newStore(t).ImportAOF(t.Context(), filepath.Join(write(t, map[string]string{"x": text}), "x"), store.AOFOptions{})
-		requireDamage(t, err, "x", 0)
+		requireCorruption(t, err, "x", 0)
 		require.ErrorContains(t, err, says)
 	}
 }
 
-// TestLongWords are refused by what they say, with the limit's name, as no store takes them.
-func TestLongWords(t *testing.T) {
-	text := line("SET", "a", "1") + "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n"
+// TestOversizedArgumentIsRejected are refused by what they say, with the limit's name, as no store takes them.
+func TestOversizedArgumentIsRejected(t *testing.T) {
+	text := respCommand("SET", "a", "1") + "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n"
 	dir := write(t, map[string]string{"x": text + "$629145600\r\nxxxx"})
 	s := newStore(t)
 	_, err := s.ImportAOF(t.Context(), filepath.Join(dir, "x"), store.AOFOptions{})
@@ -134,7 +134,7 @@ func (r *rewriting) Open(name string) (vfs.File, error) {
 	if err == nil && filepath.Ext(name) == ".manifest" && r.times > 0 {
 		r.times--
 		next := "base." + itoa(r.times)
-		put(r.t, r.FS, next, line("SET", "rewritten", itoa(r.times)))
+		put(r.t, r.FS, next, respCommand("SET", "rewritten", itoa(r.times)))
 		old, err := r.List()
 		require.NoError(r.t, err)
 		put(r.t, r.FS, "m.new", "file "+next+" seq 1 type b\n")
@@ -155,9 +155,9 @@ func put(t testing.TB, to vfs.FS, name, text string) {
 	require.NoError(t, errors.Join(err, f.Close()))
 }
 
-// TestRewrittenMeanwhile begins anew with each manifest, and goes on with what it has opened.
-func TestRewrittenMeanwhile(t *testing.T) {
-	from := &rewriting{inMemory(t, map[string]string{"base": line("SET", "a", "1"), "m.manifest": "file base seq 1 type b\n"}), t, 5}
+// TestOpenRetriesAfterRewrite begins anew with each manifest, and goes on with what it has opened.
+func TestOpenRetriesAfterRewrite(t *testing.T) {
+	from := &rewriting{inMemory(t, map[string]string{"base": respCommand("SET", "a", "1"), "m.manifest": "file base seq 1 type b\n"}), t, 5}
 	r, err := aof.OpenIn(from, "", aof.Options{})
 	require.NoError(t, err)
 	require.Zero(t, from.times)

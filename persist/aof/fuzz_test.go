@@ -48,17 +48,17 @@ func readAll(t testing.TB, text string, o aof.Options) (again string, report aof
 			return again, r.Report(), err
 		}
 		if len(commands) != 1 {
-			again += line("MULTI")
+			again += respCommand("MULTI")
 		}
 		for _, c := range commands {
 			var words []string
 			for _, a := range c.Args {
 				words = append(words, string(a))
 			}
-			again += line(words...)
+			again += respCommand(words...)
 		}
 		if len(commands) != 1 {
-			again += line("EXEC")
+			again += respCommand("EXEC")
 		}
 	}
 }
@@ -67,10 +67,10 @@ func readAll(t testing.TB, text string, o aof.Options) (again string, report aof
 // again from what is written of it.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(small["appendonly.aof.1.incr.aof"]))
-	f.Add([]byte("#TS:17\r\n" + line("MULTI") + line("EXEC") + line("multi") + line("SET", "a", "b") + "*1\r\n$4\r\nEX"))
-	f.Add([]byte("REDIS0009\xff\x00\x00\x00\x00\x00\x00\x00\x00" + line("SET", "a", "b")))
-	for _, d := range damaged {
-		f.Add([]byte(line("SET", "a", "1") + d.text))
+	f.Add([]byte("#TS:17\r\n" + respCommand("MULTI") + respCommand("EXEC") + respCommand("multi") + respCommand("SET", "a", "b") + "*1\r\n$4\r\nEX"))
+	f.Add([]byte("REDIS0009\xff\x00\x00\x00\x00\x00\x00\x00\x00" + respCommand("SET", "a", "b")))
+	for _, d := range corruptInputs {
+		f.Add([]byte(respCommand("SET", "a", "1") + d.text))
 	}
 	f.Add([]byte("*1\r\n$777777773\r\n"))
 	known := []error{persist.ErrCorrupt, persist.ErrVersion, persist.ErrTooLong, rdb.ErrUnsupported}

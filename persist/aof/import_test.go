@@ -22,10 +22,10 @@ func importText(t testing.TB, s *store.Store, text string, o store.AOFOptions) (
 	return s.ImportAOF(t.Context(), filepath.Join(write(t, map[string]string{"x": text}), "x"), o)
 }
 
-// TestCommandsThatCannotBeRun stops at a command that is not there, or that fails, says
+// TestImportStopsAtFailingCommand stops at a command that is not there, or that fails, says
 // where, and tells nothing of its arguments. The store is what it was.
-func TestCommandsThatCannotBeRun(t *testing.T) {
-	before := line("SET", "a", "1")
+func TestImportStopsAtFailingCommand(t *testing.T) {
+	before := respCommand("SET", "a", "1")
 	for _, c := range []struct {
 		name string
 		argv []string
@@ -52,7 +52,7 @@ func TestCommandsThatCannotBeRun(t *testing.T) {
 	} {
 		s := newStore(t)
 		require.NoError(t, s.Update(t.Context(), func(context.Context, *store.Tx) error { return nil }))
-		text := before + line(c.argv...) + line("SET", "b", "1")
+		text := before + respCommand(c.argv...) + respCommand("SET", "b", "1")
 		_, err := importText(t, s, text, store.AOFOptions{})
 		var e *aof.CommandError
 		require.ErrorAs(t, err, &e, "%q", c.argv)
@@ -65,7 +65,7 @@ func TestCommandsThatCannotBeRun(t *testing.T) {
 		require.Contains(t, err.Error(), c.name)
 		require.Empty(t, contents(t, s))
 
-		report, err := importText(t, s, text+line(c.argv...), store.AOFOptions{Options: aof.Options{Skip: true}})
+		report, err := importText(t, s, text+respCommand(c.argv...), store.AOFOptions{Options: aof.Options{Skip: true}})
 		if c.name == "SELECT" {
 			require.ErrorAs(t, err, &e, "what follows would go to another database")
 			continue
@@ -78,7 +78,7 @@ func TestCommandsThatCannotBeRun(t *testing.T) {
 
 // TestSkipInTransactions passes over one command of several.
 func TestSkipInTransactions(t *testing.T) {
-	text := line("MULTI") + line("SET", "a", "1") + line("JSON.SET", "s", "*", "f", "v") + line("INCR", "a") + line("EXEC")
+	text := respCommand("MULTI") + respCommand("SET", "a", "1") + respCommand("JSON.SET", "s", "*", "f", "v") + respCommand("INCR", "a") + respCommand("EXEC")
 	_, err := importText(t, newStore(t), text, store.AOFOptions{})
 	require.ErrorIs(t, err, aof.ErrUnknown)
 	s := newStore(t)
@@ -89,15 +89,15 @@ func TestSkipInTransactions(t *testing.T) {
 	require.Len(t, report.Skipped, 1)
 }
 
-// TestBesideOtherKeys: what the data has is added to what was there, or replaces it, or it
+// TestImportIntoNonEmptyStore: what the data has is added to what was there, or replaces it, or it
 // is as it was, in memory and on disk.
-func TestBesideOtherKeys(t *testing.T) {
+func TestImportIntoNonEmptyStore(t *testing.T) {
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{})
 	require.NoError(t, err)
-	text := line("INCR", "both") + line("SELECT", "9") + line("SET", "new", "9") + line("RPUSH", "l", "x") + line("FLUSHDB") + line("SET", "new", "10")
+	text := respCommand("INCR", "both") + respCommand("SELECT", "9") + respCommand("SET", "new", "9") + respCommand("RPUSH", "l", "x") + respCommand("FLUSHDB") + respCommand("SET", "new", "10")
 	begin := func() {
-		_, err := importText(t, s, line("SET", "both", "5")+line("SET", "old", "1"), store.AOFOptions{Replace: true})
+		_, err := importText(t, s, respCommand("SET", "both", "5")+respCommand("SET", "old", "1"), store.AOFOptions{Replace: true})
 		require.NoError(t, err)
 		require.Equal(t, "0 \"both\" string at -1: \"5\"\n0 \"old\" string at -1: \"1\"", contents(t, s))
 	}
@@ -125,23 +125,23 @@ func TestBesideOtherKeys(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestNothingOfAFailedImport: the store is what it was.
-func TestNothingOfAFailedImport(t *testing.T) {
+// TestFailedImportLeavesStoreUnchanged: the store is what it was.
+func TestFailedImportLeavesStoreUnchanged(t *testing.T) {
 	s := newStore(t)
-	_, err := importText(t, s, line("SET", "old", "1"), store.AOFOptions{})
+	_, err := importText(t, s, respCommand("SET", "old", "1"), store.AOFOptions{})
 	require.NoError(t, err)
 	position := s.Position()
 	for _, o := range []store.AOFOptions{{}, {Replace: true}} {
-		_, err = importText(t, s, line("SET", "new", "1")+"!", o)
-		requireDamage(t, err, "x", 29)
+		_, err = importText(t, s, respCommand("SET", "new", "1")+"!", o)
+		requireCorruption(t, err, "x", 29)
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		_, err = s.ImportAOF(canceled, filepath.Join(write(t, map[string]string{"x": line("SET", "new", "1")}), "x"), o)
+		_, err = s.ImportAOF(canceled, filepath.Join(write(t, map[string]string{"x": respCommand("SET", "new", "1")}), "x"), o)
 		require.ErrorIs(t, err, context.Canceled)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	text := strings.Repeat(line("SET", "new", "1"), 3000) + "!"
+	text := strings.Repeat(respCommand("SET", "new", "1"), 3000) + "!"
 	_, err = s.ImportAOF(ctx, filepath.Join(write(t, map[string]string{"x": text}), "x"), store.AOFOptions{Progress: func(store.Progress) { cancel() }})
 	require.ErrorIs(t, err, context.Canceled)
 	require.Equal(t, `0 "old" string at -1: "1"`, contents(t, s))
@@ -152,17 +152,17 @@ func TestNothingOfAFailedImport(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 
 	var told []store.Progress
-	_, err = importText(t, s, line("SET", "new", "1"), store.AOFOptions{Progress: func(p store.Progress) { told = append(told, p) }})
+	_, err = importText(t, s, respCommand("SET", "new", "1"), store.AOFOptions{Progress: func(p store.Progress) { told = append(told, p) }})
 	require.NoError(t, err)
 	require.Equal(t, store.Progress{Phase: "commands", Done: 29}, told[len(told)-1])
 }
 
-// TestNothingExpiresMeanwhile: a deadline that has passed by now had not when the commands
+// TestNoExpirationDuringImport: a deadline that has passed by now had not when the commands
 // behind it were written; and one that counts from now does so from the import.
-func TestNothingExpiresMeanwhile(t *testing.T) {
-	text := line("SET", "a", "5") + line("PEXPIREAT", "a", "1000000000000") + line("INCR", "a") + line("PERSIST", "a") +
-		line("SET", "b", "5", "PXAT", "1000000000000") + line("INCR", "b") + line("COPY", "b", "c") + line("PERSIST", "c") +
-		line("SET", "gone", "1", "PXAT", "1000000000000") + line("MULTI") + line("SET", "f", "1", "PXAT", "1000000000000") + line("INCR", "f") + line("PERSIST", "f") + line("SETEX", "d", "100", "1") + line("SET", "e", "1", "PX", "100000") + line("EXEC")
+func TestNoExpirationDuringImport(t *testing.T) {
+	text := respCommand("SET", "a", "5") + respCommand("PEXPIREAT", "a", "1000000000000") + respCommand("INCR", "a") + respCommand("PERSIST", "a") +
+		respCommand("SET", "b", "5", "PXAT", "1000000000000") + respCommand("INCR", "b") + respCommand("COPY", "b", "c") + respCommand("PERSIST", "c") +
+		respCommand("SET", "gone", "1", "PXAT", "1000000000000") + respCommand("MULTI") + respCommand("SET", "f", "1", "PXAT", "1000000000000") + respCommand("INCR", "f") + respCommand("PERSIST", "f") + respCommand("SETEX", "d", "100", "1") + respCommand("SET", "e", "1", "PX", "100000") + respCommand("EXEC")
 	s := newStore(t)
 	report, err := importText(t, s, text, store.AOFOptions{})
 	require.NoError(t, err)
@@ -185,9 +185,9 @@ func TestNothingExpiresMeanwhile(t *testing.T) {
 
 // TestUntil stops where redis-check-aof would cut.
 func TestUntil(t *testing.T) {
-	first := "#TS:1000\r\n" + line("SET", "a", "1") + "#TS:2000\r\n" + line("INCR", "a") + line("INCR", "a")
-	text := first + "#TS:2001\r\n" + line("SET", "b", "1") + "#TS:1500\r\n" + line("SET", "c", "1")
-	files := map[string]string{"i.1": text, "i.2": line("SET", "d", "1"), "m.manifest": "file i.1 seq 1 type i\nfile i.2 seq 2 type i\n"}
+	first := "#TS:1000\r\n" + respCommand("SET", "a", "1") + "#TS:2000\r\n" + respCommand("INCR", "a") + respCommand("INCR", "a")
+	text := first + "#TS:2001\r\n" + respCommand("SET", "b", "1") + "#TS:1500\r\n" + respCommand("SET", "c", "1")
+	files := map[string]string{"i.1": text, "i.2": respCommand("SET", "d", "1"), "m.manifest": "file i.1 seq 1 type i\nfile i.2 seq 2 type i\n"}
 	s := newStore(t)
 	report, err := s.ImportAOF(t.Context(), write(t, files), store.AOFOptions{Options: aof.Options{Until: time.Unix(2000, 999)}})
 	require.NoError(t, err)
@@ -210,8 +210,8 @@ func TestUntil(t *testing.T) {
 	require.Equal(t, first, string(left))
 }
 
-// TestRefusals: of a store that others change, and inside a transaction.
-func TestRefusals(t *testing.T) {
+// TestImportRejectedOnFollowerAndInTx: of a store that others change, and inside a transaction.
+func TestImportRejectedOnFollowerAndInTx(t *testing.T) {
 	follower := store.New(store.Options{Follower: true})
 	defer func() { _ = follower.Close() }()
 	_, err := importText(t, follower, "", store.AOFOptions{})

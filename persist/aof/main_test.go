@@ -36,8 +36,8 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	return v
 }
 
-// refusal is what redis-server says that does not start with a directory.
-func refusal(t testing.TB, dir string) string {
+// redisStartupError is what redis-server says that does not start with a directory.
+func redisStartupError(t testing.TB, dir string) string {
 	bin := oracle.Program(t, "redis-server")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()

@@ -61,7 +61,7 @@ func TestManifests(t *testing.T) {
 	oracle.Program(t, "redis-server")
 	for _, m := range manifests {
 		t.Run(m.name, func(t *testing.T) {
-			files := map[string]string{"appendonly.aof.manifest": m.text, "x:6379": "", "x": line("SET", "a", "1"), "b": line("SET", "b", "1")}
+			files := map[string]string{"appendonly.aof.manifest": m.text, "x:6379": "", "x": respCommand("SET", "a", "1"), "b": respCommand("SET", "b", "1")}
 			r, err := aof.Open(write(t, files), aof.Options{})
 			dir := t.TempDir()
 			require.NoError(t, os.Rename(write(t, files), filepath.Join(dir, "appendonlydir")))
@@ -71,9 +71,9 @@ func TestManifests(t *testing.T) {
 				oracle.StartRedis(t, "--appendonly", "yes", "--dir", dir)
 				return
 			}
-			requireDamage(t, err, "appendonly.aof.manifest", m.at)
+			requireCorruption(t, err, "appendonly.aof.manifest", m.at)
 			require.Equal(t, strings.HasPrefix(m.name, "missing"), errors.Is(err, fs.ErrNotExist))
-			if out := refusal(t, dir); !strings.Contains(out, "No such file") {
+			if out := redisStartupError(t, dir); !strings.Contains(out, "No such file") {
 				require.Contains(t, out, "FATAL AOF MANIFEST FILE ERROR")
 			}
 		})
@@ -85,7 +85,7 @@ func TestOrderOfFiles(t *testing.T) {
 	dir := write(t, map[string]string{
 		"m.manifest":      "file i1 seq 1 type i\nfile h seq 1 type h\nfile b seq 7 type b\nfile i2 seq 2 type i\n",
 		"temp-m.manifest": "about to be written",
-		"b":               line("SET", "b", "1"), "i1": "", "i2": line("SET", "i", "2"), "h": line("SET", "h", "1"),
+		"b":               respCommand("SET", "b", "1"), "i1": "", "i2": respCommand("SET", "i", "2"), "h": respCommand("SET", "h", "1"),
 	})
 	r, err := aof.Open(dir, aof.Options{})
 	require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestNamesOfFiles(t *testing.T) {
 		t.Skip("Windows has no such names")
 	}
 	for _, name := range []string{"appendonly-2026-01-02T09:30:00.aof", `a\b.aof`, "..:x", "ä b"} {
-		r, err := aof.Open(filepath.Join(write(t, map[string]string{name: line("SET", "a", "1")}), name), aof.Options{})
+		r, err := aof.Open(filepath.Join(write(t, map[string]string{name: respCommand("SET", "a", "1")}), name), aof.Options{})
 		require.NoError(t, err)
 		all, err := r.Next()
 		require.NoError(t, err)
@@ -136,12 +136,12 @@ func TestNamesOfFiles(t *testing.T) {
 	}
 	for _, name := range []string{".", "..", `"a\x00"`, `a\b`} {
 		_, err := aof.Open(write(t, map[string]string{"m.manifest": "#\nfile " + name + " seq 1 type i\n"}), aof.Options{})
-		requireDamage(t, err, "m.manifest", 2)
+		requireCorruption(t, err, "m.manifest", 2)
 	}
 }
 
-// TestManifestThatCannotBeReadAgain: it is read again if a file is missing, and an error then is no damage.
-func TestManifestThatCannotBeReadAgain(t *testing.T) {
+// TestManifestRereadError: it is read again if a file is missing, and an error then is no damage.
+func TestManifestRereadError(t *testing.T) {
 	broken, looked := errors.New("the disk is broken"), false
 	d := inMemory(t, map[string]string{"m.manifest": "file y seq 1 type i\n"})
 	faults := vfs.NewFaults(d)

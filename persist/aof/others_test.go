@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestWhatOthersWrite imports what servers of other versions have written, before and
+// TestImportFromOtherServers imports what servers of other versions have written, before and
 // after a rewrite: Redis 6 has one file.
-func TestWhatOthersWrite(t *testing.T) {
+func TestImportFromOtherServers(t *testing.T) {
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		for _, preamble := range []string{"yes", "no"} {
 			t.Run(name+", preamble "+preamble, func(t *testing.T) {

@@ -210,9 +210,9 @@ func startAOF(t testing.TB, args ...string) (c *oracle.Client, dir string) {
 	return dial(t, oracle.StartRedis(t, args...)), filepath.Join(dir, "appendonlydir")
 }
 
-// TestWhatRedisWrites imports what a server has written at different times of its life,
+// TestImportFromRedis imports what a server has written at different times of its life,
 // and compares all of it with what that server shows.
-func TestWhatRedisWrites(t *testing.T) {
+func TestImportFromRedis(t *testing.T) {
 	for name, args := range map[string][]string{
 		"rdb base":   {"--aof-use-rdb-preamble", "yes"},
 		"aof base":   {"--aof-use-rdb-preamble", "no"},
@@ -271,9 +271,9 @@ func bytesOf(t testing.TB, dir string) (n int64) {
 	return n
 }
 
-// TestRedisRewritesMeanwhile imports again and again what a server rewrites without a pause:
+// TestImportDuringRedisRewrite imports again and again what a server rewrites without a pause:
 // all that it has is always there.
-func TestRedisRewritesMeanwhile(t *testing.T) {
+func TestImportDuringRedisRewrite(t *testing.T) {
 	dir := t.TempDir()
 	addr := oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir)
 	c, rewriter := dial(t, addr), dial(t, addr)

@@ -18,8 +18,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// shelf is an archive that fails when it is told to.
-type shelf struct {
+// fakeArchive is an archive that fails when it is told to.
+type fakeArchive struct {
 	mu    sync.Mutex
 	names []string // in the order in which they came
 	files fstest.MapFS
@@ -27,7 +27,7 @@ type shelf struct {
 	tries []time.Time
 }
 
-func (s *shelf) Put(_ context.Context, name string, content io.Reader) error {
+func (s *fakeArchive) Put(_ context.Context, name string, content io.Reader) error {
 	b, err := io.ReadAll(content)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,7 +43,7 @@ func (s *shelf) Put(_ context.Context, name string, content io.Reader) error {
 	return nil
 }
 
-func (s *shelf) fail(err error) {
+func (s *fakeArchive) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err, s.tries = err, nil
@@ -53,7 +53,7 @@ func (s *shelf) fail(err error) {
 // that it does not have yet are not trimmed.
 func TestArchive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, s := vfs.NewMem(), new(shelf)
+		m, s := vfs.NewMem(), new(fakeArchive)
 		o := Options{Archive: s, SegmentSize: 500}
 		l := Open(m, o)
 		require.NoError(t, l.Begin(history, 0))
@@ -99,10 +99,10 @@ func TestArchive(t *testing.T) {
 	})
 }
 
-// TestArchiveIsTriedAgain later and later, and no more when the log is closed.
-func TestArchiveIsTriedAgain(t *testing.T) {
+// TestArchiveRetriesWithBackoff later and later, and no more when the log is closed.
+func TestArchiveRetriesWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &shelf{err: errDisk}
+		s := &fakeArchive{err: errDisk}
 		l := Open(vfs.NewMem(), Options{Archive: s})
 		require.NoError(t, l.Begin(history, 0))
 		require.NoError(t, l.Append(records(1, 5)))
@@ -124,7 +124,7 @@ func TestArchiveIsTriedAgain(t *testing.T) {
 // TestArchiveAfterARestart: the next process hands over what is missing, and that alone.
 func TestArchiveAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, s := vfs.NewMem(), new(shelf)
+		m, s := vfs.NewMem(), new(fakeArchive)
 		open := func(at int64) *Log {
 			l := Open(m, Options{Archive: s})
 			require.NoError(t, l.Begin(history, at))
@@ -247,8 +247,8 @@ func TestReplayRangeUntil(t *testing.T) {
 	}
 }
 
-// TestReplayRangeOfDamage: what is damaged is an error, unless it is behind the range.
-func TestReplayRangeOfDamage(t *testing.T) {
+// TestReplayRangeWithCorruption: what is damaged is an error, unless it is behind the range.
+func TestReplayRangeWithCorruption(t *testing.T) {
 	shelf, m := archived(t)
 	name := logs(t, shelf)[1]
 	at := offsets(t, shelf, name)[10]
@@ -257,7 +257,7 @@ func TestReplayRangeOfDamage(t *testing.T) {
 	put(t, shelf, name, b)
 	var got []persist.Record
 	_, err := ReplayRange(t.Context(), Range{}, collect(&got), FS(shelf), FS(m))
-	require.Equal(t, at, damage(t, err).Offset)
+	require.Equal(t, at, asCorruption(t, err).Offset)
 	require.Equal(t, records(1, 30), got)
 	_, err = ReplayRange(t.Context(), Range{UpTo: 30}, collect(&got), FS(shelf), FS(m))
 	require.NoError(t, err)

@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// besideSyncOf is a log with five records whose sync is under way. done has its result.
-func besideSyncOf(t *testing.T) (l *Log, held *vfs.Held, done chan error) {
+// logWithBlockedSync is a log with five records whose sync is under way. done has its result.
+func logWithBlockedSync(t *testing.T) (l *Log, held *vfs.Held, done chan error) {
 	t.Helper()
 	d := vfs.NewFaults(vfs.NewMem())
 	l = begin(t, d, Options{}, 0)
@@ -27,9 +27,9 @@ func besideSyncOf(t *testing.T) (l *Log, held *vfs.Held, done chan error) {
 	return l, held, done
 }
 
-// TestRecordsAreAppendedBesideASync, which says nothing about them.
-func TestRecordsAreAppendedBesideASync(t *testing.T) {
-	l, held, done := besideSyncOf(t)
+// TestAppendDuringSync, which says nothing about them.
+func TestAppendDuringSync(t *testing.T) {
+	l, held, done := logWithBlockedSync(t)
 	require.NoError(t, l.Append(records(6, 8)))
 	require.Empty(t, done)
 	held.Release(nil)
@@ -38,9 +38,9 @@ func TestRecordsAreAppendedBesideASync(t *testing.T) {
 	require.EqualValues(t, 5, l.active.durable)
 }
 
-// TestASyncBesideOthersThatFails: the next call fails, too, and then the log waits for a
+// TestConcurrentSyncErrorFailsNextCall: the next call fails, too, and then the log waits for a
 // Begin.
-func TestASyncBesideOthersThatFails(t *testing.T) {
+func TestConcurrentSyncErrorFailsNextCall(t *testing.T) {
 	for name, next := range map[string]func(*Log) error{
 		"append": func(l *Log) error { return l.Append(records(6, 6)) },
 		"sync":   (*Log).Sync,
@@ -51,7 +51,7 @@ func TestASyncBesideOthersThatFails(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, held, done := besideSyncOf(t)
+			l, held, done := logWithBlockedSync(t)
 			held.Release(errDisk)
 			require.ErrorIs(t, <-done, errDisk)
 			l.fs.(*vfs.Faults).Inject(nil)
@@ -63,9 +63,9 @@ func TestASyncBesideOthersThatFails(t *testing.T) {
 	}
 }
 
-// TestAFileIsNotClosedBesideASync: who ends a segment waits. A sync that begins later has
+// TestSegmentCloseWaitsForSync: who ends a segment waits. A sync that begins later has
 // nothing to do, unless the end was without one.
-func TestAFileIsNotClosedBesideASync(t *testing.T) {
+func TestSegmentCloseWaitsForSync(t *testing.T) {
 	for _, c := range []struct {
 		end   func(*Log) error
 		later error
@@ -74,7 +74,7 @@ func TestAFileIsNotClosedBesideASync(t *testing.T) {
 		{(*Log).Close, fs.ErrClosed},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l, held, done := besideSyncOf(t)
+			l, held, done := logWithBlockedSync(t)
 			require.NoError(t, l.Append(records(6, 6)))
 			later, err := l.StartSync()
 			require.NoError(t, err)

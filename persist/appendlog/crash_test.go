@@ -20,10 +20,10 @@ var rounds = flag.Int("rounds", 20, "how many seeds the tests with random number
 // when the power is cut again while it recovers.
 func TestPowerCutAtEveryCall(t *testing.T) {
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
-		w := newWorld(t, rng)
+		w := newSimulation(t, rng)
 		w.onCall = func(_ int, c vfs.Call) error {
 			if changes(c.Op) {
-				w.survives(rng.IntN(4) == 0)
+				w.checkPowerCut(rng.IntN(4) == 0)
 			}
 			return nil
 		}
@@ -38,10 +38,10 @@ func TestPowerCutAtEveryCall(t *testing.T) {
 // or nothing, an fsync fails and is never made good.
 func TestPowerCutAfterErrors(t *testing.T) {
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
-		w := newWorld(t, rng)
+		w := newSimulation(t, rng)
 		w.onCall = func(_ int, c vfs.Call) error {
 			if changes(c.Op) {
-				w.survives(rng.IntN(8) == 0)
+				w.checkPowerCut(rng.IntN(8) == 0)
 			}
 			if rng.IntN(12) == 0 {
 				return failure(rng, c)
@@ -52,7 +52,7 @@ func TestPowerCutAfterErrors(t *testing.T) {
 			w.step()
 		}
 		w.onCall = nil
-		w.survives(true)
+		w.checkPowerCut(true)
 		require.NoError(t, w.log.Close())
 	})
 }
@@ -65,14 +65,14 @@ func failure(rng *rand.Rand, c vfs.Call) error {
 	return errDisk
 }
 
-// TestEveryCallFailing: each call to the file system fails once, or from then on for a
+// TestFaultAtEveryCall: each call to the file system fails once, or from then on for a
 // while. The log says so, goes on once it has begun again, and has lost nothing.
-func TestEveryCallFailing(t *testing.T) {
+func TestFaultAtEveryCall(t *testing.T) {
 	seeds(t, max(*rounds/4, 1), func(t *testing.T, rng *rand.Rand) {
 		seed := rng.Uint64()
 		for at := 1; ; at++ {
 			rng := rand.New(rand.NewPCG(seed, 0))
-			w := newWorld(t, rng)
+			w := newSimulation(t, rng)
 			first, failed := w.calls, 0
 			w.onCall = func(n int, c vfs.Call) error {
 				if n -= first; n < at || n >= at+1+at%3*4 {
@@ -88,7 +88,7 @@ func TestEveryCallFailing(t *testing.T) {
 				w.onCall = nil
 				w.heal()
 			}
-			w.survives(false)
+			w.checkPowerCut(false)
 			w.kill()
 			require.NoError(t, w.log.Close())
 			if failed == 0 {
@@ -99,7 +99,7 @@ func TestEveryCallFailing(t *testing.T) {
 }
 
 // heal makes a world one that goes on.
-func (w *world) heal() {
+func (w *simulation) heal() {
 	if !w.opened || !w.healthy {
 		w.step()
 	}
@@ -108,9 +108,9 @@ func (w *world) heal() {
 	w.sync()
 }
 
-// TestAFileThatFailedIsLeft: after an error of a write or an fsync nothing is appended, and
+// TestFailedSegmentIsAbandoned: after an error of a write or an fsync nothing is appended, and
 // the file is neither written to nor synced again.
-func TestAFileThatFailedIsLeft(t *testing.T) {
+func TestFailedSegmentIsAbandoned(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
 		m := vfs.NewMem()
 		d := vfs.NewFaults(m)

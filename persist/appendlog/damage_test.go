@@ -24,9 +24,9 @@ func offsets(t testing.TB, d vfs.FS, name string) (list []int64) {
 	return append(list, end)
 }
 
-// TestEveryFlippedBitIsSeen: as damage, with file and offset, or in the last record as a
+// TestEveryFlippedBitIsDetected: as damage, with file and offset, or in the last record as a
 // torn tail.
-func TestEveryFlippedBitIsSeen(t *testing.T) {
+func TestEveryFlippedBitIsDetected(t *testing.T) {
 	m := twoSegments(t)
 	for i, name := range logs(t, m) {
 		content := read(t, m, name)
@@ -45,7 +45,7 @@ func TestEveryFlippedBitIsSeen(t *testing.T) {
 				require.Len(t, got, 19)
 				continue
 			}
-			e := damage(t, err, "bit %d", bit)
+			e := asCorruption(t, err, "bit %d", bit)
 			require.Equal(t, name, e.File)
 			require.LessOrEqual(t, e.Offset, int64(bit/8))
 			require.Equal(t, flipped, read(t, d, name), "nothing is cut off that is damaged")
@@ -66,7 +66,7 @@ func TestEveryTruncation(t *testing.T) {
 			got, found, err := replay(t, d, 0)
 			require.Equal(t, records(1, int64(len(got))), got)
 			if i == 0 || n < headerSize {
-				e := damage(t, err)
+				e := asCorruption(t, err)
 				require.Equal(t, name, e.File)
 				require.LessOrEqual(t, e.Offset, int64(n))
 				continue
@@ -90,8 +90,8 @@ func TestEveryTruncation(t *testing.T) {
 	}
 }
 
-// TestAClosedLog has no record that could be torn.
-func TestAClosedLog(t *testing.T) {
+// TestClosedLogHasNoTornRecord has no record that could be torn.
+func TestClosedLogHasNoTornRecord(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 10)))
@@ -108,7 +108,7 @@ func TestAClosedLog(t *testing.T) {
 		put(t, d, name, flipped)
 		got, found, err := replay(t, d, 0)
 		if int64(at) < mark {
-			require.LessOrEqual(t, damage(t, err).Offset, int64(at))
+			require.LessOrEqual(t, asCorruption(t, err).Offset, int64(at))
 			continue
 		}
 		require.NoError(t, err)
@@ -117,8 +117,8 @@ func TestAClosedLog(t *testing.T) {
 	}
 }
 
-// TestTails: what may stand behind the last whole record, where nothing was synced.
-func TestTails(t *testing.T) {
+// TestTornTails: what may stand behind the last whole record, where nothing was synced.
+func TestTornTails(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
 	require.NoError(t, l.Append(records(1, 10)))
@@ -156,7 +156,7 @@ func TestTails(t *testing.T) {
 			got, found, err := replay(t, d, 0)
 			require.Equal(t, records(1, c.last), got)
 			if c.damaged {
-				require.Equal(t, starts[c.last], damage(t, err).Offset)
+				require.Equal(t, starts[c.last], asCorruption(t, err).Offset)
 				return
 			}
 			require.NoError(t, err)
@@ -205,7 +205,7 @@ func TestMissingSegments(t *testing.T) {
 	d = m.Clone()
 	require.NoError(t, d.Remove(names[1]))
 	got, _, err := replay(t, d, 0)
-	e := damage(t, err)
+	e := asCorruption(t, err)
 	require.Equal(t, names[0], e.File)
 	require.EqualValues(t, len(read(t, d, names[0])), e.Offset)
 	require.Equal(t, records(1, 10), got)
@@ -213,17 +213,17 @@ func TestMissingSegments(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestTheWrongName: a file is what its header says.
-func TestTheWrongName(t *testing.T) {
+// TestMismatchedFileNameIsCorruption: a file is what its header says.
+func TestMismatchedFileNameIsCorruption(t *testing.T) {
 	for _, n := range []fileName{{history, 10, 12}, {history, 11, 11}, {other, 10, 11}} {
 		m := twoSegments(t)
 		require.NoError(t, m.Rename(logs(t, m)[1], n.String()))
 		_, _, err := replay(t, m, 11)
-		require.Equal(t, n.String(), damage(t, err).File)
+		require.Equal(t, n.String(), asCorruption(t, err).File)
 	}
 }
 
-func TestALaterVersionIsToldFromDamage(t *testing.T) {
+func TestNewerVersionIsNotCorruption(t *testing.T) {
 	m := twoSegments(t)
 	name := logs(t, m)[1]
 	b := read(t, m, name)
@@ -237,9 +237,9 @@ func TestALaterVersionIsToldFromDamage(t *testing.T) {
 	require.Equal(t, b, read(t, m, name), "repair leaves it as it is")
 }
 
-// TestAnOldTornTailDoesNotMatter: after a disk failure the old segment ends anywhere, and
+// TestTornTailBeforeSnapshotIsIgnored: after a disk failure the old segment ends anywhere, and
 // the next one begins at a snapshot's position.
-func TestAnOldTornTailDoesNotMatter(t *testing.T) {
+func TestTornTailBeforeSnapshotIsIgnored(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
 	appendSynced(t, l, records(1, 10))
@@ -255,5 +255,5 @@ func TestAnOldTornTailDoesNotMatter(t *testing.T) {
 		require.Zero(t, found.Torn)
 	}
 	_, _, err := replay(t, m, 19)
-	require.Equal(t, name, damage(t, err).File)
+	require.Equal(t, name, asCorruption(t, err).File)
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// mended gives bytes the checksums that they should have, as far as they are a segment, so
+// fixChecksums gives bytes the checksums that they should have, as far as they are a segment, so
 // that what stands behind a checksum is reached.
-func mended(b []byte) []byte {
+func fixChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) < headerSize {
 		return b
@@ -52,7 +52,7 @@ func FuzzReplay(f *testing.F) {
 	f.Add([]byte(magic), false)
 	f.Fuzz(func(t *testing.T, b []byte, checksums bool) {
 		if checksums {
-			b = mended(b)
+			b = fixChecksums(b)
 		}
 		m, name := vfs.NewMem(), fileName{history, 10, 11}
 		if h, _, why, err := parseHeader(b); why == "" && err == nil {
@@ -83,18 +83,18 @@ func FuzzReplay(f *testing.F) {
 	})
 }
 
-// TestMended holds FuzzReplay to reach what is behind the checksums.
-func TestMended(t *testing.T) {
+// TestFixChecksums holds FuzzReplay to reach what is behind the checksums.
+func TestFixChecksums(t *testing.T) {
 	m := twoSegments(t)
 	name := logs(t, m)[1]
 	b := read(t, m, name)
-	require.Equal(t, b, mended(b))
+	require.Equal(t, b, fixChecksums(b))
 	i := bytes.Index(b, []byte("what 15"))
 	copy(b[i:], "that")
 	put(t, m, name, b)
 	_, _, err := replay(t, m, 0)
 	require.ErrorIs(t, err, persist.ErrCorrupt)
-	put(t, m, name, mended(b))
+	put(t, m, name, fixChecksums(b))
 	got, _, err := replay(t, m, 0)
 	require.NoError(t, err)
 	require.Contains(t, string(got[14].Effects), "that 15")
@@ -109,11 +109,11 @@ func forged(bodies ...[]byte) []byte {
 		binary.LittleEndian.PutUint32(head[8:], uint32(len(body)))
 		b = append(append(b, head...), body...)
 	}
-	return mended(b)
+	return fixChecksums(b)
 }
 
-// TestForgeries have right checksums, and are what no log writes.
-func TestForgeries(t *testing.T) {
+// TestInvalidRecordsWithValidChecksums have right checksums, and are what no log writes.
+func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 	huge := bytes.Repeat([]byte{0xFF}, 9)
 	for what, bodies := range map[string][][]byte{
 		"not the next position":      {{2, 1, 0}},
@@ -145,8 +145,8 @@ func TestForgeries(t *testing.T) {
 	require.Equal(t, []persist.Record{{Position: 11, Effects: []byte{}}, {Position: 12, Clock: -2, Effects: []byte("x")}}, got)
 }
 
-// TestLengthsAreNotBelieved: memory is for what the file has, and not for what it says.
-func TestLengthsAreNotBelieved(t *testing.T) {
+// TestDeclaredLengthsDoNotAllocate: memory is for what the file has, and not for what it says.
+func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	body := append([]byte{1, 1, 0}, make([]byte, 64<<20)...)
 	b := forged(body)
@@ -161,8 +161,8 @@ func TestLengthsAreNotBelieved(t *testing.T) {
 	require.Less(t, allocated()-before, uint64(8<<20))
 }
 
-// TestWhatLooksLikeRecords to a search ends it, in time.
-func TestWhatLooksLikeRecords(t *testing.T) {
+// TestRecordSearchIsBounded to a search ends it, in time.
+func TestRecordSearchIsBounded(t *testing.T) {
 	b := forged([]byte{1, 1, 0})
 	h, _, _, _ := parseHeader(b)
 	head := make([]byte, headSize)
@@ -173,5 +173,5 @@ func TestWhatLooksLikeRecords(t *testing.T) {
 	m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
 	put(t, m, name, b)
 	_, _, err := replay(t, m, 10)
-	require.ErrorContains(t, damage(t, err), "resembles records")
+	require.ErrorContains(t, asCorruption(t, err), "resembles records")
 }

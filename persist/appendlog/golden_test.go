@@ -37,8 +37,8 @@ func TestFilesOfVersion1StayReadable(t *testing.T) {
 	require.Equal(t, records(1701, 1710), got)
 }
 
-// TestVersion1IsWrittenAsItWas: another layout is another version.
-func TestVersion1IsWrittenAsItWas(t *testing.T) {
+// TestVersion1MatchesGoldenFile: another layout is another version.
+func TestVersion1MatchesGoldenFile(t *testing.T) {
 	_, content := sample(t)
 	b, err := os.ReadFile("testdata/version1.rlog")
 	require.NoError(t, err)

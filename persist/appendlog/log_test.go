@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestReplayed: what was appended comes back, over segments and openings.
-func TestReplayed(t *testing.T) {
+// TestReplayRoundTrip: what was appended comes back, over segments and openings.
+func TestReplayRoundTrip(t *testing.T) {
 	m := vfs.NewMem()
 	for i := range int64(3) {
 		l := begin(t, m, Options{SegmentSize: 2000}, i*200)
@@ -44,8 +44,8 @@ func TestAnEmptyDirectory(t *testing.T) {
 	require.Equal(t, persist.Recovery{Position: 7}, found)
 }
 
-// TestNumbers: positions and clocks of any size, and effects of any length.
-func TestNumbers(t *testing.T) {
+// TestExtremeRecordValues: positions and clocks of any size, and effects of any length.
+func TestExtremeRecordValues(t *testing.T) {
 	m := vfs.NewMem()
 	const most = 1<<63 - 1
 	want := []persist.Record{
@@ -88,8 +88,8 @@ func TestOneWriteForABatch(t *testing.T) {
 	require.Equal(t, []vfs.Op{vfs.OpSync, vfs.OpClose}, calls[:2], "the old segment is durable before the new one begins")
 }
 
-// TestBeginAgain: a segment that has no record is not followed by its like.
-func TestBeginAgain(t *testing.T) {
+// TestRepeatedBeginReusesEmptySegment: a segment that has no record is not followed by its like.
+func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
 	m := vfs.NewMem()
 	for range 3 {
 		l := Open(m, Options{})
@@ -103,8 +103,8 @@ func TestBeginAgain(t *testing.T) {
 	}
 }
 
-// TestOpenedAgain: openings leave no files that nothing is in, and lose nothing.
-func TestOpenedAgain(t *testing.T) {
+// TestReopenLeavesNoEmptySegments: openings leave no files that nothing is in, and lose nothing.
+func TestReopenLeavesNoEmptySegments(t *testing.T) {
 	m := vfs.NewMem()
 	for i := range int64(5) {
 		for range 3 {
@@ -230,8 +230,8 @@ func TestAnotherHistory(t *testing.T) {
 	require.Len(t, logs(t, m), 1, "the records of the old history are superfluous")
 }
 
-// TestBegunEarlier: where a later segment begins before others, theirs do not count.
-func TestBegunEarlier(t *testing.T) {
+// TestLaterSegmentSupersedesOverlap: where a later segment begins before others, theirs do not count.
+func TestLaterSegmentSupersedesOverlap(t *testing.T) {
 	m := vfs.NewMem()
 	for _, at := range []int64{0, 10, 5} { // the last one knows nothing of the others
 		l := begin(t, m, Options{}, at)

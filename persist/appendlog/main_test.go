@@ -142,8 +142,8 @@ func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	}
 }
 
-// damage is the error as a *persist.CorruptionError, which it has to be.
-func damage(t testing.TB, err error, info ...any) *persist.CorruptionError {
+// asCorruption is the error as a *persist.CorruptionError, which it has to be.
+func asCorruption(t testing.TB, err error, info ...any) *persist.CorruptionError {
 	t.Helper()
 	var d *persist.CorruptionError
 	require.ErrorAs(t, err, &d, info...)

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// besideTwo is the margin of twoSegments, with the records from one to another.
-func besideTwo(t testing.TB, m *vfs.Mem, from, to int64) []byte {
+// tailBufferFor is the margin of twoSegments, with the records from one to another.
+func tailBufferFor(t testing.TB, m *vfs.Mem, from, to int64) []byte {
 	name := segments(logs(t, m))[1]
 	h, err := readHeader(bytes.NewReader(read(t, m, name.String())), name)
 	require.NoError(t, err)
@@ -27,8 +27,8 @@ func besideTwo(t testing.TB, m *vfs.Mem, from, to int64) []byte {
 	return b
 }
 
-// noted gives the notes of a margin the checksums that they should have.
-func noted(b []byte) []byte {
+// fixTailChecksums gives the notes of a margin the checksums that they should have.
+func fixTailChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	before := uint64(0)
 	for rest := b[min(tailHeaderSize, len(b)):]; len(rest) >= tailEntryHeaderSize; {
@@ -45,14 +45,14 @@ func noted(b []byte) []byte {
 // follows those, is the same a second time, and Verify says the same.
 func FuzzMargin(f *testing.F) {
 	m := twoSegments(f)
-	f.Add(besideTwo(f, m, 21, 25)[tailHeaderSize:], false)
-	f.Add(besideTwo(f, m, 15, 25)[tailHeaderSize:], true)
-	f.Add(besideTwo(f, m, 22, 25)[tailHeaderSize:], true)
+	f.Add(tailBufferFor(f, m, 21, 25)[tailHeaderSize:], false)
+	f.Add(tailBufferFor(f, m, 15, 25)[tailHeaderSize:], true)
+	f.Add(tailBufferFor(f, m, 22, 25)[tailHeaderSize:], true)
 	f.Add(make([]byte, 100), true)
-	head := besideTwo(f, m, 1, 0)
+	head := tailBufferFor(f, m, 1, 0)
 	f.Fuzz(func(t *testing.T, b []byte, checksums bool) {
 		if b = append(bytes.Clone(head), b...); checksums {
-			b = noted(b)
+			b = fixTailChecksums(b)
 		}
 		m := m.Clone()
 		put(t, m, tailBufferName(history), b)
@@ -71,12 +71,12 @@ func FuzzMargin(f *testing.F) {
 	})
 }
 
-// TestNoted holds FuzzMargin to reach what is behind the checksums.
-func TestNoted(t *testing.T) {
+// TestFixTailChecksums holds FuzzMargin to reach what is behind the checksums.
+func TestFixTailChecksums(t *testing.T) {
 	m := twoSegments(t)
 	for _, c := range []struct{ from, to, last int64 }{{21, 25, 25}, {15, 25, 25}, {22, 25, 20}, {1, 5, 20}} {
-		b := besideTwo(t, m, c.from, c.to)
-		require.Equal(t, b, noted(b))
+		b := tailBufferFor(t, m, c.from, c.to)
+		require.Equal(t, b, fixTailChecksums(b))
 		put(t, m, tailBufferName(history), b)
 		got, _, err := replay(t, m, 0)
 		require.NoError(t, err)

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAMarginHasItsRoom on the disk from the beginning, and when it has grown: it is no hole,
+// TestTailBufferIsPreallocated on the disk from the beginning, and when it has grown: it is no hole,
 // for which there may be no room when a record comes.
-func TestAMarginHasItsRoom(t *testing.T) {
-	k := newKeeping(t, Options{})
+func TestTailBufferIsPreallocated(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	for blocks := minBlocks; blocks <= 4*minBlocks; blocks *= 2 {
 		info, err := os.Stat(filepath.Join(k.dir, tailBufferName(history)))
 		require.NoError(t, err)

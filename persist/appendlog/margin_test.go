@@ -15,10 +15,10 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestAMarginOfAnotherPast: somebody who knows no margins, or has lost this one, has gone on
+// TestStaleTailBufferIsIgnored: somebody who knows no margins, or has lost this one, has gone on
 // with the log. What it has is not of that past, also where its numbers follow.
-func TestAMarginOfAnotherPast(t *testing.T) {
-	k := newKeeping(t, Options{})
+func TestStaleTailBufferIsIgnored(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	k.keep(10, 0)
 	k.append()
 	k.keep(10, 0)
@@ -31,7 +31,7 @@ func TestAMarginOfAnotherPast(t *testing.T) {
 		},
 		"without a record": func(t *testing.T, l *Log, m *vfs.Mem) { require.NoError(t, l.Begin(history, 10)) },
 		"in the same segment": func(t *testing.T, l *Log, m *vfs.Mem) {
-			name, b := lastOf(t, files)
+			name, b := lastSegment(t, files)
 			h, _, _, _ := parseHeader(b)
 			c := newCoder(h)
 			r := record(1)
@@ -60,10 +60,10 @@ func TestAMarginOfAnotherPast(t *testing.T) {
 	}
 }
 
-// TestWhatAMarginHasGoesToTheLog with the next Begin, durably. The margin is superfluous
+// TestBeginMovesTailBufferToLog with the next Begin, durably. The margin is superfluous
 // then, and one for what comes next takes its place.
-func TestWhatAMarginHasGoesToTheLog(t *testing.T) {
-	k := newKeeping(t, Options{})
+func TestBeginMovesTailBufferToLog(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	k.keep(10, 0)
 	k.append()
 	k.keep(10, 0)
@@ -84,27 +84,27 @@ func TestWhatAMarginHasGoesToTheLog(t *testing.T) {
 	}
 }
 
-// TestTheMarginEndsWithTheLog if it has nothing that the log has not.
-func TestTheMarginEndsWithTheLog(t *testing.T) {
-	k := newKeeping(t, Options{})
+// TestCloseRemovesRedundantTailBuffer if it has nothing that the log has not.
+func TestCloseRemovesRedundantTailBuffer(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	k.keep(5, 0)
 	k.append()
 	k.keep(5, 0)
 	require.NoError(t, k.log.Close())
-	require.EqualValues(t, 10, k.finds(k.files()))
+	require.EqualValues(t, 10, k.replayFiles(k.files()))
 	require.False(t, k.log.Keep(record(11)))
 
-	k = newKeeping(t, Options{})
+	k = newTailFixture(t, Options{})
 	k.keep(5, 0)
 	k.append()
 	require.NoError(t, k.log.Close())
 	require.NotContains(t, k.files(), tailBufferName(history))
 }
 
-// TestAMarginThatIsTooShort refuses records until the log has others, and is twice as long
+// TestFullTailBufferGrows refuses records until the log has others, and is twice as long
 // then, up to a limit. One that fits into no block is always refused.
-func TestAMarginThatIsTooShort(t *testing.T) {
-	k := newKeeping(t, Options{})
+func TestFullTailBufferGrows(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	require.Zero(t, k.keep(1, tailBlockSize))
 	fill := func() (taken int) {
 		k.append()
@@ -112,7 +112,7 @@ func TestAMarginThatIsTooShort(t *testing.T) {
 		for k.keep(1, tailBlockSize/2-100) > 0 {
 			taken++
 		}
-		require.Equal(t, k.last()-1, k.finds(k.files()))
+		require.Equal(t, k.last()-1, k.replayFiles(k.files()))
 		return taken
 	}
 	for _, blocks := range []int{minBlocks, 2 * minBlocks, 4 * minBlocks} {
@@ -122,10 +122,10 @@ func TestAMarginThatIsTooShort(t *testing.T) {
 	require.Equal(t, 2*4*minBlocks, fill())
 }
 
-// TestAMarginThatIsCutShort by somebody is an error of nobody: records are refused from
+// TestTruncatedTailBufferRejectsRecords by somebody is an error of nobody: records are refused from
 // then on.
-func TestAMarginThatIsCutShort(t *testing.T) {
-	k := newKeeping(t, Options{})
+func TestTruncatedTailBufferRejectsRecords(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	require.Equal(t, 1, k.keep(1, 0))
 	require.NoError(t, os.Truncate(filepath.Join(k.dir, tailBufferName(history)), 0))
 	require.Zero(t, k.keep(2, 0))
@@ -133,42 +133,42 @@ func TestAMarginThatIsCutShort(t *testing.T) {
 	k.begin()
 	require.Zero(t, k.keep(1, 0))
 	k.append()
-	require.EqualValues(t, 4, k.finds(k.files()))
+	require.EqualValues(t, 4, k.replayFiles(k.files()))
 }
 
-// TestAMarginThatCannotBeMapped is an error of nobody, either: there is none, or it stays as
+// TestTailBufferMapFailure is an error of nobody, either: there is none, or it stays as
 // short as it is, and what it does not take the log has by calls.
-func TestAMarginThatCannotBeMapped(t *testing.T) {
+func TestTailBufferMapFailure(t *testing.T) {
 	for from, room := range map[int]int{0: 0, 1: 2 * minBlocks} {
 		refused := 0
-		k := newKeepingBy(t, Options{}, func(m vfs.Mapper) vfs.Mapper { return refusing{m, from, &refused} })
+		k := newTailFixtureWithMapper(t, Options{}, func(m vfs.Mapper) vfs.Mapper { return failingMapper{m, from, &refused} })
 		for range 3 {
 			taken := 0
 			for taken <= room && k.keep(1, tailBlockSize/2-100) > 0 {
 				taken++
 			}
 			require.Equal(t, room, taken)
-			require.EqualValues(t, k.last()-1, k.finds(k.files()))
+			require.EqualValues(t, k.last()-1, k.replayFiles(k.files()))
 			k.append()
-			require.Equal(t, k.last(), k.finds(k.files()))
+			require.Equal(t, k.last(), k.replayFiles(k.files()))
 			k.append()
 			k.begin()
 		}
 		require.Positive(t, refused)
 		require.NoError(t, k.log.Close())
 		require.NotContains(t, k.files(), tailBufferName(history))
-		require.Equal(t, k.last(), k.finds(k.files()))
+		require.Equal(t, k.last(), k.replayFiles(k.files()))
 	}
 }
 
-// refusing maps nothing from some place of a file on.
-type refusing struct {
+// failingMapper maps nothing from some place of a file on.
+type failingMapper struct {
 	vfs.Mapper
 	from    int
 	refused *int
 }
 
-func (r refusing) Map(name string, from, size int) ([]byte, io.Closer, error) {
+func (r failingMapper) Map(name string, from, size int) ([]byte, io.Closer, error) {
 	if from >= r.from {
 		*r.refused++
 		return nil, nil, syscall.ENOSPC
@@ -176,9 +176,9 @@ func (r refusing) Map(name string, from, size int) ([]byte, io.Closer, error) {
 	return r.Mapper.Map(name, from, size)
 }
 
-// TestOthersKnowTheMargin: what checks a log, lists it, or reads a part of it.
-func TestOthersKnowTheMargin(t *testing.T) {
-	k := newKeeping(t, Options{})
+// TestVerifyDumpAndRangeReadTailBuffer: what checks a log, lists it, or reads a part of it.
+func TestVerifyDumpAndRangeReadTailBuffer(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	k.keep(10, 0)
 	k.append()
 	k.keep(10, 0)
@@ -220,23 +220,23 @@ func TestOthersKnowTheMargin(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrGap)
 }
 
-// TestAMarginOfALaterVersion may have what is missing otherwise.
-func TestAMarginOfALaterVersion(t *testing.T) {
-	k := newKeeping(t, Options{})
+// TestTailBufferOfNewerVersion may have what is missing otherwise.
+func TestTailBufferOfNewerVersion(t *testing.T) {
+	k := newTailFixture(t, Options{})
 	k.keep(1, 0)
 	files := k.files()
 	b := files[tailBufferName(history)]
 	binary.LittleEndian.PutUint16(b[len(tailMagic):], tailVersion+1)
-	require.EqualValues(t, 0, k.finds(files), "a wrong bit is no version")
+	require.EqualValues(t, 0, k.replayFiles(files), "a wrong bit is no version")
 	copy(b[8:], tailHeader{}.encode()[8:16])
 	copy(b[8:], sumOf(b[:8]))
 	_, _, err := replay(t, disk(t, files), 0)
 	require.ErrorIs(t, err, persist.ErrVersion)
 }
 
-// TestOldVersionsRemoveMargins when they open the log, as they take them for segments that
+// TestOldVersionsRemoveTailBuffers when they open the log, as they take them for segments that
 // were never finished: they would go on from before what is there.
-func TestOldVersionsRemoveMargins(t *testing.T) {
+func TestOldVersionsRemoveTailBuffers(t *testing.T) {
 	n, suffix, ok := parseName(tailBufferName(history))
 	require.True(t, ok)
 	require.Equal(t, ".tmp", suffix)

@@ -15,9 +15,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// keeping is a log on a real disk that is used as a store uses one: records are kept first
+// tailFixture is a log on a real disk that is used as a store uses one: records are kept first
 // and appended later.
-type keeping struct {
+type tailFixture struct {
 	t        *testing.T
 	dir      string
 	d        vfs.FS
@@ -29,32 +29,32 @@ type keeping struct {
 	onCall   func()         // at the moments that a watched tells of
 }
 
-// watched is a directory that tells of calls that make a segment or remove a file: between
+// hookedFS is a directory that tells of calls that make a segment or remove a file: between
 // any two of them the process may be killed.
-type watched struct {
+type hookedFS struct {
 	vfs.FS
 	vfs.Mapper
-	tell func()
+	hook func()
 }
 
-func (w watched) Rename(from, to string) error {
-	defer w.tell()
-	w.tell()
+func (w hookedFS) Rename(from, to string) error {
+	defer w.hook()
+	w.hook()
 	return w.FS.Rename(from, to)
 }
 
-func (w watched) Remove(name string) error {
-	defer w.tell()
+func (w hookedFS) Remove(name string) error {
+	defer w.hook()
 	return w.FS.Remove(name)
 }
 
-func newKeeping(t *testing.T, o Options) *keeping {
+func newTailFixture(t *testing.T, o Options) *tailFixture {
 	t.Helper()
-	return newKeepingBy(t, o, func(m vfs.Mapper) vfs.Mapper { return m })
+	return newTailFixtureWithMapper(t, o, func(m vfs.Mapper) vfs.Mapper { return m })
 }
 
-// newKeepingBy is newKeeping where something else maps files.
-func newKeepingBy(t *testing.T, o Options, by func(vfs.Mapper) vfs.Mapper) *keeping {
+// newTailFixtureWithMapper is newTailFixture where something else maps files.
+func newTailFixtureWithMapper(t *testing.T, o Options, by func(vfs.Mapper) vfs.Mapper) *tailFixture {
 	t.Helper()
 	dir := t.TempDir()
 	d, err := vfs.OS(dir)
@@ -63,18 +63,18 @@ func newKeepingBy(t *testing.T, o Options, by func(vfs.Mapper) vfs.Mapper) *keep
 	if !ok {
 		t.Skip("this system maps no files")
 	}
-	k := &keeping{t: t, dir: dir, d: d, truth: []persist.Record{}, onCall: func() {}}
-	k.log = Open(watched{d, by(m), func() { k.onCall() }}, o)
+	k := &tailFixture{t: t, dir: dir, d: d, truth: []persist.Record{}, onCall: func() {}}
+	k.log = Open(hookedFS{d, by(m), func() { k.onCall() }}, o)
 	t.Cleanup(func() { _ = k.log.Close() })
 	k.begin()
 	return k
 }
 
-func (k *keeping) last() int64 { return int64(len(k.truth)) }
+func (k *tailFixture) last() int64 { return int64(len(k.truth)) }
 
 // keep keeps so many records that have so many bytes more than usual, and says how many of
 // them the log has taken.
-func (k *keeping) keep(n, more int) (taken int) {
+func (k *tailFixture) keep(n, more int) (taken int) {
 	for range n {
 		r := record(k.last() + 1)
 		r.Effects = append(r.Effects, make([]byte, more)...)
@@ -87,28 +87,28 @@ func (k *keeping) keep(n, more int) (taken int) {
 }
 
 // append appends what was kept.
-func (k *keeping) append() { k.appendBeside(0) }
+func (k *tailFixture) append() { k.appendWhileKeeping(0) }
 
-// appendBeside appends what was kept, while so many more records are: all of them are there
+// appendWhileKeeping appends what was kept, while so many more records are: all of them are there
 // until Append has returned.
-func (k *keeping) appendBeside(more int) {
+func (k *tailFixture) appendWhileKeeping(more int) {
 	k.log.Turn()
 	upTo := k.last()
 	if more > 0 {
 		k.keep(more, 100)
-		require.Equal(k.t, k.last(), k.finds(k.files()))
+		require.Equal(k.t, k.last(), k.replayFiles(k.files()))
 	}
 	require.NoError(k.t, k.log.Append(k.truth[k.written:upTo]))
 	k.written = upTo
 }
 
 // begin begins a segment behind what was appended.
-func (k *keeping) begin() {
+func (k *tailFixture) begin() {
 	require.NoError(k.t, k.log.Begin(history, k.written))
 	k.sync()
 }
 
-func (k *keeping) sync() {
+func (k *tailFixture) sync() {
 	require.NoError(k.t, k.log.Sync())
 	k.synced = map[string]int{}
 	for name, b := range k.files() {
@@ -117,14 +117,14 @@ func (k *keeping) sync() {
 }
 
 // save is a snapshot of what was appended. The log need not have that any more.
-func (k *keeping) save() {
+func (k *tailFixture) save() {
 	k.begin()
 	k.snapshot = k.written
 	require.NoError(k.t, k.log.Trim(k.snapshot))
 }
 
 // files are what the process would leave if it were killed now.
-func (k *keeping) files() map[string][]byte {
+func (k *tailFixture) files() map[string][]byte {
 	all, err := k.d.List()
 	require.NoError(k.t, err)
 	files := map[string][]byte{}
@@ -144,9 +144,9 @@ func disk(t *testing.T, files map[string][]byte) *vfs.Mem {
 	return m
 }
 
-// finds opens a log that some files make. What it has is what was done, up to the position
+// replayFiles opens a log that some files make. What it has is what was done, up to the position
 // that is returned.
-func (k *keeping) finds(files map[string][]byte) int64 {
+func (k *tailFixture) replayFiles(files map[string][]byte) int64 {
 	k.t.Helper()
 	got, found, err := replay(k.t, disk(k.t, files), k.snapshot)
 	require.NoError(k.t, err)
@@ -157,7 +157,7 @@ func (k *keeping) finds(files map[string][]byte) int64 {
 }
 
 // step does something that a store does.
-func (k *keeping) step(rng *rand.Rand) {
+func (k *tailFixture) step(rng *rand.Rand) {
 	switch n := rng.IntN(12); {
 	case n < 6:
 		k.keep(1+rng.IntN(5), rng.IntN(300))
@@ -172,28 +172,28 @@ func (k *keeping) step(rng *rand.Rand) {
 	}
 }
 
-// TestKeptRecordsOutliveTheProcess, whatever the log has of them: also those behind a cut,
+// TestTailBufferSurvivesKill, whatever the log has of them: also those behind a cut,
 // behind a snapshot and behind a segment that is full. What was being appended may be torn.
-func TestKeptRecordsOutliveTheProcess(t *testing.T) {
+func TestTailBufferSurvivesKill(t *testing.T) {
 	seeds(t, max(*rounds/10, 1), func(t *testing.T, rng *rand.Rand) {
-		k := newKeeping(t, Options{SegmentSize: 2000})
+		k := newTailFixture(t, Options{SegmentSize: 2000})
 		looks := 0
 		k.onCall = func() {
 			looks++
-			require.Equal(t, k.last(), k.finds(k.files()))
+			require.Equal(t, k.last(), k.replayFiles(k.files()))
 		}
 		for range 100 {
 			k.step(rng)
 			files := k.files()
-			require.Equal(t, k.last(), k.finds(files))
+			require.Equal(t, k.last(), k.replayFiles(files))
 			if k.last() > k.written && rng.IntN(3) == 0 {
-				k.appendBeside(1 + rng.IntN(3))
+				k.appendWhileKeeping(1 + rng.IntN(3))
 			} else if k.last() > k.written {
 				k.append()
-				name, b := lastOf(t, k.files())
+				name, b := lastSegment(t, k.files())
 				if had := len(files[name]); had > 0 { // it is still the same segment
 					files[name] = b[:had+rng.IntN(len(b)-had+1)]
-					require.Equal(t, k.last(), k.finds(files))
+					require.Equal(t, k.last(), k.replayFiles(files))
 				}
 			}
 		}
@@ -202,34 +202,34 @@ func TestKeptRecordsOutliveTheProcess(t *testing.T) {
 	})
 }
 
-// lastOf is the last segment.
-func lastOf(t *testing.T, files map[string][]byte) (name string, b []byte) {
+// lastSegment is the last segment.
+func lastSegment(t *testing.T, files map[string][]byte) (name string, b []byte) {
 	names := segments(slices.Collect(maps.Keys(files)))
 	require.NotEmpty(t, names)
 	name = names[len(names)-1].String()
 	return name, files[name]
 }
 
-// TestWhatAPowerCutLeavesOfAMargin: the disk has its pages as they were at any time, or
+// TestTailBufferAfterPowerCut: the disk has its pages as they were at any time, or
 // never were, and of the log what is durable and some of the rest. What is found is what
 // was done, without a gap, and no less than the log alone has.
-func TestWhatAPowerCutLeavesOfAMargin(t *testing.T) {
+func TestTailBufferAfterPowerCut(t *testing.T) {
 	more := 0
 	seeds(t, max(*rounds/10, 1), func(t *testing.T, rng *rand.Rand) {
-		k := newKeeping(t, Options{SegmentSize: 3000})
+		k := newTailFixture(t, Options{SegmentSize: 3000})
 		var past [][]byte // of the margin
 		for range 150 {
 			k.step(rng)
 			files := k.files()
 			name := tailBufferName(history)
 			past = append(past, files[name])
-			files[name] = mixed(rng, past)
-			last, b := lastOf(t, files)
+			files[name] = mixPages(rng, past)
+			last, b := lastSegment(t, files)
 			durable := max(k.synced[last], headerSize)
 			files[last] = b[:durable+rng.IntN(len(b)-durable+1)]
-			found := k.finds(files)
+			found := k.replayFiles(files)
 			delete(files, name)
-			if alone := k.finds(files); found > alone {
+			if alone := k.replayFiles(files); found > alone {
 				more++
 			} else {
 				require.Equal(t, alone, found)
@@ -239,9 +239,9 @@ func TestWhatAPowerCutLeavesOfAMargin(t *testing.T) {
 	require.Positive(t, more, "a margin is of use there, too, now and then")
 }
 
-// mixed is a margin of which each page is from some time, or of zeros, or has a bit that is
+// mixPages is a margin of which each page is from some time, or of zeros, or has a bit that is
 // wrong.
-func mixed(rng *rand.Rand, past [][]byte) []byte {
+func mixPages(rng *rand.Rand, past [][]byte) []byte {
 	const page = 512
 	b := bytes.Clone(past[len(past)-1])
 	odd := 1 + rng.IntN(20)

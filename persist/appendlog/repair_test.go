@@ -26,8 +26,8 @@ func threeSegments(t testing.TB) *vfs.Mem {
 	return m.Kill()
 }
 
-// setAside are the contents of files that repair has set aside, by the names that they had.
-func setAside(t testing.TB, d vfs.FS) map[string][]byte {
+// quarantined are the contents of files that repair has set aside, by the names that they had.
+func quarantined(t testing.TB, d vfs.FS) map[string][]byte {
 	t.Helper()
 	found := map[string][]byte{}
 	all, err := d.List()
@@ -64,13 +64,13 @@ func TestRepair(t *testing.T) {
 			require.Equal(t, records(1, whole), got)
 			require.Equal(t, whole, found.Position)
 			checkDropped(t, found.Repaired, names[i:], int64(at), content)
-			aside := setAside(t, d)
+			aside := quarantined(t, d)
 			require.Len(t, aside, 3-i)
 			require.Equal(t, flipped, aside[name])
 			for _, later := range names[i+1:] {
 				require.Equal(t, read(t, m, later), aside[later])
 			}
-			goesOn(t, d, whole)
+			requireUsable(t, d, whole)
 		}
 	}
 }
@@ -93,8 +93,8 @@ func checkDropped(t *testing.T, list []*persist.CorruptionError, names []string,
 	}
 }
 
-// goesOn uses a log that has records up to some position.
-func goesOn(t *testing.T, d *vfs.Mem, last int64) {
+// requireUsable uses a log that has records up to some position.
+func requireUsable(t *testing.T, d *vfs.Mem, last int64) {
 	t.Helper()
 	l := Open(d, Options{})
 	var got []persist.Record
@@ -120,7 +120,7 @@ func TestRepairOfAGap(t *testing.T) {
 	require.Empty(t, got)
 	require.EqualValues(t, 4, found.Position)
 	require.Len(t, found.Repaired, 2)
-	require.Len(t, setAside(t, m), 2)
+	require.Len(t, quarantined(t, m), 2)
 	l := Open(m, Options{})
 	_, err = l.Replay(t.Context(), history, 4, func(persist.Record) error { return nil })
 	require.NoError(t, err)
@@ -128,8 +128,8 @@ func TestRepairOfAGap(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestRepairKeepsWhatItSetAsideBefore when the same file is damaged twice.
-func TestRepairKeepsWhatItSetAsideBefore(t *testing.T) {
+// TestRepairKeepsEarlierQuarantinedFiles when the same file is damaged twice.
+func TestRepairKeepsEarlierQuarantinedFiles(t *testing.T) {
 	m := threeSegments(t)
 	name := logs(t, m)[0]
 	for n := 9; n > 0; n -= 3 {

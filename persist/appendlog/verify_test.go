@@ -37,8 +37,8 @@ func TestVerify(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-// TestVerifySaysWhatReplaySays for every kind of trouble, and changes nothing.
-func TestVerifySaysWhatReplaySays(t *testing.T) {
+// TestVerifyMatchesReplay for every kind of trouble, and changes nothing.
+func TestVerifyMatchesReplay(t *testing.T) {
 	for _, c := range []struct {
 		what  string
 		spoil func(m *vfs.Mem, names []string)

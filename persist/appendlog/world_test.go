@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// world is a log that is used as a store uses one, and what is known about it. A snapshot
+// simulation is a log that is used as a store uses one, and what is known about it. A snapshot
 // is a number here: it is durable when it is set.
-type world struct {
+type simulation struct {
 	t        *testing.T
 	rng      *rand.Rand
 	o        Options
@@ -36,15 +36,15 @@ type world struct {
 // errDisk is what goes wrong when a test wants it to.
 var errDisk = syscall.EIO
 
-func newWorld(t *testing.T, rng *rand.Rand) *world {
-	w := &world{t: t, rng: rng, truth: []persist.Record{}, o: Options{SegmentSize: 200 + rng.Int64N(800)}, synced: rng.IntN(3) == 0}
+func newSimulation(t *testing.T, rng *rand.Rand) *simulation {
+	w := &simulation{t: t, rng: rng, truth: []persist.Record{}, o: Options{SegmentSize: 200 + rng.Int64N(800)}, synced: rng.IntN(3) == 0}
 	w.use(vfs.NewMem())
 	w.open()
 	return w
 }
 
 // use makes the world go on with a disk.
-func (w *world) use(m *vfs.Mem) {
+func (w *simulation) use(m *vfs.Mem) {
 	w.disk, w.faults, w.opened = m, vfs.NewFaults(m), false
 	w.faults.Inject(func(c vfs.Call) error {
 		if w.calls++; w.onCall != nil {
@@ -55,45 +55,45 @@ func (w *world) use(m *vfs.Mem) {
 }
 
 // copy is a world of its own with what a disk has.
-func (w *world) copy(m *vfs.Mem) *world {
+func (w *simulation) copy(m *vfs.Mem) *simulation {
 	c := *w
 	c.truth, c.onCall = append([]persist.Record{}, w.truth...), nil
 	c.use(m)
 	return &c
 }
 
-func (w *world) last() int64 { return int64(len(w.truth)) }
+func (w *simulation) last() int64 { return int64(len(w.truth)) }
 
 // open opens the log. What it finds has to be what was done, no less than was durable,
 // and no more than was tried.
-func (w *world) open() {
+func (w *simulation) open() {
 	w.epoch++
 	w.opened = false
 	w.log = Open(w.faults, w.o)
 	var got []persist.Record
 	found, err := w.log.Replay(w.t.Context(), "", w.snapshot, collect(&got))
 	if err == nil {
-		w.holds(got, found, w.durable)
+		w.checkReplay(got, found, w.durable)
 		w.truth = w.truth[:found.Position]
 		w.written = w.last()
 		err = w.log.Begin(history, w.last())
 	}
 	if err != nil {
-		w.excuse(err)
+		w.requireInjected(err)
 		w.close()
 		return
 	}
 	w.durable, w.opened, w.healthy = w.last(), true, true
 }
 
-// excuse fails the test for an error that was not injected.
-func (w *world) excuse(err error) {
+// requireInjected fails the test for an error that was not injected.
+func (w *simulation) requireInjected(err error) {
 	w.t.Helper()
 	require.ErrorIs(w.t, err, errDisk)
 	require.NotNil(w.t, w.onCall)
 }
 
-func (w *world) holds(got []persist.Record, found persist.Recovery, least int64) {
+func (w *simulation) checkReplay(got []persist.Record, found persist.Recovery, least int64) {
 	w.t.Helper()
 	require.GreaterOrEqual(w.t, found.Position, max(least, w.snapshot), "what was durable is there")
 	require.LessOrEqual(w.t, found.Position, max(w.last(), w.snapshot))
@@ -101,17 +101,17 @@ func (w *world) holds(got []persist.Record, found persist.Recovery, least int64)
 }
 
 // begin makes the log go on from where the store is.
-func (w *world) begin() {
+func (w *simulation) begin() {
 	err := w.log.Begin(history, w.last())
 	if w.healthy = err == nil; !w.healthy {
-		w.excuse(err)
+		w.requireInjected(err)
 		return
 	}
 	w.durable = w.last()
 }
 
 // step makes one call to the log, or a few.
-func (w *world) step() {
+func (w *simulation) step() {
 	switch n := w.rng.IntN(20); {
 	case !w.opened:
 		w.open()
@@ -123,7 +123,7 @@ func (w *world) step() {
 	case n < 14:
 		w.sync()
 	case n < 15:
-		w.syncBeside()
+		w.syncWhileAppending()
 	case n < 17:
 		w.begin()
 		w.snapshot = max(w.snapshot, w.durable)
@@ -137,7 +137,7 @@ func (w *world) step() {
 	}
 }
 
-func (w *world) append(n int) {
+func (w *simulation) append(n int) {
 	var batch []persist.Record
 	for range n {
 		at := w.last() + 1
@@ -148,7 +148,7 @@ func (w *world) append(n int) {
 	}
 	if err := w.log.Append(batch); err != nil {
 		w.healthy = false
-		w.excuse(err)
+		w.requireInjected(err)
 		return
 	}
 	w.written = w.last()
@@ -157,29 +157,29 @@ func (w *world) append(n int) {
 	}
 }
 
-func (w *world) close() {
+func (w *simulation) close() {
 	if err := w.log.Close(); err != nil {
-		w.excuse(err)
+		w.requireInjected(err)
 	}
 }
 
-func (w *world) trim() {
+func (w *simulation) trim() {
 	if err := w.log.Trim(w.snapshot); err != nil {
-		w.excuse(err)
+		w.requireInjected(err)
 	}
 }
 
-func (w *world) sync() {
+func (w *simulation) sync() {
 	if err := w.log.Sync(); err != nil {
 		w.healthy = false
-		w.excuse(err)
+		w.requireInjected(err)
 		return
 	}
 	w.durable = w.last()
 }
 
-// syncBeside syncs what was written while more is.
-func (w *world) syncBeside() {
+// syncWhileAppending syncs what was written while more is.
+func (w *simulation) syncWhileAppending() {
 	upTo := w.last()
 	finish, err := w.log.StartSync()
 	if err == nil {
@@ -192,7 +192,7 @@ func (w *world) syncBeside() {
 	}
 	if err != nil {
 		w.healthy = false
-		w.excuse(err)
+		w.requireInjected(err)
 		require.Error(w.t, w.log.Sync(), "the next call tells, too")
 		return
 	}
@@ -200,27 +200,27 @@ func (w *world) syncBeside() {
 }
 
 // kill ends the process and starts another, which has to find all that was written.
-func (w *world) kill() {
+func (w *simulation) kill() {
 	after := w.disk.Kill()
 	_ = w.log.Close() // it is a process that is not there any more
 	l := Open(after.Clone(), w.o)
 	var got []persist.Record
 	found, err := l.Replay(w.t.Context(), "", w.snapshot, collect(&got))
 	require.NoError(w.t, err)
-	w.holds(got, found, w.written)
+	w.checkReplay(got, found, w.written)
 	require.NoError(w.t, l.Close())
 	w.use(after)
 	w.open()
 }
 
-// survives checks what a power cut leaves at this moment. With deep, the power is cut
+// checkPowerCut checks what a power cut leaves at this moment. With deep, the power is cut
 // again at each call of the recovery, and of what comes after it.
-func (w *world) survives(deep bool) {
+func (w *simulation) checkPowerCut(deep bool) {
 	c := w.copy(w.disk.Clone().Crash(w.rng))
 	if deep {
 		c.onCall = func(_ int, call vfs.Call) error {
 			if changes(call.Op) {
-				c.survives(false)
+				c.checkPowerCut(false)
 			}
 			return nil
 		}
@@ -232,7 +232,7 @@ func (w *world) survives(deep bool) {
 	c.append(1)
 	c.onCall = nil
 	if deep {
-		c.survives(false)
+		c.checkPowerCut(false)
 	}
 	require.NoError(c.t, c.log.Close())
 }

@@ -104,8 +104,8 @@ func changed(change func(history string, after int64, r *persist.Recovery, err e
 	}}
 }
 
-// TestLogFinds every one of these faults, in the case that is about it.
-func TestLogFinds(t *testing.T) {
+// TestLogSuiteDetectsFaults every one of these faults, in the case that is about it.
+func TestLogSuiteDetectsFaults(t *testing.T) {
 	for _, c := range []struct {
 		fault string
 		found string // the first case that fails
@@ -195,35 +195,35 @@ func TestLogFinds(t *testing.T) {
 	}
 }
 
-// keepsBorrowed keeps the bytes that were lent to it.
-type keepsBorrowed struct {
+// aliasingLog keeps the bytes that were lent to it.
+type aliasingLog struct {
 	persist.MemoryLog
 	lent map[int64][]byte
 }
 
-func (k *keepsBorrowed) Append(records []persist.Record) error {
+func (k *aliasingLog) Append(records []persist.Record) error {
 	for _, r := range records {
 		k.lent[r.Position] = r.Effects
 	}
 	return k.MemoryLog.Append(records)
 }
 
-func (k *keepsBorrowed) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
+func (k *aliasingLog) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 	return k.MemoryLog.Replay(ctx, history, after, func(r persist.Record) error {
 		r.Effects = k.lent[r.Position]
 		return apply(r)
 	})
 }
 
-func TestLogFindsWhoKeepsBorrowedBytes(t *testing.T) {
-	k := &keepsBorrowed{lent: map[int64][]byte{}}
+func TestLogSuiteDetectsRetainedBuffers(t *testing.T) {
+	k := &aliasingLog{lent: map[int64][]byte{}}
 	require.Contains(t, logFailures(t, func() persist.Log { return k }), "what was appended is there")
 }
 
-// forgetful has no gaps: it goes on where Begin says, and hands on what it has.
-type forgetful struct{ persist.MemoryLog }
+// gapIgnoringLog has no gaps: it goes on where Begin says, and hands on what it has.
+type gapIgnoringLog struct{ persist.MemoryLog }
 
-func (f *forgetful) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
+func (f *gapIgnoringLog) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 	found, err := f.MemoryLog.Replay(ctx, history, after, apply)
 	if errors.Is(err, persist.ErrGap) {
 		return f.MemoryLog.Replay(ctx, history, 1<<62, apply)
@@ -231,12 +231,12 @@ func (f *forgetful) Replay(ctx context.Context, history string, after int64, app
 	return found, err
 }
 
-func TestLogFindsWhoTakesNoNoticeOfAGap(t *testing.T) {
-	var f forgetful
+func TestLogSuiteDetectsIgnoredGap(t *testing.T) {
+	var f gapIgnoringLog
 	require.Contains(t, logFailures(t, func() persist.Log { return &f }), "the log can begin further on")
 }
 
-func TestALogThatIsRight(t *testing.T) {
+func TestLogSuitePassesCorrectLog(t *testing.T) {
 	var m persist.MemoryLog
 	require.Empty(t, logFailures(t, func() persist.Log { return &m }))
 }

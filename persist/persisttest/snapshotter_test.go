@@ -105,20 +105,20 @@ func failures(t *testing.T, open func() persist.Snapshotter) (failed []string) {
 	return failed
 }
 
-// keeper keeps what was lent to it.
-type keeper struct {
+// chunkBuffer keeps what was lent to it.
+type chunkBuffer struct {
 	mu   sync.Mutex
 	kept []persist.Chunk
 }
 
-func (k *keeper) write(_ persist.SnapshotWriter, c persist.Chunk) error {
+func (k *chunkBuffer) write(_ persist.SnapshotWriter, c persist.Chunk) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.kept = append(k.kept, c)
 	return nil
 }
 
-func (k *keeper) commit(w persist.SnapshotWriter, _ persist.Snapshot) error {
+func (k *chunkBuffer) commit(w persist.SnapshotWriter, _ persist.Snapshot) error {
 	for _, c := range k.kept {
 		if err := w.Write(c); err != nil {
 			return err
@@ -129,12 +129,12 @@ func (k *keeper) commit(w persist.SnapshotWriter, _ persist.Snapshot) error {
 }
 
 // reverse is a writer that turns the order of chunks round.
-func (k *keeper) reverse(w persist.SnapshotWriter, about persist.Snapshot) error {
+func (k *chunkBuffer) reverse(w persist.SnapshotWriter, about persist.Snapshot) error {
 	slices.Reverse(k.kept)
 	return k.commit(w, about)
 }
 
-func (k *keeper) copying(w persist.SnapshotWriter, c persist.Chunk) error {
+func (k *chunkBuffer) copying(w persist.SnapshotWriter, c persist.Chunk) error {
 	c.Effects = slices.Clone(c.Effects)
 	return k.write(w, c)
 }
@@ -196,9 +196,9 @@ func anotherError(s persist.Snapshotter, ctx context.Context) (persist.SnapshotR
 	return r, err
 }
 
-// TestFaultsAreFound gives the suite implementations that break one promise each.
-func TestFaultsAreFound(t *testing.T) {
-	var keeps, turns keeper
+// TestSnapshotterSuiteDetectsFaults gives the suite implementations that break one promise each.
+func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
+	var keeps, turns chunkBuffer
 	var most int64
 	var shared []byte
 	deafWriting, deafReading := withoutContext()
@@ -249,8 +249,8 @@ func TestFaultsAreFound(t *testing.T) {
 	}
 }
 
-// TestAPlaceThatForgetsIsFound loses the snapshot when the process ends.
-func TestAPlaceThatForgetsIsFound(t *testing.T) {
+// TestSnapshotterSuiteDetectsLostSnapshot loses the snapshot when the process ends.
+func TestSnapshotterSuiteDetectsLostSnapshot(t *testing.T) {
 	failed := failures(t, func() persist.Snapshotter { return &persist.MemorySnapshots{} })
 	require.Contains(t, failed, "what was committed is there")
 }
@@ -271,7 +271,7 @@ func (v *visible) Create(ctx context.Context, about persist.Snapshot) (persist.S
 func (visibleWriter) Write(persist.Chunk) error { return nil }
 func (visibleWriter) Commit() error             { return nil }
 
-func TestASnapshotThatIsSeenBeforeCommitIsFound(t *testing.T) {
+func TestSnapshotterSuiteDetectsEarlyVisibility(t *testing.T) {
 	v := &visible{}
 	failed := failures(t, func() persist.Snapshotter { return v })
 	require.Contains(t, failed, "a snapshot is not there before Commit")

@@ -77,9 +77,9 @@ func fill(t testing.TB, c *oracle.Client) {
 	do(t, c, "SELECT", "0")
 }
 
-// TestToRedis saves a store as dump.rdb, which redis-check-rdb finds good, and which
+// TestSaveLoadsInRedis saves a store as dump.rdb, which redis-check-rdb finds good, and which
 // redis-server shows as the store did.
-func TestToRedis(t *testing.T) {
+func TestSaveLoadsInRedis(t *testing.T) {
 	check := oracle.Program(t, "redis-check-rdb")
 	for name, o := range map[string]rdb.Options{"plain": {}, "compressed": {Compress: true}, "version 10": {Version: 10}} {
 		t.Run(name, func(t *testing.T) {
@@ -111,8 +111,8 @@ func digest(t testing.TB, s *store.Store) string {
 	return d
 }
 
-// TestFromRedis opens what redis-server has saved, packed and not.
-func TestFromRedis(t *testing.T) {
+// TestLoadFromRedis opens what redis-server has saved, packed and not.
+func TestLoadFromRedis(t *testing.T) {
 	for name, args := range map[string][]string{
 		"as it is":         {},
 		"idle times":       {"--maxmemory-policy", "allkeys-lru"},

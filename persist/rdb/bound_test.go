@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// taken is how many bytes a function has taken in all.
-func taken(fn func()) uint64 {
+// allocatedBy is how many bytes a function has taken in all.
+func allocatedBy(fn func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	fn()
@@ -23,8 +23,8 @@ func taken(fn func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// TestNoLengthIsBelieved: a short file that claims to be long takes little memory.
-func TestNoLengthIsBelieved(t *testing.T) {
+// TestDeclaredLengthsDoNotAllocate: a short file that claims to be long takes little memory.
+func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	long := binary.BigEndian.AppendUint64([]byte{0x81}, 500<<20)
 	for name, body := range map[string]string{
 		"a string":      "\x00\x01k" + string(long),
@@ -43,7 +43,7 @@ func TestNoLengthIsBelieved(t *testing.T) {
 		"a list of big": "\x01\x01k\x02" + string(long),
 	} {
 		b := []byte("REDIS0009" + body)
-		n := taken(func() {
+		n := allocatedBy(func() {
 			_, _, err := readAll(b, Options{})
 			require.ErrorIs(t, err, persist.ErrCorrupt, name)
 		})
@@ -117,9 +117,9 @@ func TestLZF(t *testing.T) {
 	}
 }
 
-// TestChunksAreReadIntoWhatIsLeft: who leaves the memory of chunks to the Reader has it
+// TestNextIntoReusesBuffer: who leaves the memory of chunks to the Reader has it
 // take new memory for the first ones only.
-func TestChunksAreReadIntoWhatIsLeft(t *testing.T) {
+func TestNextIntoReusesBuffer(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, persist.Snapshot{Keys: 10_000, Parts: 1}, Options{})
 	require.NoError(t, err)
@@ -130,7 +130,7 @@ func TestChunksAreReadIntoWhatIsLeft(t *testing.T) {
 	}
 	require.NoError(t, w.Close())
 	read := func(leave bool) uint64 {
-		return taken(func() {
+		return allocatedBy(func() {
 			r, err := NewReader(bytes.NewReader(out.Bytes()), Options{Parts: 4})
 			require.NoError(t, err)
 			var buf []byte

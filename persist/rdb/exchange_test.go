@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestEachSideRestoresTheOthersPayloads of all types, around all thresholds.
-func TestEachSideRestoresTheOthersPayloads(t *testing.T) {
+// TestPayloadExchangeWithRedis of all types, around all thresholds.
+func TestPayloadExchangeWithRedis(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	exchange(t, dial(t, serve(t, s)), dial(t, oracle.StartRedis(t)))
@@ -51,8 +51,8 @@ func exchange(t *testing.T, ours, redis *oracle.Client) {
 	}
 }
 
-// TestPayloadOfFieldDeadlines: redis-server 7.0.15 does not know them.
-func TestPayloadOfFieldDeadlines(t *testing.T) {
+// TestPayloadPreservesFieldTTLs: redis-server 7.0.15 does not know them.
+func TestPayloadPreservesFieldTTLs(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	c := dial(t, serve(t, s))

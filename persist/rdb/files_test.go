@@ -76,8 +76,8 @@ func TestRealFiles(t *testing.T) {
 	}
 }
 
-// TestFieldDeadlinesOfRealFiles: redis-server 7.0.15 does not know them.
-func TestFieldDeadlinesOfRealFiles(t *testing.T) {
+// TestFieldTTLsInRealFiles: redis-server 7.0.15 does not know them.
+func TestFieldTTLsInRealFiles(t *testing.T) {
 	for name, want := range map[string][]string{
 		"hash_with_hfe":             {"hash-hfe", "2755482424661", "2755483429282", "2755484433842", "-1"},
 		"hash_as_listpack_with_hfe": {"listpack-hfe", "2755482478325", "-1", "2755484483878", "-2"},

@@ -19,9 +19,9 @@ import (
 // pair is a key a with the value b, up to the checksum.
 const pair = "\xfe\x00\x00\x01a\x01b\xff"
 
-// TestFilesAsPeopleHaveThem opens a store with files of other servers and services, and
+// TestOpenAcceptsRealWorldVariants opens a store with files of other servers and services, and
 // with what people keep of them.
-func TestFilesAsPeopleHaveThem(t *testing.T) {
+func TestOpenAcceptsRealWorldVariants(t *testing.T) {
 	zeros := strings.Repeat("\x00", 8)
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
 	for name, file := range map[string]string{
@@ -45,8 +45,8 @@ func TestFilesAsPeopleHaveThem(t *testing.T) {
 	}
 }
 
-// TestWhatIsNoFile names what people take for a dump, so that they know what to do.
-func TestWhatIsNoFile(t *testing.T) {
+// TestOpenDiagnosesNonRDBFile names what people take for a dump, so that they know what to do.
+func TestOpenDiagnosesNonRDBFile(t *testing.T) {
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
 	for name, c := range map[string]struct{ file, says string }{
 		"empty":           {"", "file is empty"},
@@ -72,9 +72,9 @@ func TestWhatIsNoFile(t *testing.T) {
 	}
 }
 
-// TestRedisAgreesOnZeros: redis-server loads a dump with zeros behind it, and does not start
+// TestRedisAcceptsTrailingZeros: redis-server loads a dump with zeros behind it, and does not start
 // with one that is empty, so that nobody goes on without the data.
-func TestRedisAgreesOnZeros(t *testing.T) {
+func TestRedisAcceptsTrailingZeros(t *testing.T) {
 	dir := t.TempDir()
 	file := append([]byte("REDIS0010"+pair), make([]byte, 512)...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600))

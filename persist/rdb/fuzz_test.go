@@ -105,7 +105,7 @@ func FuzzReader(f *testing.F) {
 		require.NoError(t, w.Close())
 		again, _, err := readAll(out.Bytes(), Options{Parts: 4})
 		require.NoError(t, err)
-		require.Equal(t, made(t, chunks), made(t, again))
+		require.Equal(t, keysFromChunks(t, chunks), keysFromChunks(t, again))
 	})
 }
 
@@ -127,9 +127,9 @@ func readAll(b []byte, o Options) (chunks []persist.Chunk, report Report, err er
 	}
 }
 
-// made are the keys that chunks make, with their elements in order. A key that is there
+// keysFromChunks are the keys that chunks make, with their elements in order. A key that is there
 // twice has both.
-func made(t *testing.T, chunks []persist.Chunk) map[string][]byte {
+func keysFromChunks(t *testing.T, chunks []persist.Chunk) map[string][]byte {
 	keys := map[string][]byte{}
 	for _, c := range chunks {
 		in := effect.NewReader(c.Effects)

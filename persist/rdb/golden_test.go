@@ -56,8 +56,8 @@ func blobs(elements ...string) (all [][]byte) {
 	return all
 }
 
-// TestValuesKeepTheirBytes: what is written is what was written ever since, byte for byte.
-func TestValuesKeepTheirBytes(t *testing.T) {
+// TestGoldenValueEncodings: what is written is what was written ever since, byte for byte.
+func TestGoldenValueEncodings(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, persist.Snapshot{Keys: 100, Parts: 1, Timed: 1}, Options{Compress: true})
 	require.NoError(t, err)
@@ -96,8 +96,8 @@ func TestValuesKeepTheirBytes(t *testing.T) {
 	requireWritten("\x01\x02\x01a\x01b")
 }
 
-// TestNoPayloadOfWhatIsNoValue: of a type that files do not have, or without an element.
-func TestNoPayloadOfWhatIsNoValue(t *testing.T) {
+// TestAppendPayloadRejectsInvalidValue: of a type that files do not have, or without an element.
+func TestAppendPayloadRejectsInvalidValue(t *testing.T) {
 	for _, v := range []Value{{}, {Kind: 7, Elements: blobs("a")}, {Kind: -1, Elements: blobs("a")}, {Kind: effect.List}, {Kind: effect.ZSet, Elements: blobs("a")}} {
 		b, err := AppendPayload([]byte("before"), v)
 		require.ErrorIs(t, err, ErrInvalid, "%v", v)

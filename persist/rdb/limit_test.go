@@ -55,8 +55,8 @@ func TestLongStrings(t *testing.T) {
 	require.EqualValues(t, 1, report.Left)
 }
 
-// TestLengthThatIsNotThere: the file may be cut, or the length damaged.
-func TestLengthThatIsNotThere(t *testing.T) {
+// TestOversizedLengthInShortFile: the file may be cut, or the length damaged.
+func TestOversizedLengthInShortFile(t *testing.T) {
 	for _, n := range []uint64{effect.MaxString + 1, 1 << 62} {
 		body := "\x00\x03key\x81" + string(binary.BigEndian.AppendUint64(nil, n)) + "few"
 		_, _, err := readAll([]byte("REDIS0009"+body), Options{})
@@ -68,8 +68,8 @@ func TestLengthThatIsNotThere(t *testing.T) {
 	}
 }
 
-// TestOwnFilesHaveLongStrings: a store of a version before the limit may have had some.
-func TestOwnFilesHaveLongStrings(t *testing.T) {
+// TestOwnFilesUseLegacyStringLimit: a store of a version before the limit may have had some.
+func TestOwnFilesUseLegacyStringLimit(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, persist.Snapshot{History: strings.Repeat("0", 32), Parts: 1}, Options{})
 	require.NoError(t, err)

@@ -16,9 +16,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestToOthers exports a store to a file that servers of other versions load and show as
+// TestExportToOtherServers exports a store to a file that servers of other versions load and show as
 // the store does, with the deadlines of fields for one that has them.
-func TestToOthers(t *testing.T) {
+func TestExportToOtherServers(t *testing.T) {
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
@@ -76,8 +76,8 @@ func requireAlike(t testing.TB, own, other *oracle.Client) {
 	}
 }
 
-// TestFromOthers opens what servers of other versions have saved.
-func TestFromOthers(t *testing.T) {
+// TestLoadFromOtherServers opens what servers of other versions have saved.
+func TestLoadFromOtherServers(t *testing.T) {
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		for _, compress := range testenv.Long([]string{"no", "yes"}, []string{"yes"}) {
@@ -105,8 +105,8 @@ func TestFromOthers(t *testing.T) {
 	}
 }
 
-// TestOthersExchangePayloads restores on each side what the other has dumped.
-func TestOthersExchangePayloads(t *testing.T) {
+// TestPayloadExchangeWithOtherServers restores on each side what the other has dumped.
+func TestPayloadExchangeWithOtherServers(t *testing.T) {
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
@@ -130,9 +130,9 @@ func TestOthersExchangePayloads(t *testing.T) {
 	}
 }
 
-// TestSkipOfOthers: what real servers have and a store does not, in the forms of each
+// TestSkipUnsupportedFromOtherServers: what real servers have and a store does not, in the forms of each
 // version, is named, or passed over and listed, and what is around it is read.
-func TestSkipOfOthers(t *testing.T) {
+func TestSkipUnsupportedFromOtherServers(t *testing.T) {
 	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -173,9 +173,9 @@ func TestSkipOfOthers(t *testing.T) {
 	}
 }
 
-// TestFieldsOfTheFarFuture: Valkey takes a deadline of a field in any year, as after
+// TestFarFutureFieldTTLIsClamped: Valkey takes a deadline of a field in any year, as after
 // HEXPIREAT with milliseconds for seconds. The store has the latest that Redis loads.
-func TestFieldsOfTheFarFuture(t *testing.T) {
+func TestFarFutureFieldTTLIsClamped(t *testing.T) {
 	dir := t.TempDir()
 	valkey := dial(t, oracle.StartOther(t, "valkey-9.1", "--dir", dir))
 	do(t, valkey, "HSET", "h", "f", "v", "g", "w")

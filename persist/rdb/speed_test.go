@@ -57,11 +57,11 @@ func speed(t *testing.T, s *store.Store, compress bool) {
 	require.NoError(t, f.Sync())
 	wrote := time.Since(start).Seconds()
 	require.NoError(t, f.Close())
-	own, peak := loadOf(t, path)
-	lean, leanPeak := loadOf(t, path, fmt.Sprintf("GOMEMLIMIT=%dMiB", peak*2/3), "GOGC=200")
-	theirs, saved, theirPeak := costsOfRedis(t, dir, compress)
-	ownOfTheirs, _ := loadOf(t, path) // which is what redis-server has saved by now
-	theirsOfTheirs, _, _ := costsOfRedis(t, dir, compress)
+	own, peak := measureLoad(t, path)
+	lean, leanPeak := measureLoad(t, path, fmt.Sprintf("GOMEMLIMIT=%dMiB", peak*2/3), "GOGC=200")
+	theirs, saved, theirPeak := measureRedis(t, dir, compress)
+	ownOfTheirs, _ := measureLoad(t, path) // which is what redis-server has saved by now
+	theirsOfTheirs, _, _ := measureRedis(t, dir, compress)
 	t.Logf("%d keys, %d MB, accounted %d MB", report.Keys, report.Bytes>>20, s.Stats().Memory>>20)
 	t.Logf("loads in %.2f s, redis-server in %.2f: %.2f times as fast; writes in %.2f s, redis-server in %.2f: %.2f times as fast",
 		own, theirs, theirs/own, wrote, saved, saved/wrote)
@@ -69,9 +69,9 @@ func speed(t *testing.T, s *store.Store, compress bool) {
 	t.Logf("takes %d MB to load it, redis-server %d; with a GOMEMLIMIT of two thirds of that %d, in %.2f s", peak, theirPeak, leanPeak, lean)
 }
 
-// loadOf is how long a process of its own loads a file, in seconds, and the most memory
+// measureLoad is how long a process of its own loads a file, in seconds, and the most memory
 // that it has taken, in MB.
-func loadOf(t *testing.T, path string, env ...string) (seconds float64, peak int) {
+func measureLoad(t *testing.T, path string, env ...string) (seconds float64, peak int) {
 	child := exec.Command(os.Args[0], "-test.run", "^TestLoad$", "-test.v", "-loads", path)
 	child.Env = append(os.Environ(), env...)
 	out, err := child.CombinedOutput()
@@ -96,13 +96,13 @@ func TestLoad(t *testing.T) {
 	start := time.Now()
 	_, err = s.Import(t.Context(), in, store.ImportOptions{})
 	require.NoError(t, err)
-	t.Logf("loaded in %.3f s with %d MB", time.Since(start).Seconds(), peakOf(t, os.Getpid()))
+	t.Logf("loaded in %.3f s with %d MB", time.Since(start).Seconds(), peakRSS(t, os.Getpid()))
 	require.NoError(t, in.Close())
 	require.NoError(t, s.Close())
 }
 
-// peakOf is the most memory that a process has taken of the system so far, in MB.
-func peakOf(t *testing.T, pid int) int {
+// peakRSS is the most memory that a process has taken of the system so far, in MB.
+func peakRSS(t *testing.T, pid int) int {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	require.NoError(t, err)
 	m := regexp.MustCompile(`VmHWM:\s+([0-9]+) kB`).FindSubmatch(b)
@@ -112,9 +112,9 @@ func peakOf(t *testing.T, pid int) int {
 	return n >> 10
 }
 
-// costsOfRedis are how long redis-server loads the dump.rdb of a directory, and how long
+// measureRedis are how long redis-server loads the dump.rdb of a directory, and how long
 // it saves it, in seconds, and the most memory that it has taken after loading, in MB.
-func costsOfRedis(t *testing.T, dir string, compress bool) (loads, saves float64, peak int) {
+func measureRedis(t *testing.T, dir string, compress bool) (loads, saves float64, peak int) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	_, port, err := net.SplitHostPort(l.Addr().String())
@@ -137,7 +137,7 @@ func costsOfRedis(t *testing.T, dir string, compress bool) (loads, saves float64
 	}, 5*time.Minute, 100*time.Millisecond)
 	loads, err = strconv.ParseFloat(string(m[1]), 64)
 	require.NoError(t, err)
-	peak = peakOf(t, server.Process.Pid)
+	peak = peakRSS(t, server.Process.Pid)
 	start := time.Now()
 	out, err := exec.Command(oracle.Program(t, "redis-cli"), "-p", port, "SAVE").CombinedOutput()
 	require.NoError(t, err)

@@ -116,9 +116,9 @@ func copyStreams(t testing.TB, from, to string) (refused []string) {
 	return refused
 }
 
-// TestStreamsFromOthers: a store tells of a stream with groups, from a file or a payload, what the server
+// TestStreamsFromOtherServers: a store tells of a stream with groups, from a file or a payload, what the server
 // tells that wrote it, and of one from Redis 6.0 what 7.0 makes of it.
-func TestStreamsFromOthers(t *testing.T) {
+func TestStreamsFromOtherServers(t *testing.T) {
 	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -143,9 +143,9 @@ func TestStreamsFromOthers(t *testing.T) {
 	}
 }
 
-// TestStreamsToOthers: each server tells of a store's streams what the store does. Before 7.2 they load
+// TestStreamsToOtherServers: each server tells of a store's streams what the store does. Before 7.2 they load
 // them if their version is asked for, and payloads of groups with consumers are not for them.
-func TestStreamsToOthers(t *testing.T) {
+func TestStreamsToOtherServers(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	own := serve(t, s)
@@ -174,8 +174,8 @@ func TestStreamsToOthers(t *testing.T) {
 	}
 }
 
-// TestStreamsStay: a store that lives in a dump.rdb has all of its streams again.
-func TestStreamsStay(t *testing.T) {
+// TestStreamsSurviveReopen: a store that lives in a dump.rdb has all of its streams again.
+func TestStreamsSurviveReopen(t *testing.T) {
 	d, err := rdb.At(t.TempDir(), rdb.Options{})
 	require.NoError(t, err)
 	o := store.Options{Durability: store.Durability{Snapshots: d, Save: []store.SaveRule{}}}

@@ -20,7 +20,7 @@ func trySave(t *testing.T, d *Directory, position int64) error {
 	return w.Commit()
 }
 
-func found(t *testing.T, d *Directory) int64 {
+func openedPosition(t *testing.T, d *Directory) int64 {
 	r, err := d.Open(t.Context())
 	if err == persist.ErrNoSnapshot {
 		return 0
@@ -30,9 +30,9 @@ func found(t *testing.T, d *Directory) int64 {
 	return r.About().Position
 }
 
-// TestAFileThatIsNotDurableIsNotThere: when Commit fails, at whichever call and whatever fails
+// TestFailedCommitKeepsPreviousFile: when Commit fails, at whichever call and whatever fails
 // behind it, the file from before is opened, in this process and by the next one.
-func TestAFileThatIsNotDurableIsNotThere(t *testing.T) {
+func TestFailedCommitKeepsPreviousFile(t *testing.T) {
 	for _, before := range []int64{0, 10} {
 		for _, fault := range []func(int, error) vfs.Fault{vfs.FailAt, vfs.FailFrom} {
 			for n := 1; ; n++ {
@@ -47,16 +47,16 @@ func TestAFileThatIsNotDurableIsNotThere(t *testing.T) {
 				calls := faults.Calls()
 				if err != nil {
 					faults.Inject(vfs.Fail(syscall.EIO, vfs.OpRename, vfs.OpRemove, vfs.OpSyncDir))
-					require.Equal(t, before, found(t, d), "call %d", n)
+					require.Equal(t, before, openedPosition(t, d), "call %d", n)
 					faults.Inject(nil)
-					require.Equal(t, before, found(t, d), "call %d", n)
-					require.Equal(t, before, found(t, Dir(m.Clone(), Options{})), "call %d", n)
+					require.Equal(t, before, openedPosition(t, d), "call %d", n)
+					require.Equal(t, before, openedPosition(t, Dir(m.Clone(), Options{})), "call %d", n)
 				} else {
-					require.EqualValues(t, 20, found(t, Dir(m.Clone().Crash(rand.New(rand.NewPCG(uint64(n), 0))), Options{})))
+					require.EqualValues(t, 20, openedPosition(t, Dir(m.Clone().Crash(rand.New(rand.NewPCG(uint64(n), 0))), Options{})))
 				}
 				faults.Inject(nil)
 				require.NoError(t, trySave(t, d, 30))
-				require.EqualValues(t, 30, found(t, d))
+				require.EqualValues(t, 30, openedPosition(t, d))
 				names, err := m.List()
 				require.NoError(t, err)
 				require.Equal(t, []string{FileName}, names)

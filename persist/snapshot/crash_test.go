@@ -35,9 +35,9 @@ func withOld(t *testing.T) (*vfs.Mem, *vfs.Faults) {
 	return m, vfs.NewFaults(m)
 }
 
-// TestPowerCutsWhileASnapshotIsMade cuts the power at each call: the old snapshot or the
+// TestPowerCutDuringSave cuts the power at each call: the old snapshot or the
 // new one is there, and whole. What Commit has made is.
-func TestPowerCutsWhileASnapshotIsMade(t *testing.T) {
+func TestPowerCutDuringSave(t *testing.T) {
 	seed := testenv.Seed(t)
 	var calls int
 	for n := 1; n == 1 || n <= calls; n++ {
@@ -61,10 +61,10 @@ func TestPowerCutsWhileASnapshotIsMade(t *testing.T) {
 	require.Greater(t, calls, 8)
 }
 
-// TestEveryCallFails lets each call fail, alone or with all that follow, and writes stop
+// TestSaveWithFaultAtEveryCall lets each call fail, alone or with all that follow, and writes stop
 // halfway. A Commit that says so has made the new snapshot, and after any other the old
 // one is there; power cuts change nothing but that a new one may be back, and whole.
-func TestEveryCallFails(t *testing.T) {
+func TestSaveWithFaultAtEveryCall(t *testing.T) {
 	seed := testenv.Seed(t)
 	for name, fault := range map[string]func(n int) vfs.Fault{
 		"once":    func(n int) vfs.Fault { return vfs.FailAt(n, syscall.EIO) },
@@ -97,8 +97,8 @@ func TestEveryCallFails(t *testing.T) {
 	}
 }
 
-// TestAFullDisk: the old snapshot stays, and nothing of the new one.
-func TestAFullDisk(t *testing.T) {
+// TestFullDiskKeepsOldSnapshot: the old snapshot stays, and nothing of the new one.
+func TestFullDiskKeepsOldSnapshot(t *testing.T) {
 	m, _ := withOld(t)
 	had := names(t, m)
 	f, err := m.Open(had[0])
@@ -117,8 +117,8 @@ func TestAFullDisk(t *testing.T) {
 	save(t, d, 20)
 }
 
-// TestReadingFails lets each call of a reading fail: that is no damage, and no end.
-func TestReadingFails(t *testing.T) {
+// TestReadReturnsIOErrors lets each call of a reading fail: that is no damage, and no end.
+func TestReadReturnsIOErrors(t *testing.T) {
 	_, faults := withOld(t)
 	for n := 1; ; n++ {
 		faults.Inject(vfs.FailAt(n, syscall.EIO))
@@ -144,9 +144,9 @@ func read(t *testing.T, d *Directory) error {
 	return err
 }
 
-// TestWhatCannotBeRemovedIsNoHindrance: leftovers and older snapshots stay until they
+// TestRemoveErrorsDoNotBlockSave: leftovers and older snapshots stay until they
 // can be removed.
-func TestWhatCannotBeRemovedIsNoHindrance(t *testing.T) {
+func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 	m, faults := withOld(t)
 	put(t, m, fileName{5, 5, true}.String(), nil)
 	faults.Inject(vfs.Fail(syscall.EROFS, vfs.OpRemove))
@@ -160,9 +160,9 @@ func TestWhatCannotBeRemovedIsNoHindrance(t *testing.T) {
 	require.Equal(t, []string{fileName{3, 30, false}.String()}, names(t, m))
 }
 
-// TestARefusedSnapshotIsNotSeen: it has its name, and cannot be removed, when Commit
+// TestFailedSnapshotIsHidden: it has its name, and cannot be removed, when Commit
 // fails. In this process nobody sees it, and later it is removed.
-func TestARefusedSnapshotIsNotSeen(t *testing.T) {
+func TestFailedSnapshotIsHidden(t *testing.T) {
 	m, faults := withOld(t)
 	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir, vfs.OpRemove))
 	d := Dir(faults, Options{})
@@ -176,9 +176,9 @@ func TestARefusedSnapshotIsNotSeen(t *testing.T) {
 	require.Equal(t, []string{fileName{3, 15, false}.String()}, names(t, m), "its number is not used again")
 }
 
-// TestTheNumberOfWhatWasRefusedIsNotUsedAgain: a directory that could not be synced may
+// TestFailedSnapshotNumberIsNotReused: a directory that could not be synced may
 // give back what was removed from it.
-func TestTheNumberOfWhatWasRefusedIsNotUsedAgain(t *testing.T) {
+func TestFailedSnapshotNumberIsNotReused(t *testing.T) {
 	m, faults := withOld(t)
 	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir))
 	d := Dir(faults, Options{})

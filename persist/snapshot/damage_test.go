@@ -22,7 +22,7 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		b[bit/8] ^= 1 << (bit % 8)
 		_, got, err := readAll(bytes.NewReader(b), Options{Name: "file"})
 		b[bit/8] ^= 1 << (bit % 8)
-		d := damage(t, err, "bit %d", bit)
+		d := asCorruption(t, err, "bit %d", bit)
 		require.Equal(t, "file", d.File)
 		require.LessOrEqual(t, d.Offset, int64(bit/8), "bit %d", bit)
 		require.Equal(t, chunks[:len(got)], append([]persist.Chunk{}, got...), "bit %d: what came before it is right", bit)
@@ -36,17 +36,17 @@ func TestEveryTruncationIsFound(t *testing.T) {
 	b := written(t, about, chunks, Options{})
 	for n := range len(b) {
 		_, _, err := readAll(bytes.NewReader(b[:n]), Options{})
-		require.EqualValues(t, n, damage(t, err, n).Offset)
+		require.EqualValues(t, n, asCorruption(t, err, n).Offset)
 	}
 }
 
-// TestNothingMayFollow but the zeros that fill the last page of some places.
-func TestNothingMayFollow(t *testing.T) {
+// TestTrailingDataIsRejected but the zeros that fill the last page of some places.
+func TestTrailingDataIsRejected(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{})
 	for _, more := range [][]byte{{1}, {0, 0, 1}, b} {
 		_, _, err := readAll(bytes.NewReader(append(bytes.Clone(b), more...)), Options{})
-		require.EqualValues(t, len(b), damage(t, err).Offset)
+		require.EqualValues(t, len(b), asCorruption(t, err).Offset)
 	}
 	_, got, err := readAll(bytes.NewReader(append(bytes.Clone(b), make([]byte, 512)...)), Options{})
 	require.NoError(t, err)
@@ -67,8 +67,8 @@ func frames(t *testing.T, b []byte) (all [][]byte) {
 	return all
 }
 
-// TestNoFrameCanBeMoved leaves frames out, doubles them and changes their places.
-func TestNoFrameCanBeMoved(t *testing.T) {
+// TestRearrangedFramesAreDetected leaves frames out, doubles them and changes their places.
+func TestRearrangedFramesAreDetected(t *testing.T) {
 	about, chunks := sample()
 	all := frames(t, written(t, about, chunks, Options{}))
 	require.Len(t, all, 7)
@@ -81,21 +81,21 @@ func TestNoFrameCanBeMoved(t *testing.T) {
 			"doubled":  append(append([][]byte{}, all[:i+1]...), all[i:]...),
 		} {
 			_, _, err := readAll(bytes.NewReader(bytes.Join(changed, nil)), Options{})
-			isDamage(t, err, "%d %s", i, name)
+			requireCorruption(t, err, "%d %s", i, name)
 		}
 		for j := range i {
 			changed := append([][]byte{}, all...)
 			changed[i], changed[j] = changed[j], changed[i]
 			_, _, err := readAll(bytes.NewReader(bytes.Join(changed, nil)), Options{})
-			isDamage(t, err, "%d and %d", i, j)
+			requireCorruption(t, err, "%d and %d", i, j)
 		}
 	}
 	all[1] = foreign[1]
 	_, _, err := readAll(bytes.NewReader(bytes.Join(all, nil)), Options{})
-	isDamage(t, err, "the header of another snapshot")
+	requireCorruption(t, err, "the header of another snapshot")
 }
 
-func TestALaterVersionIsToldFromDamage(t *testing.T) {
+func TestNewerVersionIsNotCorruption(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{})
 	copy(b, prefix(version+1))
@@ -105,13 +105,13 @@ func TestALaterVersionIsToldFromDamage(t *testing.T) {
 	require.ErrorContains(t, err, "has version 2")
 	copy(b, prefix(0))
 	_, _, err = readAll(bytes.NewReader(b), Options{})
-	isDamage(t, err)
+	requireCorruption(t, err)
 }
 
-func TestOtherFilesAreNoSnapshots(t *testing.T) {
+func TestReaderDiagnosesOtherFormats(t *testing.T) {
 	for says, b := range map[string][]byte{"file is empty": nil, "unexpected end of file": []byte(magic), "a Redis RDB file": []byte("REDIS0011 and so on, and so on"), "zero-filled": make([]byte, 1<<10)} {
 		_, _, err := readAll(bytes.NewReader(b), Options{})
-		require.Contains(t, damage(t, err).Reason, says)
+		require.Contains(t, asCorruption(t, err).Reason, says)
 	}
 }
 
@@ -121,8 +121,8 @@ func forged(header []byte, frames ...[]byte) []byte {
 	return append(b, bytes.Join(frames, nil)...)
 }
 
-// spare is a chunk with something where nothing may be.
-func spare(payload string) []byte {
+// chunkWithReservedByte is a chunk with something where nothing may be.
+func chunkWithReservedByte(payload string) []byte {
 	h := headOf(kindChunk, []byte(payload))
 	h.keys = 1
 	b := frame(h, []byte(payload))
@@ -136,8 +136,8 @@ func frame(h head, payload []byte) []byte {
 	return append(b[:], payload...)
 }
 
-// ended is a stream with the trailer that it should have.
-func ended(b []byte, t trailer) []byte {
+// withTrailer is a stream with the trailer that it should have.
+func withTrailer(b []byte, t trailer) []byte {
 	sum := xxhash.New()
 	_, _ = sum.Write(b[:prefixSize])
 	for rest := b[prefixSize:]; len(rest) > 0; {
@@ -148,8 +148,8 @@ func ended(b []byte, t trailer) []byte {
 	return append(b, frame(headOf(kindTrailer, t.encode()), t.encode())...)
 }
 
-// TestForgeriesAreRefused reads what has the right checksums, and is wrong.
-func TestForgeriesAreRefused(t *testing.T) {
+// TestInvalidFramesWithValidChecksums reads what has the right checksums, and is wrong.
+func TestInvalidFramesWithValidChecksums(t *testing.T) {
 	good, err := encodeHeader(persist.Snapshot{Parts: 1, Keys: 1}, "")
 	require.NoError(t, err)
 	encode := func(v any) []byte {
@@ -160,7 +160,7 @@ func TestForgeriesAreRefused(t *testing.T) {
 	// whole has a chunk of one key, and the trailer that fits.
 	whole := func(header []byte, chunk []byte) []byte {
 		h, _ := parseHead((*[headSize]byte)(chunk))
-		return ended(forged(header, chunk), trailer{chunks: 1, keys: 1, effects: int64(h.raw)})
+		return withTrailer(forged(header, chunk), trailer{chunks: 1, keys: 1, effects: int64(h.raw)})
 	}
 	chunk := func(payload string, change func(h *head)) []byte {
 		h := headOf(kindChunk, []byte(payload))
@@ -180,8 +180,8 @@ func TestForgeriesAreRefused(t *testing.T) {
 		b      []byte
 		reason string
 	}{
-		"magic":             {mend(magicless), "not a snapshot file"},
-		"version":           {mend(append(prefix(0), whole(good, one)[prefixSize:]...)), "invalid format version 0"},
+		"magic":             {fixChecksums(magicless), "not a snapshot file"},
+		"version":           {fixChecksums(append(prefix(0), whole(good, one)[prefixSize:]...)), "invalid format version 0"},
 		"no map":            {whole([]byte("x"), one), "malformed"},
 		"empty header":      {whole(nil, one), "malformed"},
 		"half a header":     {whole(good[:len(good)-1], one), "malformed"},
@@ -191,11 +191,11 @@ func TestForgeriesAreRefused(t *testing.T) {
 		"huge parts":        {whole(encode(header{Parts: 1 << 40}), one), "part count"},
 		"huge databases":    {whole(encode(header{Databases: 1 << 40}), one), "database count"},
 		"long header":       {whole(long, one), "header frame is missing or invalid"},
-		"header's kind":     {mend(append(prefix(version), append(chunk(string(good), func(*head) {}), whole(good, one)[prefixSize+headSize+len(good):]...)...)), "header frame is missing or invalid"},
+		"header's kind":     {fixChecksums(append(prefix(version), append(chunk(string(good), func(*head) {}), whole(good, one)[prefixSize+headSize+len(good):]...)...)), "header frame is missing or invalid"},
 		"second header":     {whole(good, frame(headOf(kindHeader, good), good)), "unknown frame kind"},
 		"kind":              {whole(good, chunk("x", func(h *head) { h.kind = 'X' })), "unknown frame kind"},
 		"coding":            {whole(good, chunk("x", func(h *head) { h.coding = 2 })), "unknown frame encoding"},
-		"spare bytes":       {whole(good, spare("x")), "reserved bytes"},
+		"spare bytes":       {whole(good, chunkWithReservedByte("x")), "reserved bytes"},
 		"part":              {whole(good, chunk("x", func(h *head) { h.part = 1 })), "part 1 is out of range"},
 		"part overflow":     {whole(good, chunk("x", func(h *head) { h.part = 1 << 31 })), "part 2147483648 is out of range"},
 		"two lengths":       {whole(good, chunk("x", func(h *head) { h.raw = 2 })), "different stored and raw lengths"},
@@ -204,28 +204,28 @@ func TestForgeriesAreRefused(t *testing.T) {
 		"packed, huge":      {whole(good, chunk(block, func(h *head) { h.raw, h.coding = maxPacked+1, packed })), "invalid lengths"},
 		"too long":          {forged(good, chunk("x", func(h *head) { h.raw, h.stored = 1<<31, 1<<31 })), "frame of 2147483648 bytes"},
 		"trailer's size":    {forged(good, one, frame(headOf(kindTrailer, make([]byte, 31)), make([]byte, 31))), "trailer has the wrong size"},
-		"too few keys":      {ended(forged(good, chunk("x", func(h *head) { h.keys = 0 })), trailer{chunks: 1, effects: 1}), "0 keys, but its header declares 1"},
-		"trailer's keys":    {ended(forged(good, one), trailer{chunks: 1, keys: 2, effects: 1}), "chunks are missing"},
-		"trailer's chunks":  {ended(forged(good, one), trailer{chunks: 2, keys: 1, effects: 1}), "chunks are missing"},
-		"trailer's bytes":   {ended(forged(good, one), trailer{chunks: 1, keys: 1, effects: 2}), "chunks are missing"},
+		"too few keys":      {withTrailer(forged(good, chunk("x", func(h *head) { h.keys = 0 })), trailer{chunks: 1, effects: 1}), "0 keys, but its header declares 1"},
+		"trailer's keys":    {withTrailer(forged(good, one), trailer{chunks: 1, keys: 2, effects: 1}), "chunks are missing"},
+		"trailer's chunks":  {withTrailer(forged(good, one), trailer{chunks: 2, keys: 1, effects: 1}), "chunks are missing"},
+		"trailer's bytes":   {withTrailer(forged(good, one), trailer{chunks: 1, keys: 1, effects: 2}), "chunks are missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := readAll(bytes.NewReader(c.b), Options{})
-			require.Contains(t, damage(t, err).Reason, c.reason)
+			require.Contains(t, asCorruption(t, err).Reason, c.reason)
 		})
 	}
 }
 
-func TestUnknownFieldsOfTheHeaderArePassedOver(t *testing.T) {
+func TestUnknownHeaderFieldsAreSkipped(t *testing.T) {
 	b, err := msgpack.Marshal(map[string]any{"position": 7, "later": []any{map[string]any{"a": 1}, "b"}})
 	require.NoError(t, err)
-	about, _, err := readAll(bytes.NewReader(ended(forged(b), trailer{})), Options{})
+	about, _, err := readAll(bytes.NewReader(withTrailer(forged(b), trailer{})), Options{})
 	require.NoError(t, err)
 	require.Equal(t, persist.Snapshot{Position: 7}, about)
 }
 
-// TestMemoryIsThatOfWhatIsThere reads a chunk that says it has 2 GiB, and has 2 MiB.
-func TestMemoryIsThatOfWhatIsThere(t *testing.T) {
+// TestDeclaredChunkSizeDoesNotAllocate reads a chunk that says it has 2 GiB, and has 2 MiB.
+func TestDeclaredChunkSizeDoesNotAllocate(t *testing.T) {
 	good, err := encodeHeader(persist.Snapshot{Parts: 1}, "")
 	require.NoError(t, err)
 	h := head{kind: kindChunk, stored: MaxChunk, raw: MaxChunk}
@@ -234,6 +234,6 @@ func TestMemoryIsThatOfWhatIsThere(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	_, _, err = readAll(bytes.NewReader(b), Options{})
 	runtime.ReadMemStats(&after)
-	require.EqualValues(t, len(b), damage(t, err).Offset)
+	require.EqualValues(t, len(b), asCorruption(t, err).Offset)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(16<<20))
 }

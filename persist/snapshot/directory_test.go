@@ -111,7 +111,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestOlderOnesAreRemoved(t *testing.T) {
+func TestOlderSnapshotsAreRemoved(t *testing.T) {
 	for keep, want := range map[int][]string{
 		0: {"snapshot-0000000004-00000000000000000040.rsnap"},
 		1: {"snapshot-0000000004-00000000000000000040.rsnap"},
@@ -211,8 +211,8 @@ func TestList(t *testing.T) {
 	require.Len(t, names(t, m), 4, "to look changes nothing")
 }
 
-// TestDamageOfTheNewestIsAnError: an older one is not taken for it.
-func TestDamageOfTheNewestIsAnError(t *testing.T) {
+// TestCorruptNewestSnapshotIsAnError: an older one is not taken for it.
+func TestCorruptNewestSnapshotIsAnError(t *testing.T) {
 	m := vfs.NewMem()
 	d := Dir(m, Options{Keep: 2})
 	save(t, d, 10)
@@ -225,27 +225,27 @@ func TestDamageOfTheNewestIsAnError(t *testing.T) {
 	for _, left := range []int64{size - 1, 20, 0} {
 		require.NoError(t, f.Truncate(left))
 		_, err = d.Verify(t.Context(), name)
-		found := damage(t, err)
+		found := asCorruption(t, err)
 		require.Equal(t, name, found.File)
 		require.Equal(t, left, found.Offset)
 	}
 	require.NoError(t, f.Close())
 	_, err = d.Open(t.Context())
-	isDamage(t, err)
+	requireCorruption(t, err)
 	require.Len(t, names(t, m), 2)
 }
 
-func TestANameThatIsNotThatOfTheFileIsDamage(t *testing.T) {
+func TestMismatchedFileNameIsCorruption(t *testing.T) {
 	m := vfs.NewMem()
 	d := Dir(m, Options{})
 	save(t, d, 10)
 	require.NoError(t, m.Rename(names(t, m)[0], fileName{2, 20, false}.String()))
 	_, err := d.Open(t.Context())
-	isDamage(t, err)
+	requireCorruption(t, err)
 }
 
-// TestAReadingGoesOnWhenTheSnapshotIsReplaced reads what has no name any more.
-func TestAReadingGoesOnWhenTheSnapshotIsReplaced(t *testing.T) {
+// TestReaderSurvivesReplacement reads what has no name any more.
+func TestReaderSurvivesReplacement(t *testing.T) {
 	for name, d := range map[string]*Directory{"memory": Dir(vfs.NewMem(), Options{}), "disk": onDisk(t, t.TempDir())} {
 		t.Run(name, func(t *testing.T) {
 			save(t, d, 10)
@@ -265,9 +265,9 @@ func onDisk(t testing.TB, dir string) *Directory {
 	return d
 }
 
-// TestManySnapshotsAtOnce: the newest is the one that was committed last, whenever it
+// TestLastCommittedSnapshotWins: the newest is the one that was committed last, whenever it
 // was begun.
-func TestManySnapshotsAtOnce(t *testing.T) {
+func TestLastCommittedSnapshotWins(t *testing.T) {
 	d := Dir(vfs.NewMem(), Options{})
 	first, err := d.Create(t.Context(), persist.Snapshot{Position: 10})
 	require.NoError(t, err)

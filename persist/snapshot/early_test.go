@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// large begins a snapshot and writes more than what is synced in the background.
-func large(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
+// writeLarge begins a snapshot and writes more than what is synced in the background.
+func writeLarge(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
 	w, err := d.Create(t.Context(), persist.Snapshot{Parts: 1})
 	require.NoError(t, err)
 	b := noise(1 << 20)
@@ -25,8 +25,8 @@ func large(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
 	return w, nil
 }
 
-// syncs lets the n-th Sync of a file fail, and counts them.
-func syncs(n int, err error) (vfs.Fault, *int) {
+// failNthSync lets the n-th Sync of a file fail, and counts them.
+func failNthSync(n int, err error) (vfs.Fault, *int) {
 	calls := new(int)
 	return func(c vfs.Call) error {
 		if c.Op == vfs.OpSync {
@@ -38,14 +38,14 @@ func syncs(n int, err error) (vfs.Fault, *int) {
 	}, calls
 }
 
-// TestASyncOnTheWayThatFails is not made good by one that comes later.
-func TestASyncOnTheWayThatFails(t *testing.T) {
+// TestBackgroundSyncErrorFailsSnapshot is not made good by one that comes later.
+func TestBackgroundSyncErrorFailsSnapshot(t *testing.T) {
 	for n := 1; ; n++ {
 		m, faults := withOld(t)
-		fault, calls := syncs(n, syscall.EIO)
+		fault, calls := failNthSync(n, syscall.EIO)
 		faults.Inject(fault)
 		d := Dir(faults, Options{Uncompressed: true})
-		w, err := large(t, d)
+		w, err := writeLarge(t, d)
 		if err == nil {
 			err = w.Commit()
 		} else {
@@ -62,9 +62,9 @@ func TestASyncOnTheWayThatFails(t *testing.T) {
 	}
 }
 
-// TestWritesGoOnWhileTheFileIsSynced holds the first Sync until all is written. The end
+// TestWritesContinueDuringSync holds the first Sync until all is written. The end
 // waits for it, and knows when it fails.
-func TestWritesGoOnWhileTheFileIsSynced(t *testing.T) {
+func TestWritesContinueDuringSync(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(persist.SnapshotWriter) error
 		want error
@@ -84,7 +84,7 @@ func TestWritesGoOnWhileTheFileIsSynced(t *testing.T) {
 					return nil
 				})
 				d := Dir(faults, Options{Uncompressed: true})
-				w, err := large(t, d)
+				w, err := writeLarge(t, d)
 				require.NoError(t, err)
 				held := gate.Next()
 				ended := make(chan error, 1)

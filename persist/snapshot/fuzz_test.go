@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// mend gives bytes the checksums that they should have, as far as they are frames, so
+// fixChecksums gives bytes the checksums that they should have, as far as they are frames, so
 // that what stands behind a checksum is reached.
-func mend(b []byte) []byte {
+func fixChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) < prefixSize {
 		return b
@@ -50,7 +50,7 @@ func FuzzReader(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte, checksums bool) {
 		if checksums {
-			b = mend(b)
+			b = fixChecksums(b)
 		}
 		about, chunks, err := readAll(bytes.NewReader(b), Options{})
 		report, verr := Verify(t.Context(), bytes.NewReader(b), Options{})
@@ -67,16 +67,16 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// TestMended holds FuzzReader to reach what is behind the checksums.
-func TestMended(t *testing.T) {
+// TestFixChecksums holds FuzzReader to reach what is behind the checksums.
+func TestFixChecksums(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{Uncompressed: true})
-	require.Equal(t, b, mend(b))
+	require.Equal(t, b, fixChecksums(b))
 	i := bytes.Index(b, []byte("first"))
 	copy(b[i:], "other")
 	_, _, err := readAll(bytes.NewReader(b), Options{})
-	isDamage(t, err)
-	_, chunks, err = readAll(bytes.NewReader(mend(b)), Options{})
+	requireCorruption(t, err)
+	_, chunks, err = readAll(bytes.NewReader(fixChecksums(b)), Options{})
 	require.NoError(t, err)
 	require.Equal(t, "the other chunk", string(chunks[0].Effects))
 }

@@ -22,8 +22,8 @@ func TestFilesOfVersion1StayReadable(t *testing.T) {
 	}
 }
 
-// TestVersion1IsWrittenAsItWas: another layout is another version.
-func TestVersion1IsWrittenAsItWas(t *testing.T) {
+// TestVersion1MatchesGoldenFile: another layout is another version.
+func TestVersion1MatchesGoldenFile(t *testing.T) {
 	about, chunks := sample()
 	b, err := os.ReadFile("testdata/version1-uncompressed.rsnap")
 	require.NoError(t, err)

@@ -15,32 +15,32 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// life is a directory through saves, faults, kills and power cuts, and what may be found
+// simulation is a directory through saves, faults, kills and power cuts, and what may be found
 // in it.
-type life struct {
-	r      *rand.Rand
-	m      *vfs.Mem
-	faults *vfs.Faults
-	d      *Directory
-	sure   int64   // the last one that is durable, 0 for none
-	maybe  []int64 // those since whose Commit has failed: they may be back
-	now    int64   // what this process finds
+type simulation struct {
+	r         *rand.Rand
+	m         *vfs.Mem
+	faults    *vfs.Faults
+	d         *Directory
+	durable   int64   // the last one that is durable, 0 for none
+	uncertain []int64 // those since whose Commit has failed: they may be back
+	visible   int64   // what this process finds
 }
 
-func newLife(seed uint64) *life {
-	l := &life{r: rand.New(rand.NewPCG(seed, 0))}
+func newSimulation(seed uint64) *simulation {
+	l := &simulation{r: rand.New(rand.NewPCG(seed, 0))}
 	l.begin(vfs.NewMem())
 	return l
 }
 
 // begin is a new process.
-func (l *life) begin(m *vfs.Mem) {
+func (l *simulation) begin(m *vfs.Mem) {
 	l.m, l.faults = m, vfs.NewFaults(m)
 	l.d = Dir(l.faults, Options{Keep: 1 + l.r.IntN(2)})
 }
 
 // save makes a snapshot, often with a call that fails or all from one on.
-func (l *life) save(t *testing.T, position int64) {
+func (l *simulation) save(t *testing.T, position int64) {
 	switch l.r.IntN(3) {
 	case 0:
 		l.faults.Inject(vfs.FailAt(1+l.r.IntN(9), syscall.EIO))
@@ -50,15 +50,15 @@ func (l *life) save(t *testing.T, position int64) {
 	err := trySave(l.d, position)
 	l.faults.Inject(nil)
 	if err == nil {
-		l.sure, l.maybe, l.now = position, nil, position
+		l.durable, l.uncertain, l.visible = position, nil, position
 	} else {
-		l.maybe = append(l.maybe, position)
+		l.uncertain = append(l.uncertain, position)
 	}
-	require.Equal(t, l.now, l.find(t), "in the process that has saved it")
+	require.Equal(t, l.visible, l.find(t), "in the process that has saved it")
 }
 
 // find is what is there, 0 for nothing.
-func (l *life) find(t *testing.T) int64 {
+func (l *simulation) find(t *testing.T) int64 {
 	r, err := l.d.Open(t.Context())
 	if errors.Is(err, persist.ErrNoSnapshot) {
 		return 0
@@ -69,39 +69,39 @@ func (l *life) find(t *testing.T) int64 {
 }
 
 // restart ends the process, or the machine, and looks what is there.
-func (l *life) restart(t *testing.T) {
+func (l *simulation) restart(t *testing.T) {
 	crash := l.r.IntN(2) == 0
 	if crash {
 		l.begin(l.m.Crash(l.r))
 	} else {
 		l.begin(l.m.Kill())
 	}
-	l.now = l.find(t)
-	require.True(t, l.now == l.sure || slices.Contains(l.maybe, l.now), "found %d, saved %d, perhaps %v", l.now, l.sure, l.maybe)
+	l.visible = l.find(t)
+	require.True(t, l.visible == l.durable || slices.Contains(l.uncertain, l.visible), "found %d, saved %d, perhaps %v", l.visible, l.durable, l.uncertain)
 	if crash {
-		l.sure, l.maybe = l.now, nil // all that is there is durable
+		l.durable, l.uncertain = l.visible, nil // all that is there is durable
 	}
 }
 
-// TestLives goes through many, in which positions only grow, as they do but for a
+// TestRandomSavesAndCrashes goes through many, in which positions only grow, as they do but for a
 // recovery to a point in time.
-func TestLives(t *testing.T) {
+func TestRandomSavesAndCrashes(t *testing.T) {
 	first := testenv.Seed(t)
 	for seed := first; seed < first+uint64(*lives); seed++ {
-		live(t, seed)
+		simulate(t, seed)
 	}
-	live(t, 7334100719048539047) // saves fail one after another, and one of them is back behind the next process's
+	simulate(t, 7334100719048539047) // saves fail one after another, and one of them is back behind the next process's
 }
 
-var lives = flag.Int("lives", 60, "that TestLives goes through")
+var lives = flag.Int("lives", 60, "that TestRandomSavesAndCrashes goes through")
 
-func live(t *testing.T, seed uint64) {
+func simulate(t *testing.T, seed uint64) {
 	defer func() {
 		if t.Failed() {
 			t.Log("seed", seed)
 		}
 	}()
-	l := newLife(seed)
+	l := newSimulation(seed)
 	for position := int64(1); position <= 30; position++ {
 		l.save(t, position)
 		if l.r.IntN(3) == 0 {

@@ -68,8 +68,8 @@ func readAll(from io.Reader, o Options) (about persist.Snapshot, chunks []persis
 	}
 }
 
-// damage is the error as a *persist.CorruptionError, which it has to be.
-func damage(t testing.TB, err error, info ...any) *persist.CorruptionError {
+// asCorruption is the error as a *persist.CorruptionError, which it has to be.
+func asCorruption(t testing.TB, err error, info ...any) *persist.CorruptionError {
 	t.Helper()
 	var d *persist.CorruptionError
 	require.ErrorAs(t, err, &d, info...)
@@ -77,9 +77,9 @@ func damage(t testing.TB, err error, info ...any) *persist.CorruptionError {
 	return d
 }
 
-func isDamage(t testing.TB, err error, info ...any) {
+func requireCorruption(t testing.TB, err error, info ...any) {
 	t.Helper()
-	_ = damage(t, err, info...)
+	_ = asCorruption(t, err, info...)
 }
 
 func verified(t testing.TB, b []byte) Report {

@@ -34,7 +34,7 @@ func tries(p *packer, raw []byte, n int) (tried, succeeded int) {
 	return tried, succeeded
 }
 
-func TestWhatDoesNotPayIsSeldomTried(t *testing.T) {
+func TestCompressionBacksOff(t *testing.T) {
 	var p packer
 	tried, succeeded := tries(&p, noise(4<<10), 6500)
 	require.Zero(t, succeeded)
@@ -47,7 +47,7 @@ func TestWhatDoesNotPayIsSeldomTried(t *testing.T) {
 	require.Equal(t, 1, tried, "the pauses begin small again")
 }
 
-func TestAQuarterIsWhatPays(t *testing.T) {
+func TestCompressionMustSaveAQuarter(t *testing.T) {
 	for _, same := range []int{20, 40} { // percent
 		raw := noise(64 << 10)
 		clear(raw[:len(raw)*same/100])
@@ -87,8 +87,8 @@ func TestUnpackChecksTheLength(t *testing.T) {
 	require.False(t, ok)
 }
 
-// TestUnpackMakesNoRoomForWhatABlockClaims: a block of a few bytes that says it has 1 GiB.
-func TestUnpackMakesNoRoomForWhatABlockClaims(t *testing.T) {
+// TestUnpackIgnoresDeclaredSize: a block of a few bytes that says it has 1 GiB.
+func TestUnpackIgnoresDeclaredSize(t *testing.T) {
 	b := binary.AppendUvarint(nil, 1<<30)
 	b = append(b, noise(100)...)
 	var before, after runtime.MemStats

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-func TestASnapshotIsReadAsItWasWritten(t *testing.T) {
+func TestSnapshotRoundTrip(t *testing.T) {
 	about, chunks := sample()
 	for name, o := range map[string]Options{"compressed": {}, "uncompressed": {Uncompressed: true}} {
 		t.Run(name, func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestASnapshotCanBeEmpty(t *testing.T) {
 	require.Empty(t, chunks)
 }
 
-func TestTheEndIsTheEnd(t *testing.T) {
+func TestNextKeepsReturningEOF(t *testing.T) {
 	r, err := NewReader(bytes.NewReader(written(t, persist.Snapshot{}, nil, Options{})), Options{})
 	require.NoError(t, err)
 	for range 3 {
@@ -49,7 +49,7 @@ func TestTheEndIsTheEnd(t *testing.T) {
 	}
 }
 
-func TestACloseEndsTheReading(t *testing.T) {
+func TestNextAfterCloseFails(t *testing.T) {
 	about, chunks := sample()
 	r, err := NewReader(bytes.NewReader(written(t, about, chunks, Options{})), Options{})
 	require.NoError(t, err)
@@ -77,9 +77,9 @@ func numbered(r *rand.Rand, part, i int) persist.Chunk {
 	return persist.Chunk{Part: part, Keys: i, Effects: b}
 }
 
-// TestManyWriteAtOnce holds each part to its order while all are written at once, from
+// TestConcurrentWritesKeepPartOrder holds each part to its order while all are written at once, from
 // buffers that are overwritten after the call.
-func TestManyWriteAtOnce(t *testing.T) {
+func TestConcurrentWritesKeepPartOrder(t *testing.T) {
 	const parts, each = 8, 100
 	seed := testenv.Seed(t)
 	want := make([][]persist.Chunk, parts)
@@ -119,7 +119,7 @@ func TestManyWriteAtOnce(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-func TestWhatCannotBeIsRefused(t *testing.T) {
+func TestWriterRejectsInvalidInput(t *testing.T) {
 	for name, about := range map[string]persist.Snapshot{
 		"position":  {Position: -1},
 		"keys":      {Keys: -1},
@@ -189,7 +189,7 @@ func TestVerify(t *testing.T) {
 	_, err := Verify(ctx, bytes.NewReader(b), Options{})
 	require.ErrorIs(t, err, context.Canceled)
 	_, err = Verify(t.Context(), bytes.NewReader(b[:len(b)-1]), Options{})
-	isDamage(t, err)
+	requireCorruption(t, err)
 }
 
 // failing accepts some bytes.
@@ -202,7 +202,7 @@ func (f *failing) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func TestAnErrorOfTheStreamStays(t *testing.T) {
+func TestWriteErrorIsSticky(t *testing.T) {
 	to := &failing{1 << 20}
 	w, err := NewWriter(to, persist.Snapshot{Parts: 1}, Options{Uncompressed: true})
 	require.NoError(t, err)
@@ -217,7 +217,7 @@ func TestAnErrorOfTheStreamStays(t *testing.T) {
 	require.ErrorIs(t, w.Close(), errDisk)
 }
 
-func TestNothingIsWrittenBehindTheEnd(t *testing.T) {
+func TestWriteAfterCloseFails(t *testing.T) {
 	var b bytes.Buffer
 	w, err := NewWriter(&b, persist.Snapshot{Parts: 1}, Options{})
 	require.NoError(t, err)
@@ -227,7 +227,7 @@ func TestNothingIsWrittenBehindTheEnd(t *testing.T) {
 	verified(t, b.Bytes())
 }
 
-func TestErrorsOfReadingAreNotDamage(t *testing.T) {
+func TestReadErrorsAreNotCorruption(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{})
 	for n := range len(b) + 1 {

@@ -44,8 +44,8 @@ func begin(t *testing.T, f *Files, name string, end func()) *File {
 
 func isNew(name string) bool { return strings.HasPrefix(name, "new ") }
 
-// TestWhatIsBeingWrittenIsNotLeftOver, but for another process.
-func TestWhatIsBeingWrittenIsNotLeftOver(t *testing.T) {
+// TestSweepRemovesAbandonedFiles, but for another process.
+func TestSweepRemovesAbandonedFiles(t *testing.T) {
 	m := vfs.NewMem()
 	f := NewFiles(m, isNew)
 	a, b, c := begin(t, f, "a", func() {}), begin(t, f, "b", func() {}), begin(t, f, "c", func() {})
@@ -62,8 +62,8 @@ func TestWhatIsBeingWrittenIsNotLeftOver(t *testing.T) {
 	require.ElementsMatch(t, []string{"a", "b"}, names)
 }
 
-// TestASyncThatFailsLast, behind all that is written, fails the file too.
-func TestASyncThatFailsLast(t *testing.T) {
+// TestLateSyncErrorFailsCommit, behind all that is written, fails the file too.
+func TestLateSyncErrorFailsCommit(t *testing.T) {
 	m := vfs.NewMem()
 	faults, ended, first := vfs.NewFaults(m), make(chan struct{}), true
 	faults.Inject(func(c vfs.Call) error {
@@ -82,8 +82,8 @@ func TestASyncThatFailsLast(t *testing.T) {
 	require.Empty(t, names)
 }
 
-// TestNothingBeginsWithoutItsContext, not even to sweep.
-func TestNothingBeginsWithoutItsContext(t *testing.T) {
+// TestCreateWithCanceledContext, not even to sweep.
+func TestCreateWithCanceledContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err := NewFiles(nil, isNew).Create(ctx, Plan{})

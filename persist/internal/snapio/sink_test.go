@@ -45,9 +45,9 @@ func fill(s *Sink, goroutines int) (all *sync.WaitGroup) {
 	return all
 }
 
-// TestNoLockIsHeldForAWrite: while one takes for ever, and all others wait for it, the
+// TestSinkIsUnlockedDuringWrite: while one takes for ever, and all others wait for it, the
 // sink can be asked, and be ended; then no further Write begins.
-func TestNoLockIsHeldForAWrite(t *testing.T) {
+func TestSinkIsUnlockedDuringWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := &slow{next: make(chan error)}
 		s := NewSink(to)
@@ -74,8 +74,8 @@ func TestNoLockIsHeldForAWrite(t *testing.T) {
 	})
 }
 
-// TestTheFirstErrorStays, for all who wait, too.
-func TestTheFirstErrorStays(t *testing.T) {
+// TestFirstErrorIsSticky, for all who wait, too.
+func TestFirstErrorIsSticky(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, full := &slow{next: make(chan error)}, errors.New("full")
 		s := NewSink(to)
@@ -104,17 +104,17 @@ type panicking struct{}
 // Write panics.
 func (panicking) Write([]byte) (int, error) { panic("no") }
 
-// TestAPanicOfTheWriterEndsTheStream, and comes to whoever was writing.
-func TestAPanicOfTheWriterEndsTheStream(t *testing.T) {
+// TestWriterPanicAbortsStream, and comes to whoever was writing.
+func TestWriterPanicAbortsStream(t *testing.T) {
 	s := NewSink(panicking{})
 	require.PanicsWithValue(t, "no", func() { _ = s.Put(piece(0, 1, bigSize)) })
 	require.ErrorIs(t, s.Put(piece(0, 1, 1)), errWriteAborted)
 	s.Stop(nil)
 }
 
-// TestAPartKeepsItsPlace: while it says that more follows, others wait; and pieces of all
+// TestPiecesOfAPartAreContiguous: while it says that more follows, others wait; and pieces of all
 // sizes stand in the order in which they were counted.
-func TestAPartKeepsItsPlace(t *testing.T) {
+func TestPiecesOfAPartAreContiguous(t *testing.T) {
 	var out bytes.Buffer
 	s := NewSink(&out)
 	var all sync.WaitGroup
