@@ -18,7 +18,7 @@ import (
 
 var long = flag.Bool("long", false, "collections of a million elements in tests of snapshots, for a minute")
 
-// bigKeys are a hash, a set and a sorted set of n elements.
+// bigKeys creates a hash, a set and a sorted set of n elements each.
 func bigKeys(t *testing.T, e *engine.Engine, n int) {
 	for from := 0; from < n; from += 1000 {
 		var members, pairs [][]byte
@@ -45,8 +45,8 @@ func bigKeys(t *testing.T, e *engine.Engine, n int) {
 
 func key(name string) engine.Key { return engine.KeyOf([]byte(name)) }
 
-// TestBigCollectionsAreWrittenToMeanwhile: a snapshot has collections as they were at its
-// cut, whatever becomes of them, and no writer waits for long.
+// TestSnapshotOfBigCollectionsDuringWrites checks that a snapshot contains the collections as of its start, even if
+// they are concurrently modified, renamed or deleted.
 func TestBigCollectionsAreWrittenToMeanwhile(t *testing.T) {
 	n := testenv.Long(50_000, 10_000)
 	if *long {
@@ -114,8 +114,8 @@ func TestBigCollectionsAreWrittenToMeanwhile(t *testing.T) {
 	}
 }
 
-// writeAllOver changes elements all over the collections, if they are there still, and
-// tells of the longest time that one change took.
+// writeAllOver modifies elements throughout the collections until over is closed, and logs the longest write
+// latency.
 func writeAllOver(t *testing.T, e *engine.Engine, n int, over <-chan struct{}) {
 	var longest time.Duration
 	writes := 0

@@ -15,21 +15,21 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// small is a directory of Redis 7.
+// small is a small Redis 7 AOF directory.
 var small = map[string]string{
 	"appendonly.aof.1.base.aof": respCommand("SELECT", "0") + respCommand("SET", "a", "1"),
 	"appendonly.aof.1.incr.aof": respCommand("SELECT", "2") + respCommand("INCR", "a") + respCommand("MULTI") + respCommand("RPUSH", "l", "x") + respCommand("DEL", "a") + respCommand("EXEC") + "#TS:17\r\n" + respCommand("SET", "b", "\r\n"),
 	"appendonly.aof.manifest":   "file appendonly.aof.1.base.aof seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\n",
 }
 
-// with is a copy of files with another text of one.
+// with returns a copy of files in which the file name contains text.
 func with(files map[string]string, name, text string) map[string]string {
 	all := maps.Clone(files)
 	all[name] = text
 	return all
 }
 
-// respCommand is a command as it stands in a file.
+// respCommand returns a command encoded as it is in an AOF.
 func respCommand(words ...string) string {
 	var s strings.Builder
 	s.WriteString("*" + itoa(len(words)) + "\r\n")
@@ -39,8 +39,8 @@ func respCommand(words ...string) string {
 	return s.String()
 }
 
-// loaded is what redis-server shows after it has loaded the files, and how long the last
-// one is then.
+// loaded loads files into redis-server. It returns the server's contents and the size of the file last after
+// loading.
 func loaded(t testing.TB, files map[string]string, last string) (shown string, left int64) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "appendonlydir"), 0o700))
@@ -53,10 +53,10 @@ func loaded(t testing.TB, files map[string]string, last string) (shown string, l
 	return oracle.Contents(t, c), info.Size()
 }
 
-// TestTruncationAtEveryByte cuts the last file after every byte: what is loaded of it, and where
-// it is cut, is as redis-server has it. (But where both a transaction and a command have no
-// end, that leaves MULTI there, though it does not run it; Reside cuts before MULTI.) The
-// file before it must not be cut anywhere but between two commands.
+// TestTruncationAtEveryByte truncates the last file at every byte and checks that the loaded data and the
+// truncation offset match redis-server's. There is one difference: if a command inside a transaction is incomplete,
+// Redis leaves the MULTI in the file without running it, while Reside truncates before it. An earlier file may only
+// end between two commands.
 func TestTruncationAtEveryByte(t *testing.T) {
 	const base, incr = "appendonly.aof.1.base.aof", "appendonly.aof.1.incr.aof"
 	text := small[incr]
@@ -90,7 +90,7 @@ func TestTruncationAtEveryByte(t *testing.T) {
 	}
 }
 
-// requireCorruption holds an error to a place.
+// requireCorruption requires err to report corruption in file at offset.
 func requireCorruption(t testing.TB, err error, file string, offset int64) {
 	t.Helper()
 	var d *persist.CorruptionError
@@ -100,7 +100,7 @@ func requireCorruption(t testing.TB, err error, file string, offset int64) {
 	require.Equal(t, offset, d.Offset, "%s", err)
 }
 
-// TestTruncatedPreamble: what an RDB file lacks cannot be left out, as in Redis.
+// TestTruncatedPreamble checks that a truncated RDB preamble is corruption, as in Redis.
 func TestTruncatedPreamble(t *testing.T) {
 	c, dir := startAOF(t)
 	do(t, c, "SET", "a", "b")
@@ -119,8 +119,8 @@ func TestTruncatedPreamble(t *testing.T) {
 	}
 }
 
-// TestSingleFileAOF reads the one file of Redis 4 to 6, with and without a preamble, and holds
-// that to what redis-server makes of it.
+// TestSingleFileAOF checks that the single-file format of Redis 4 to 6, with and without a preamble, loads as it
+// does in redis-server.
 func TestSingleFileAOF(t *testing.T) {
 	c, dir := startAOF(t)
 	run(t, c)
@@ -142,7 +142,7 @@ func TestSingleFileAOF(t *testing.T) {
 	}
 }
 
-// TestEveryFileBeginsWithDatabase0, whatever the one before has selected.
+// TestEveryFileBeginsWithDatabase0 checks that SELECT does not carry over to the next file.
 func TestEveryFileBeginsWithDatabase0(t *testing.T) {
 	files := map[string]string{
 		"i.1": respCommand("SELECT", "2") + respCommand("SET", "a", "1"), "i.2": respCommand("SET", "b", "1"),

@@ -17,8 +17,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// corruptInputs are texts behind a command that is whole, and where they are damaged, counted
-// from its end.
+// corruptInputs lists texts to append to a valid command, with the offset of the corruption within the text.
 var corruptInputs = []struct {
 	name, text string
 	at         int64
@@ -41,7 +40,8 @@ var corruptInputs = []struct {
 	{"second preamble", "REDIS0009\xff", 0},
 }
 
-// TestCorruptionIsLocated finds damage where it is, whatever follows, and imports nothing.
+// TestCorruptionIsLocated checks that corruption is reported at its offset, whatever follows it, and that nothing
+// is imported.
 func TestCorruptionIsLocated(t *testing.T) {
 	before := respCommand("SET", "a", "1")
 	for _, d := range corruptInputs {
@@ -57,14 +57,14 @@ func TestCorruptionIsLocated(t *testing.T) {
 	}
 }
 
-// TestRedisRejectsSameCorruption: redis-check-aof finds the same texts not valid, up to the same command;
-// or, of what it does not look at, redis-server refuses it.
+// TestRedisRejectsSameCorruption checks that redis-check-aof rejects corruptInputs at the same command, or that
+// redis-server rejects the inputs that the tool does not detect.
 func TestRedisRejectsSameCorruption(t *testing.T) {
 	bin := oracle.Program(t, "redis-check-aof")
 	before := respCommand("SET", "a", "1")
 	valid := regexp.MustCompile(`ok_up_to=(\d+)`)
 	for _, d := range corruptInputs {
-		if strings.HasPrefix(d.name, "annotation") { // of which it reads 127 bytes at once
+		if strings.HasPrefix(d.name, "annotation") { // redis-check-aof reads annotations 127 bytes at a time
 			continue
 		}
 		dir := write(t, map[string]string{"x": before + d.text})
@@ -78,7 +78,7 @@ func TestRedisRejectsSameCorruption(t *testing.T) {
 	}
 }
 
-// TestDeclaredLengthsDoNotAllocate: a file of a few bytes takes little memory, whatever it says.
+// TestDeclaredLengthsDoNotAllocate checks that a short file with huge length fields uses little memory.
 func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	dir := write(t, map[string]string{"words": "*2147483647\r\n$1\r\na\r\n", "bytes": "*1\r\n$536870912\r\na"})
 	for _, name := range []string{"words", "bytes"} {

@@ -2,5 +2,5 @@ package aof
 
 import "github.com/residedb/reside/internal/vfs"
 
-// OpenIn is Open of a file of any directory, or of its manifest for "".
+// OpenIn is like Open but reads the file name in from, or the manifest if name is empty.
 func OpenIn(from vfs.FS, name string, o Options) (*Reader, error) { return openIn(from, name, o) }

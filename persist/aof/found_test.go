@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// importPath is what a store has when it has imported a path.
+// importPath imports path into a new store and returns its contents and the report.
 func importPath(t testing.TB, path string, o store.AOFOptions) (string, store.AOFReport) {
 	s := newStore(t)
 	report, err := s.ImportAOF(t.Context(), path, o)
@@ -22,8 +22,8 @@ func importPath(t testing.TB, path string, o store.AOFOptions) (string, store.AO
 	return contents(t, s), report
 }
 
-// TestEditedManifests are read as those that Redis has written. It would refuse
-// them: there nobody but itself writes to the directory, while here people bring copies.
+// TestEditedManifests checks that manifests altered by a text editor are accepted. Redis rejects them, but it only
+// reads its own directory, while users import copies.
 func TestEditedManifests(t *testing.T) {
 	want, _ := importPath(t, write(t, small), store.AOFOptions{})
 	require.NotEmpty(t, want)
@@ -52,7 +52,7 @@ func TestEditedManifests(t *testing.T) {
 	require.ErrorContains(t, err, "UTF-16")
 }
 
-// TestFormatDetectedByContent: what it is decides, not what it is called.
+// TestFormatDetectedByContent checks that the file name does not determine the format.
 func TestFormatDetectedByContent(t *testing.T) {
 	commands := respCommand("SET", "k", "v") + respCommand("INCR", "n")
 	dump := "VALKEY080\xfe\x00\x00\x01k\x01v\xff" + strings.Repeat("\x00", 8)
@@ -66,8 +66,8 @@ func TestFormatDetectedByContent(t *testing.T) {
 	}
 }
 
-// TestTrailingZeros are left out, and reported. Redis refuses them; they are what fills the
-// last page of a copy, or what a file system leaves when the power goes.
+// TestTrailingZeros checks that trailing zeros are skipped and reported. Redis rejects them, but they occur as page
+// padding in copies and after a power cut.
 func TestTrailingZeros(t *testing.T) {
 	commands := respCommand("SET", "k", "v")
 	for begin, cut := range map[string]string{
@@ -86,8 +86,8 @@ func TestTrailingZeros(t *testing.T) {
 	}
 }
 
-// TestEmptyFiles: one of commands is that of a server that has just begun, as it is for
-// Redis. A dump is never empty; Redis goes on without what it had.
+// TestEmptyFiles checks that an empty AOF is valid, as in Redis, and that an empty RDB file is corruption. Redis
+// would start without the lost data.
 func TestEmptyFiles(t *testing.T) {
 	dir := write(t, map[string]string{"appendonly.aof": "", "dump.rdb": "", "base.RDB": "", "m.manifest": "file base.RDB seq 1 type b\n"})
 	shown, _ := importPath(t, filepath.Join(dir, "appendonly.aof"), store.AOFOptions{})
@@ -99,7 +99,7 @@ func TestEmptyFiles(t *testing.T) {
 	requireCorruption(t, err, "base.RDB", 0)
 }
 
-// TestImportDiagnosesNonAOFFile names what people take for append-only data.
+// TestImportDiagnosesNonAOFFile checks that the error identifies files that are commonly mistaken for an AOF.
 func TestImportDiagnosesNonAOFFile(t *testing.T) {
 	for says, text := range map[string]string{"compressed with gzip": "\x1f\x8b\x08\x00\x00", "zero-filled": strings.Repeat("\x00", 4096), "text mode": "*1\n$4\nPING\n"} {
 		_, err := newStore(t).ImportAOF(t.Context(), filepath.Join(write(t, map[string]string{"x": text}), "x"), store.AOFOptions{})
@@ -108,7 +108,8 @@ func TestImportDiagnosesNonAOFFile(t *testing.T) {
 	}
 }
 
-// TestOversizedArgumentIsRejected are refused by what they say, with the limit's name, as no store takes them.
+// TestOversizedArgumentIsRejected checks that the declared length alone causes ErrTooLong, and that the error names
+// the limit.
 func TestOversizedArgumentIsRejected(t *testing.T) {
 	text := respCommand("SET", "a", "1") + "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n"
 	dir := write(t, map[string]string{"x": text + "$629145600\r\nxxxx"})
@@ -122,7 +123,7 @@ func TestOversizedArgumentIsRejected(t *testing.T) {
 	require.Empty(t, contents(t, s))
 }
 
-// rewriting is a directory whose data Redis rewrites as soon as its manifest was read.
+// rewriting is a file system that simulates an AOF rewrite right after the manifest is opened.
 type rewriting struct {
 	vfs.FS
 	t     *testing.T
@@ -155,7 +156,8 @@ func put(t testing.TB, to vfs.FS, name, text string) {
 	require.NoError(t, errors.Join(err, f.Close()))
 }
 
-// TestOpenRetriesAfterRewrite begins anew with each manifest, and goes on with what it has opened.
+// TestOpenRetriesAfterRewrite checks that Open restarts with each new manifest, and that opened files stay readable
+// after removal.
 func TestOpenRetriesAfterRewrite(t *testing.T) {
 	from := &rewriting{inMemory(t, map[string]string{"base": respCommand("SET", "a", "1"), "m.manifest": "file base seq 1 type b\n"}), t, 5}
 	r, err := aof.OpenIn(from, "", aof.Options{})

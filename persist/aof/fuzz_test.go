@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// inMemory is a directory with files.
+// inMemory returns an in-memory file system that contains files.
 func inMemory(t testing.TB, files map[string]string) vfs.FS {
 	m := vfs.NewMem()
 	for name, text := range files {
@@ -27,7 +27,7 @@ func inMemory(t testing.TB, files map[string]string) vfs.FS {
 	return m
 }
 
-// readAll reads one file, and writes what it has once more.
+// readAll parses text as an AOF and returns its commands encoded again.
 func readAll(t testing.TB, text string, o aof.Options) (again string, report aof.Report, err error) {
 	r, err := aof.OpenIn(inMemory(t, map[string]string{"x": text}), "x", o)
 	if err != nil {
@@ -63,8 +63,8 @@ func readAll(t testing.TB, text string, o aof.Options) (again string, report aof
 	}
 }
 
-// FuzzRead reads anything: it ends, with an error that is known, and what was read is read
-// again from what is written of it.
+// FuzzRead checks that reading arbitrary bytes terminates, that errors are of a known kind, and that accepted
+// commands survive a round trip.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(small["appendonly.aof.1.incr.aof"]))
 	f.Add([]byte("#TS:17\r\n" + respCommand("MULTI") + respCommand("EXEC") + respCommand("multi") + respCommand("SET", "a", "b") + "*1\r\n$4\r\nEX"))
@@ -92,7 +92,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// FuzzManifest reads any manifest.
+// FuzzManifest checks that an arbitrary manifest is either accepted or reported as corrupt.
 func FuzzManifest(f *testing.F) {
 	for _, m := range manifests {
 		f.Add(m.text)

@@ -17,13 +17,13 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// importText imports one file.
+// importText imports text into s as a single-file AOF.
 func importText(t testing.TB, s *store.Store, text string, o store.AOFOptions) (store.AOFReport, error) {
 	return s.ImportAOF(t.Context(), filepath.Join(write(t, map[string]string{"x": text}), "x"), o)
 }
 
-// TestImportStopsAtFailingCommand stops at a command that is not there, or that fails, says
-// where, and tells nothing of its arguments. The store is what it was.
+// TestImportStopsAtFailingCommand checks that an unknown or failing command aborts the import and leaves the store
+// unchanged. The error must give the location and must not contain the arguments.
 func TestImportStopsAtFailingCommand(t *testing.T) {
 	before := respCommand("SET", "a", "1")
 	for _, c := range []struct {
@@ -76,7 +76,7 @@ func TestImportStopsAtFailingCommand(t *testing.T) {
 	}
 }
 
-// TestSkipInTransactions passes over one command of several.
+// TestSkipInTransactions checks that Skip drops only the unknown command of a transaction.
 func TestSkipInTransactions(t *testing.T) {
 	text := respCommand("MULTI") + respCommand("SET", "a", "1") + respCommand("JSON.SET", "s", "*", "f", "v") + respCommand("INCR", "a") + respCommand("EXEC")
 	_, err := importText(t, newStore(t), text, store.AOFOptions{})
@@ -89,8 +89,8 @@ func TestSkipInTransactions(t *testing.T) {
 	require.Len(t, report.Skipped, 1)
 }
 
-// TestImportIntoNonEmptyStore: what the data has is added to what was there, or replaces it, or it
-// is as it was, in memory and on disk.
+// TestImportIntoNonEmptyStore checks how each option merges imported keys with existing keys, both in memory and
+// after reopening.
 func TestImportIntoNonEmptyStore(t *testing.T) {
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{})
@@ -125,7 +125,6 @@ func TestImportIntoNonEmptyStore(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestFailedImportLeavesStoreUnchanged: the store is what it was.
 func TestFailedImportLeavesStoreUnchanged(t *testing.T) {
 	s := newStore(t)
 	_, err := importText(t, s, respCommand("SET", "old", "1"), store.AOFOptions{})
@@ -157,8 +156,8 @@ func TestFailedImportLeavesStoreUnchanged(t *testing.T) {
 	require.Equal(t, store.Progress{Phase: "commands", Done: 29}, told[len(told)-1])
 }
 
-// TestNoExpirationDuringImport: a deadline that has passed by now had not when the commands
-// behind it were written; and one that counts from now does so from the import.
+// TestNoExpirationDuringImport checks that keys do not expire during the import, since they were live when the
+// later commands were logged. Relative TTLs count from the time of the import.
 func TestNoExpirationDuringImport(t *testing.T) {
 	text := respCommand("SET", "a", "5") + respCommand("PEXPIREAT", "a", "1000000000000") + respCommand("INCR", "a") + respCommand("PERSIST", "a") +
 		respCommand("SET", "b", "5", "PXAT", "1000000000000") + respCommand("INCR", "b") + respCommand("COPY", "b", "c") + respCommand("PERSIST", "c") +
@@ -183,7 +182,7 @@ func TestNoExpirationDuringImport(t *testing.T) {
 	require.Len(t, strings.Split(shown, "\n"), 5)
 }
 
-// TestUntil stops where redis-check-aof would cut.
+// TestUntil checks that Options.Until stops at the offset where redis-check-aof truncates.
 func TestUntil(t *testing.T) {
 	first := "#TS:1000\r\n" + respCommand("SET", "a", "1") + "#TS:2000\r\n" + respCommand("INCR", "a") + respCommand("INCR", "a")
 	text := first + "#TS:2001\r\n" + respCommand("SET", "b", "1") + "#TS:1500\r\n" + respCommand("SET", "c", "1")
@@ -210,7 +209,6 @@ func TestUntil(t *testing.T) {
 	require.Equal(t, first, string(left))
 }
 
-// TestImportRejectedOnFollowerAndInTx: of a store that others change, and inside a transaction.
 func TestImportRejectedOnFollowerAndInTx(t *testing.T) {
 	follower := store.New(store.Options{Follower: true})
 	defer func() { _ = follower.Close() }()

@@ -17,10 +17,10 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain fails the run if a test leaks a goroutine.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// dial connects a client for the test.
+// dial returns a client for addr that is closed when the test ends.
 func dial(t testing.TB, addr string) *oracle.Client {
 	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	return v
 }
 
-// redisStartupError is what redis-server says that does not start with a directory.
+// redisStartupError requires redis-server to fail to start in dir and returns its output.
 func redisStartupError(t testing.TB, dir string) string {
 	bin := oracle.Program(t, "redis-server")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -47,14 +47,14 @@ func redisStartupError(t testing.TB, dir string) string {
 	return string(out)
 }
 
-// newStore is an empty one, in memory.
+// newStore returns an empty in-memory store.
 func newStore(t testing.TB) *store.Store {
 	s := store.New(store.Options{})
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
 
-// contents is what clients see of a store.
+// contents returns a listing of the keys and values in s, as read by a RESP client.
 func contents(t testing.TB, s *store.Store) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func contents(t testing.TB, s *store.Store) string {
 	return oracle.Contents(t, c)
 }
 
-// write makes files in a new directory.
+// write creates files in a temporary directory and returns its path.
 func write(t testing.TB, files map[string]string) (dir string) {
 	dir = t.TempDir()
 	for name, text := range files {

@@ -21,7 +21,8 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// manifests are texts, and where they are damaged, -1 for not at all. The file x is there.
+// manifests lists manifest texts with the offset of their corruption, or -1 if they are valid. The data file x
+// exists.
 var manifests = []struct {
 	name, text string
 	at         int64
@@ -56,7 +57,7 @@ var manifests = []struct {
 	{"missing base", "file y seq 1 type b\nfile x seq 2 type i\n", 0},
 }
 
-// TestManifests reads manifests, and holds what is damaged to what redis-server refuses.
+// TestManifests checks that Open rejects the same manifests as redis-server.
 func TestManifests(t *testing.T) {
 	oracle.Program(t, "redis-server")
 	for _, m := range manifests {
@@ -80,7 +81,7 @@ func TestManifests(t *testing.T) {
 	}
 }
 
-// TestOrderOfFiles: the base comes first, and history does not count.
+// TestOrderOfFiles checks that the base file is read first and that history files are ignored.
 func TestOrderOfFiles(t *testing.T) {
 	dir := write(t, map[string]string{
 		"m.manifest":      "file i1 seq 1 type i\nfile h seq 1 type h\nfile b seq 7 type b\nfile i2 seq 2 type i\n",
@@ -105,7 +106,7 @@ func TestOrderOfFiles(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF)
 }
 
-// TestOpen is about paths.
+// TestOpen checks how Open resolves its path.
 func TestOpen(t *testing.T) {
 	dir := write(t, map[string]string{"a.manifest": "#\n", "b.manifest": "#\n"})
 	_, err := aof.Open(dir, aof.Options{})
@@ -121,7 +122,8 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// TestNamesOfFiles: a file is read by any name that the system allows, and a name that no file can have is damage.
+// TestNamesOfFiles checks that any file name the system allows is accepted, and that an impossible name in a
+// manifest is corruption.
 func TestNamesOfFiles(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows has no such names")
@@ -140,7 +142,8 @@ func TestNamesOfFiles(t *testing.T) {
 	}
 }
 
-// TestManifestRereadError: it is read again if a file is missing, and an error then is no damage.
+// TestManifestRereadError checks that Open returns the I/O error if rereading the manifest, which it does when a
+// file is missing, fails.
 func TestManifestRereadError(t *testing.T) {
 	broken, looked := errors.New("the disk is broken"), false
 	d := inMemory(t, map[string]string{"m.manifest": "file y seq 1 type i\n"})

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestImportFromOtherServers imports what servers of other versions have written, before and
-// after a rewrite: Redis 6 has one file.
+// TestImportFromOtherServers imports the AOF of other Redis and Valkey versions before and after a rewrite. Redis 6
+// writes a single file.
 func TestImportFromOtherServers(t *testing.T) {
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		for _, preamble := range []string{"yes", "no"} {
@@ -48,7 +48,7 @@ func TestImportFromOtherServers(t *testing.T) {
 	}
 }
 
-// runSome is run for a server that may not have all of the commands.
+// runSome is like run but tolerates a server that lacks some of the commands.
 func runSome(t testing.TB, c *oracle.Client) {
 	failed := 0
 	for _, line := range writes {

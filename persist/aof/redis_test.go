@@ -16,8 +16,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// writes are lines of commands that change something: all that Redis 7.0 has for the five
-// types, for keys, deadlines and databases.
+// writes lists write commands, including all that Redis 7.0 has for the five basic types, keys, TTLs and databases.
 var writes = strings.Split(strings.TrimSpace(`
 SET s value
 SET n 10
@@ -165,7 +164,7 @@ EXEC
 EVAL redis.call('set',KEYS[1],'a')redis.call('rpush',KEYS[2],'b','c') 2 by-script by-script-list
 `), "\n")
 
-// run sends all writes, and waits until what expires of them has.
+// run sends all commands in writes and waits for the short-lived key to expire.
 func run(t testing.TB, c *oracle.Client) {
 	for _, line := range writes {
 		do(t, c, strings.Fields(line)...)
@@ -185,12 +184,12 @@ func run(t testing.TB, c *oracle.Client) {
 	requireNoKey(t, c, "gone")
 }
 
-// requireNoKey waits until a key has expired and its deletion was written.
+// requireNoKey waits until key has expired and its deletion has been logged.
 func requireNoKey(t testing.TB, c *oracle.Client, key string) {
 	require.Eventually(t, func() bool { return do(t, c, "EXISTS", key).Text == "0" }, 10*time.Second, time.Millisecond)
 }
 
-// rewrite waits for BGREWRITEAOF.
+// rewrite runs BGREWRITEAOF and waits for it to finish.
 func rewrite(t testing.TB, c *oracle.Client) {
 	require.Eventually(t, func() bool {
 		return !strings.Contains(do(t, c, "INFO", "persistence").Text, "aof_rewrite_in_progress:1")
@@ -202,16 +201,16 @@ func rewrite(t testing.TB, c *oracle.Client) {
 	}, 20*time.Second, time.Millisecond)
 }
 
-// startAOF starts a redis-server that writes append-only files, each command before its
-// reply: with everysec it delays that while a sync is under way.
+// startAOF starts a redis-server that writes each command to its AOF before replying. It avoids appendfsync
+// everysec, which delays writes while a sync is in progress.
 func startAOF(t testing.TB, args ...string) (c *oracle.Client, dir string) {
 	dir = t.TempDir()
 	args = append([]string{"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0", "--dir", dir}, args...)
 	return dial(t, oracle.StartRedis(t, args...)), filepath.Join(dir, "appendonlydir")
 }
 
-// TestImportFromRedis imports what a server has written at different times of its life,
-// and compares all of it with what that server shows.
+// TestImportFromRedis imports a server's AOF before and after writes and rewrites, and compares the result with the
+// server's contents.
 func TestImportFromRedis(t *testing.T) {
 	for name, args := range map[string][]string{
 		"rdb base":   {"--aof-use-rdb-preamble", "yes"},
@@ -246,7 +245,7 @@ func TestImportFromRedis(t *testing.T) {
 	}
 }
 
-// requireSame compares contents, and shows the lines in which they differ.
+// requireSame compares two content listings and reports the first line that differs.
 func requireSame(t testing.TB, want, got string) {
 	t.Helper()
 	w, g := strings.Split(want, "\n"), strings.Split(got, "\n")
@@ -257,7 +256,7 @@ func requireSame(t testing.TB, want, got string) {
 	require.True(t, want == got)
 }
 
-// bytesOf is how many bytes the data files of a directory have.
+// bytesOf returns the total size of the files in dir, excluding manifests.
 func bytesOf(t testing.TB, dir string) (n int64) {
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
@@ -271,8 +270,7 @@ func bytesOf(t testing.TB, dir string) (n int64) {
 	return n
 }
 
-// TestImportDuringRedisRewrite imports again and again what a server rewrites without a pause:
-// all that it has is always there.
+// TestImportDuringRedisRewrite checks that imports are complete while the server rewrites its AOF continuously.
 func TestImportDuringRedisRewrite(t *testing.T) {
 	dir := t.TempDir()
 	addr := oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir)

@@ -18,10 +18,10 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// fakeArchive is an archive that fails when it is told to.
+// fakeArchive is an in-memory archive whose Put fails while err is set.
 type fakeArchive struct {
 	mu    sync.Mutex
-	names []string // in the order in which they came
+	names []string // in order of arrival
 	files fstest.MapFS
 	err   error
 	tries []time.Time
@@ -49,8 +49,7 @@ func (s *fakeArchive) fail(err error) {
 	s.err, s.tries = err, nil
 }
 
-// TestArchive: segments that are complete go to the archive, in order, each once; those
-// that it does not have yet are not trimmed.
+// TestArchive checks that completed segments are archived once each, in order, and are not trimmed before that.
 func TestArchive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, s := vfs.NewMem(), new(fakeArchive)
@@ -99,7 +98,7 @@ func TestArchive(t *testing.T) {
 	})
 }
 
-// TestArchiveRetriesWithBackoff later and later, and no more when the log is closed.
+// TestArchiveRetriesWithBackoff also checks that retries stop when the log is closed.
 func TestArchiveRetriesWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeArchive{err: errDisk}
@@ -121,7 +120,7 @@ func TestArchiveRetriesWithBackoff(t *testing.T) {
 	})
 }
 
-// TestArchiveAfterARestart: the next process hands over what is missing, and that alone.
+// TestArchiveAfterARestart checks that the next process archives only the missing segments.
 func TestArchiveAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, s := vfs.NewMem(), new(fakeArchive)
@@ -148,7 +147,7 @@ func TestArchiveAfterARestart(t *testing.T) {
 	})
 }
 
-// TestDirectoryArchive has a piece whole or not at all, and has it when Put says so.
+// TestDirectoryArchive checks that Put is atomic, and durable when it returns.
 func TestDirectoryArchive(t *testing.T) {
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		m := vfs.NewMem()
@@ -186,8 +185,7 @@ func TestDirectoryArchive(t *testing.T) {
 	require.ErrorIs(t, DirectoryArchive(vfs.NewMem()).Put(ctx, "piece", bytes.NewReader(nil)), context.Canceled)
 }
 
-// archived is an archive of the records 1 to 100, and the log's directory, which has those
-// from 61 on.
+// archived returns an archive with records 1 to 80 and a log directory with records 61 to 100.
 func archived(t *testing.T) (*vfs.Mem, *vfs.Mem) {
 	m, shelf := vfs.NewMem(), vfs.NewMem()
 	l := Open(m, Options{Archive: DirectoryArchive(shelf)})
@@ -206,7 +204,7 @@ func archived(t *testing.T) (*vfs.Mem, *vfs.Mem) {
 	return shelf, m
 }
 
-// TestReplayRange: any part of the history can be had from the archive and the log.
+// TestReplayRange checks that any range of positions can be replayed from the archive and the log together.
 func TestReplayRange(t *testing.T) {
 	shelf, m := archived(t)
 	for _, c := range []struct{ after, upTo, last int64 }{
@@ -230,8 +228,8 @@ func TestReplayRange(t *testing.T) {
 	require.ErrorIs(t, err, errDisk)
 }
 
-// TestReplayRangeUntil ends before the first record whose clock is later, although the
-// clock goes back behind it.
+// TestReplayRangeUntil checks that the replay stops before the first record with a clock after Until, even if later
+// clocks go backward.
 func TestReplayRangeUntil(t *testing.T) {
 	shelf, m := archived(t)
 	for until := record(1).Clock - 60; until < record(100).Clock+200; until += 5 {
@@ -247,7 +245,7 @@ func TestReplayRangeUntil(t *testing.T) {
 	}
 }
 
-// TestReplayRangeWithCorruption: what is damaged is an error, unless it is behind the range.
+// TestReplayRangeWithCorruption checks that corruption is an error unless it is outside the range.
 func TestReplayRangeWithCorruption(t *testing.T) {
 	shelf, m := archived(t)
 	name := logs(t, shelf)[1]
@@ -266,7 +264,7 @@ func TestReplayRangeWithCorruption(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestReplayRangeOfSeveralHistories wants to know which.
+// TestReplayRangeOfSeveralHistories checks that Range.History is required if the log has more than one.
 func TestReplayRangeOfSeveralHistories(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)

@@ -13,14 +13,14 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// allocated is how many bytes were allocated so far.
+// allocated returns the total number of bytes allocated so far.
 func allocated() uint64 {
 	var s runtime.MemStats
 	runtime.ReadMemStats(&s)
 	return s.TotalAlloc
 }
 
-// batchOf are records of 100 bytes.
+// batchOf returns n records of 100 bytes.
 func batchOf(n int) []persist.Record {
 	batch := make([]persist.Record, n)
 	for i := range batch {
@@ -68,8 +68,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkReplay replays a million records of 100 bytes from files that the system has
-// in memory.
+// BenchmarkReplay replays a million records of 100 bytes from the page cache.
 func BenchmarkReplay(b *testing.B) {
 	const n = 1_000_000
 	d, err := vfs.OS(b.TempDir())

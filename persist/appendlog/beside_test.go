@@ -10,7 +10,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// logWithBlockedSync is a log with five records whose sync is under way. done has its result.
+// logWithBlockedSync returns a log with five records and a sync in progress. The sync blocks until held is
+// released, and sends its result on done.
 func logWithBlockedSync(t *testing.T) (l *Log, held *vfs.Held, done chan error) {
 	t.Helper()
 	d := vfs.NewFaults(vfs.NewMem())
@@ -27,7 +28,8 @@ func logWithBlockedSync(t *testing.T) (l *Log, held *vfs.Held, done chan error) 
 	return l, held, done
 }
 
-// TestAppendDuringSync, which says nothing about them.
+// TestAppendDuringSync checks that Append does not wait for a sync, and that the sync does not mark the new records
+// durable.
 func TestAppendDuringSync(t *testing.T) {
 	l, held, done := logWithBlockedSync(t)
 	require.NoError(t, l.Append(records(6, 8)))
@@ -38,8 +40,7 @@ func TestAppendDuringSync(t *testing.T) {
 	require.EqualValues(t, 5, l.active.durable)
 }
 
-// TestConcurrentSyncErrorFailsNextCall: the next call fails, too, and then the log waits for a
-// Begin.
+// TestConcurrentSyncErrorFailsNextCall also checks that the log then requires Begin.
 func TestConcurrentSyncErrorFailsNextCall(t *testing.T) {
 	for name, next := range map[string]func(*Log) error{
 		"append": func(l *Log) error { return l.Append(records(6, 6)) },
@@ -63,8 +64,8 @@ func TestConcurrentSyncErrorFailsNextCall(t *testing.T) {
 	}
 }
 
-// TestSegmentCloseWaitsForSync: who ends a segment waits. A sync that begins later has
-// nothing to do, unless the end was without one.
+// TestSegmentCloseWaitsForSync checks that Begin and Close wait for a sync in progress. A sync that runs afterward
+// is a no-op, or fails if the segment was closed without being synced.
 func TestSegmentCloseWaitsForSync(t *testing.T) {
 	for _, c := range []struct {
 		end   func(*Log) error

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/persist/persisttest"
 )
 
-// TestLogOfFiles holds the log to what any has to do, with small segments and large ones.
+// TestLogOfFiles runs the persisttest conformance suite with small and large segments.
 func TestLogOfFiles(t *testing.T) {
 	for name, o := range map[string]Options{"small": {SegmentSize: 1 << 10}, "large": {}} {
 		t.Run(name, func(t *testing.T) {

@@ -12,12 +12,11 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// rounds is how often the tests with random numbers are run: more finds more.
+// rounds is the number of seeds for the randomized tests.
 var rounds = flag.Int("rounds", 20, "how many seeds the tests with random numbers take")
 
-// TestPowerCutAtEveryCall: whenever the power is cut, nothing is missing that was durable,
-// what is there is what was written, without a gap, and the log goes on from there; also
-// when the power is cut again while it recovers.
+// TestPowerCutAtEveryCall checks that after a power cut at any call, including during recovery, the log holds a
+// prefix of the written records that includes all durable records, and accepts more.
 func TestPowerCutAtEveryCall(t *testing.T) {
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, rng)
@@ -34,8 +33,8 @@ func TestPowerCutAtEveryCall(t *testing.T) {
 	})
 }
 
-// TestPowerCutAfterErrors: the same when the disk fails now and then: writes take a part
-// or nothing, an fsync fails and is never made good.
+// TestPowerCutAfterErrors is like TestPowerCutAtEveryCall but adds random failed writes, short writes and failed
+// fsyncs.
 func TestPowerCutAfterErrors(t *testing.T) {
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, rng)
@@ -57,7 +56,7 @@ func TestPowerCutAfterErrors(t *testing.T) {
 	})
 }
 
-// failure is a way in which a call can fail.
+// failure returns an error to inject into c, sometimes a short write.
 func failure(rng *rand.Rand, c vfs.Call) error {
 	if c.Op == vfs.OpWrite && rng.IntN(2) == 0 {
 		return &vfs.ShortError{Bytes: rng.IntN(c.Bytes + 1), Err: errDisk}
@@ -65,8 +64,8 @@ func failure(rng *rand.Rand, c vfs.Call) error {
 	return errDisk
 }
 
-// TestFaultAtEveryCall: each call to the file system fails once, or from then on for a
-// while. The log says so, goes on once it has begun again, and has lost nothing.
+// TestFaultAtEveryCall fails each file system call, alone or with the next few. The log must report the error, lose
+// nothing, and work again after Begin.
 func TestFaultAtEveryCall(t *testing.T) {
 	seeds(t, max(*rounds/4, 1), func(t *testing.T, rng *rand.Rand) {
 		seed := rng.Uint64()
@@ -84,7 +83,7 @@ func TestFaultAtEveryCall(t *testing.T) {
 			for range 40 {
 				w.step()
 			}
-			for range 3 { // it is well again
+			for range 3 { // the disk works again
 				w.onCall = nil
 				w.heal()
 			}
@@ -98,7 +97,7 @@ func TestFaultAtEveryCall(t *testing.T) {
 	})
 }
 
-// heal makes a world one that goes on.
+// heal recovers the log from any failure and checks that it can append and sync.
 func (w *simulation) heal() {
 	if !w.opened || !w.healthy {
 		w.step()
@@ -108,8 +107,8 @@ func (w *simulation) heal() {
 	w.sync()
 }
 
-// TestFailedSegmentIsAbandoned: after an error of a write or an fsync nothing is appended, and
-// the file is neither written to nor synced again.
+// TestFailedSegmentIsAbandoned checks that after a write or fsync error, Append fails until Begin, and the file is
+// never written or synced again.
 func TestFailedSegmentIsAbandoned(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
 		m := vfs.NewMem()
@@ -142,8 +141,8 @@ func TestFailedSegmentIsAbandoned(t *testing.T) {
 	}
 }
 
-// TestFullDisk: a batch that does not fit is refused, and what was there before stays; the
-// log goes on when there is room.
+// TestFullDisk checks that a batch that does not fit fails, that earlier records survive, and that the log
+// continues once space is available.
 func TestFullDisk(t *testing.T) {
 	for room := int64(headerSize); room < 2000; room += 7 {
 		m := vfs.NewMem()

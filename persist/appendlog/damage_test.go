@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// offsets are where the records of a segment begin, and its end.
+// offsets returns the start offset of each record in a segment, followed by the end offset of the last.
 func offsets(t testing.TB, d vfs.FS, name string) (list []int64) {
 	t.Helper()
 	end := int64(headerSize)
@@ -24,8 +24,8 @@ func offsets(t testing.TB, d vfs.FS, name string) (list []int64) {
 	return append(list, end)
 }
 
-// TestEveryFlippedBitIsDetected: as damage, with file and offset, or in the last record as a
-// torn tail.
+// TestEveryFlippedBitIsDetected checks that a flip is reported as corruption with file and offset, or as a torn
+// tail if it is in the last record.
 func TestEveryFlippedBitIsDetected(t *testing.T) {
 	m := twoSegments(t)
 	for i, name := range logs(t, m) {
@@ -53,7 +53,7 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 	}
 }
 
-// TestEveryTruncation: at the end of the log that is a torn tail, elsewhere damage.
+// TestEveryTruncation checks that truncation is a torn tail at the end of the log and corruption elsewhere.
 func TestEveryTruncation(t *testing.T) {
 	m := twoSegments(t)
 	names := logs(t, m)
@@ -90,7 +90,8 @@ func TestEveryTruncation(t *testing.T) {
 	}
 }
 
-// TestClosedLogHasNoTornRecord has no record that could be torn.
+// TestClosedLogHasNoTornRecord checks that after Sync and Close, corruption of the last record is not mistaken for
+// a torn tail.
 func TestClosedLogHasNoTornRecord(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
@@ -117,7 +118,7 @@ func TestClosedLogHasNoTornRecord(t *testing.T) {
 	}
 }
 
-// TestTornTails: what may stand behind the last whole record, where nothing was synced.
+// TestTornTails checks which data after the last valid record counts as a torn tail and which as corruption.
 func TestTornTails(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
@@ -166,7 +167,7 @@ func TestTornTails(t *testing.T) {
 	}
 }
 
-// TestRecordsOfAnotherFile: what a block of the disk had before is not taken for a record.
+// TestRecordsOfAnotherFile checks that stale disk blocks from another segment are not accepted as records.
 func TestRecordsOfAnotherFile(t *testing.T) {
 	m := vfs.NewMem()
 	for _, h := range []string{history, other} {
@@ -185,7 +186,7 @@ func TestRecordsOfAnotherFile(t *testing.T) {
 	require.EqualValues(t, 4, found.Lost)
 }
 
-// TestMissingSegments: a file that is not there is missed.
+// TestMissingSegments checks that a missing segment is an error if its records are needed.
 func TestMissingSegments(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
@@ -213,7 +214,7 @@ func TestMissingSegments(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestMismatchedFileNameIsCorruption: a file is what its header says.
+// TestMismatchedFileNameIsCorruption checks that a segment's name must match its header.
 func TestMismatchedFileNameIsCorruption(t *testing.T) {
 	for _, n := range []fileName{{history, 10, 12}, {history, 11, 11}, {other, 10, 11}} {
 		m := twoSegments(t)
@@ -237,8 +238,8 @@ func TestNewerVersionIsNotCorruption(t *testing.T) {
 	require.Equal(t, b, read(t, m, name), "repair leaves it as it is")
 }
 
-// TestTornTailBeforeSnapshotIsIgnored: after a disk failure the old segment ends anywhere, and
-// the next one begins at a snapshot's position.
+// TestTornTailBeforeSnapshotIsIgnored covers a disk failure, after which the old segment ends at an arbitrary byte
+// and the next begins at a snapshot's position.
 func TestTornTailBeforeSnapshotIsIgnored(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)

@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// fixChecksums gives bytes the checksums that they should have, as far as they are a segment, so
-// that what stands behind a checksum is reached.
+// fixChecksums returns a copy of the segment b with correct checksums, so that the fuzzer reaches the code after
+// checksum verification.
 func fixChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) < headerSize {
@@ -38,8 +38,8 @@ func fixChecksums(b []byte) []byte {
 	return b
 }
 
-// FuzzReplay replays anything as the last segment of a log. What comes out is in order, is
-// the same a second time, and Verify says the same.
+// FuzzReplay replays arbitrary bytes as the last segment. The records must be consecutive, a second replay must
+// return the same records, and Verify must agree.
 func FuzzReplay(f *testing.F) {
 	m := twoSegments(f)
 	for _, name := range logs(f, m) {
@@ -83,7 +83,7 @@ func FuzzReplay(f *testing.F) {
 	})
 }
 
-// TestFixChecksums holds FuzzReplay to reach what is behind the checksums.
+// TestFixChecksums checks that FuzzReplay's modified inputs pass checksum verification.
 func TestFixChecksums(t *testing.T) {
 	m := twoSegments(t)
 	name := logs(t, m)[1]
@@ -100,7 +100,7 @@ func TestFixChecksums(t *testing.T) {
 	require.Contains(t, string(got[14].Effects), "that 15")
 }
 
-// forged is a segment behind 10 whose checksums are right, with these bodies.
+// forged returns a segment that starts after position 10, with the given record bodies and valid checksums.
 func forged(bodies ...[]byte) []byte {
 	h := header{history, 10, 10, 11}
 	b := h.encode()
@@ -112,7 +112,7 @@ func forged(bodies ...[]byte) []byte {
 	return fixChecksums(b)
 }
 
-// TestInvalidRecordsWithValidChecksums have right checksums, and are what no log writes.
+// TestInvalidRecordsWithValidChecksums checks that malformed records are treated as corruption or as a torn tail.
 func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 	huge := bytes.Repeat([]byte{0xFF}, 9)
 	for what, bodies := range map[string][][]byte{
@@ -145,12 +145,12 @@ func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 	require.Equal(t, []persist.Record{{Position: 11, Effects: []byte{}}, {Position: 12, Clock: -2, Effects: []byte("x")}}, got)
 }
 
-// TestDeclaredLengthsDoNotAllocate: memory is for what the file has, and not for what it says.
+// TestDeclaredLengthsDoNotAllocate checks that Replay does not allocate memory for a large invalid record.
 func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	body := append([]byte{1, 1, 0}, make([]byte, 64<<20)...)
 	b := forged(body)
-	b[len(b)-1] ^= 1 // a record that is not whole, of 64 MiB
+	b[len(b)-1] ^= 1 // an invalid 64 MiB record
 	m, name := vfs.NewMem(), fileName{history, 10, 11}.String()
 	put(t, m, name, b)
 	before := allocated()
@@ -161,7 +161,8 @@ func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	require.Less(t, allocated()-before, uint64(8<<20))
 }
 
-// TestRecordSearchIsBounded to a search ends it, in time.
+// TestRecordSearchIsBounded checks that the search for a valid record gives up on data full of plausible record
+// headers.
 func TestRecordSearchIsBounded(t *testing.T) {
 	b := forged([]byte{1, 1, 0})
 	h, _, _, _ := parseHeader(b)

@@ -23,8 +23,7 @@ func sample(t *testing.T) (name string, content []byte) {
 	return name, read(t, m, name)
 }
 
-// TestFilesOfVersion1StayReadable reads a file that was written when the format was new. It
-// is never written again.
+// TestFilesOfVersion1StayReadable reads a golden file of format version 1, which must never be regenerated.
 func TestFilesOfVersion1StayReadable(t *testing.T) {
 	name, _ := sample(t)
 	b, err := os.ReadFile("testdata/version1.rlog")
@@ -37,7 +36,7 @@ func TestFilesOfVersion1StayReadable(t *testing.T) {
 	require.Equal(t, records(1701, 1710), got)
 }
 
-// TestVersion1MatchesGoldenFile: another layout is another version.
+// TestVersion1MatchesGoldenFile checks that the layout does not change without a new version number.
 func TestVersion1MatchesGoldenFile(t *testing.T) {
 	_, content := sample(t)
 	b, err := os.ReadFile("testdata/version1.rlog")

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestReplayRoundTrip: what was appended comes back, over segments and openings.
+// TestReplayRoundTrip checks that appended records are replayed across segments and reopenings.
 func TestReplayRoundTrip(t *testing.T) {
 	m := vfs.NewMem()
 	for i := range int64(3) {
@@ -44,7 +44,7 @@ func TestAnEmptyDirectory(t *testing.T) {
 	require.Equal(t, persist.Recovery{Position: 7}, found)
 }
 
-// TestExtremeRecordValues: positions and clocks of any size, and effects of any length.
+// TestExtremeRecordValues covers the limits of positions and clocks, and empty and very long effects.
 func TestExtremeRecordValues(t *testing.T) {
 	m := vfs.NewMem()
 	const most = 1<<63 - 1
@@ -88,7 +88,6 @@ func TestOneWriteForABatch(t *testing.T) {
 	require.Equal(t, []vfs.Op{vfs.OpSync, vfs.OpClose}, calls[:2], "the old segment is durable before the new one begins")
 }
 
-// TestRepeatedBeginReusesEmptySegment: a segment that has no record is not followed by its like.
 func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
 	m := vfs.NewMem()
 	for range 3 {
@@ -103,7 +102,7 @@ func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
 	}
 }
 
-// TestReopenLeavesNoEmptySegments: openings leave no files that nothing is in, and lose nothing.
+// TestReopenLeavesNoEmptySegments also checks that reopening loses no records.
 func TestReopenLeavesNoEmptySegments(t *testing.T) {
 	m := vfs.NewMem()
 	for i := range int64(5) {
@@ -128,8 +127,7 @@ func TestReopenLeavesNoEmptySegments(t *testing.T) {
 	}
 }
 
-// TestLeftovers: what a process was making when it ended is removed, and other files are
-// left alone.
+// TestLeftovers checks that unfinished segments are removed and that other files are left alone.
 func TestLeftovers(t *testing.T) {
 	m := twoSegments(t)
 	others := []string{"LOCK", "log-1.rlog", "snapshot.tmp", fileName{history, 3, 4}.String() + damagedSuffix}
@@ -208,7 +206,7 @@ func TestTrim(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrGap)
 }
 
-// TestAnotherHistory: the log can go on with another one, at any position.
+// TestAnotherHistory checks that the log can switch to another history at any position.
 func TestAnotherHistory(t *testing.T) {
 	m := vfs.NewMem()
 	l := begin(t, m, Options{}, 0)
@@ -230,10 +228,11 @@ func TestAnotherHistory(t *testing.T) {
 	require.Len(t, logs(t, m), 1, "the records of the old history are superfluous")
 }
 
-// TestLaterSegmentSupersedesOverlap: where a later segment begins before others, theirs do not count.
+// TestLaterSegmentSupersedesOverlap checks that a new segment that begins at an earlier position overrides the
+// older records after that position.
 func TestLaterSegmentSupersedesOverlap(t *testing.T) {
 	m := vfs.NewMem()
-	for _, at := range []int64{0, 10, 5} { // the last one knows nothing of the others
+	for _, at := range []int64{0, 10, 5} { // the last log is opened without a replay
 		l := begin(t, m, Options{}, at)
 		require.NoError(t, l.Append(records(at+1, at+10)))
 		require.NoError(t, l.Sync())
@@ -282,7 +281,6 @@ func TestApplyEndsReplay(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestAppendAllocatesNothing but what the file in memory needs.
 func TestAppendAllocatesNothing(t *testing.T) {
 	d, err := vfs.OS(t.TempDir())
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain fails the run if a test leaks a goroutine.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
@@ -26,7 +26,7 @@ const (
 	other   = "ffeeddccbbaa99887766554433221100"
 )
 
-// record is what a position has. Clocks go back now and then.
+// record returns the test record for position. The clock occasionally goes backward.
 func record(position int64) persist.Record {
 	return persist.Record{
 		Position: position,
@@ -35,7 +35,7 @@ func record(position int64) persist.Record {
 	}
 }
 
-// records are those of the positions from one to another.
+// records returns the test records for the positions from through to.
 func records(from, to int64) []persist.Record {
 	list := []persist.Record{}
 	for ; from <= to; from++ {
@@ -44,7 +44,7 @@ func records(from, to int64) []persist.Record {
 	return list
 }
 
-// collect is an apply that keeps copies.
+// collect returns an apply function that stores copies of the records in *to.
 func collect(to *[]persist.Record) func(persist.Record) error {
 	*to = []persist.Record{}
 	return func(r persist.Record) error {
@@ -54,7 +54,7 @@ func collect(to *[]persist.Record) func(persist.Record) error {
 	}
 }
 
-// replay opens the log of a directory and returns what Replay hands on.
+// replay opens the log in d and returns the records after the given position.
 func replay(t testing.TB, d vfs.FS, after int64) ([]persist.Record, persist.Recovery, error) {
 	t.Helper()
 	return replayWith(t, d, after, Options{})
@@ -68,7 +68,7 @@ func replayWith(t testing.TB, d vfs.FS, after int64, o Options) (got []persist.R
 	return got, found, err
 }
 
-// begin opens a log that begins behind a position.
+// begin opens a log and calls Begin at position at.
 func begin(t testing.TB, d vfs.FS, o Options, at int64) *Log {
 	t.Helper()
 	l := Open(d, o)
@@ -86,8 +86,8 @@ func appendSynced(t testing.TB, l *Log, list []persist.Record) {
 	}
 }
 
-// twoSegments is a directory with the records 1 to 20, which were synced one by one, in
-// two segments. The process that wrote them was killed.
+// twoSegments returns a log directory, as left by a killed process, with records 1 to 20 in two segments. Each
+// record was synced.
 func twoSegments(t testing.TB) *vfs.Mem {
 	t.Helper()
 	m := vfs.NewMem()
@@ -99,7 +99,7 @@ func twoSegments(t testing.TB) *vfs.Mem {
 	return m.Kill()
 }
 
-// logs are the names of the segments.
+// logs returns the names of the segments in d.
 func logs(t testing.TB, d vfs.FS) (names []string) {
 	t.Helper()
 	all, err := d.List()
@@ -135,14 +135,14 @@ func put(t testing.TB, d vfs.FS, name string, b []byte) {
 	require.NoError(t, d.Sync())
 }
 
-// seeds runs a test with different random numbers, each of which can be run by its name.
+// seeds runs test as up to n subtests, each named after its random seed.
 func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	for seed := range uint64(testenv.Long(n, testenv.Short((n+1)/2, (n+3)/4))) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }
 
-// asCorruption is the error as a *persist.CorruptionError, which it has to be.
+// asCorruption requires err to be a *persist.CorruptionError and returns it.
 func asCorruption(t testing.TB, err error, info ...any) *persist.CorruptionError {
 	t.Helper()
 	var d *persist.CorruptionError

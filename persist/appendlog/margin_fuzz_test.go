@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// tailBufferFor is the margin of twoSegments, with the records from one to another.
+// tailBufferFor returns a tail buffer for the twoSegments log m, with the records from through to.
 func tailBufferFor(t testing.TB, m *vfs.Mem, from, to int64) []byte {
 	name := segments(logs(t, m))[1]
 	h, err := readHeader(bytes.NewReader(read(t, m, name.String())), name)
@@ -27,7 +27,7 @@ func tailBufferFor(t testing.TB, m *vfs.Mem, from, to int64) []byte {
 	return b
 }
 
-// fixTailChecksums gives the notes of a margin the checksums that they should have.
+// fixTailChecksums returns a copy of the tail buffer b with correct entry checksums.
 func fixTailChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	before := uint64(0)
@@ -41,8 +41,8 @@ func fixTailChecksums(b []byte) []byte {
 	return b
 }
 
-// FuzzMargin has anything as a margin beside a log of 20 records. What comes out of it
-// follows those, is the same a second time, and Verify says the same.
+// FuzzMargin uses arbitrary bytes as the tail buffer of a log with 20 records. Recovered records must follow those
+// of the log, a second replay must return the same records, and Verify must agree.
 func FuzzMargin(f *testing.F) {
 	m := twoSegments(f)
 	f.Add(tailBufferFor(f, m, 21, 25)[tailHeaderSize:], false)
@@ -71,7 +71,7 @@ func FuzzMargin(f *testing.F) {
 	})
 }
 
-// TestFixTailChecksums holds FuzzMargin to reach what is behind the checksums.
+// TestFixTailChecksums checks that FuzzMargin's inputs pass checksum verification.
 func TestFixTailChecksums(t *testing.T) {
 	m := twoSegments(t)
 	for _, c := range []struct{ from, to, last int64 }{{21, 25, 25}, {15, 25, 25}, {22, 25, 20}, {1, 5, 20}} {

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTailBufferIsPreallocated on the disk from the beginning, and when it has grown: it is no hole,
-// for which there may be no room when a record comes.
+// TestTailBufferIsPreallocated checks that the file is not sparse, initially or after growing. Writing a record to
+// a hole could fail on a full disk.
 func TestTailBufferIsPreallocated(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	for blocks := minBlocks; blocks <= 4*minBlocks; blocks *= 2 {

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestStaleTailBufferIsIgnored: somebody who knows no margins, or has lost this one, has gone on
-// with the log. What it has is not of that past, also where its numbers follow.
+// TestStaleTailBufferIsIgnored covers a log that was continued without its tail buffer, by an older version or
+// after the file was lost. The buffer's records must not be replayed, even if their positions follow the log's.
 func TestStaleTailBufferIsIgnored(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	k.keep(10, 0)
@@ -60,14 +60,14 @@ func TestStaleTailBufferIsIgnored(t *testing.T) {
 	}
 }
 
-// TestBeginMovesTailBufferToLog with the next Begin, durably. The margin is superfluous
-// then, and one for what comes next takes its place.
+// TestBeginMovesTailBufferToLog checks that Begin durably writes the records recovered from the tail buffer to the
+// log, and removes the old buffer.
 func TestBeginMovesTailBufferToLog(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	k.keep(10, 0)
 	k.append()
 	k.keep(10, 0)
-	require.NoError(t, k.log.Append(k.truth[10:13])) // of which nothing is known to be durable
+	require.NoError(t, k.log.Append(k.truth[10:13])) // not synced
 	for after := int64(0); after <= 20; after++ {
 		m := disk(t, k.files())
 		l := Open(m, Options{})
@@ -84,7 +84,8 @@ func TestBeginMovesTailBufferToLog(t *testing.T) {
 	}
 }
 
-// TestCloseRemovesRedundantTailBuffer if it has nothing that the log has not.
+// TestCloseRemovesRedundantTailBuffer checks that Close removes the tail buffer only if the log contains all its
+// records.
 func TestCloseRemovesRedundantTailBuffer(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	k.keep(5, 0)
@@ -101,14 +102,14 @@ func TestCloseRemovesRedundantTailBuffer(t *testing.T) {
 	require.NotContains(t, k.files(), tailBufferName(history))
 }
 
-// TestFullTailBufferGrows refuses records until the log has others, and is twice as long
-// then, up to a limit. One that fits into no block is always refused.
+// TestFullTailBufferGrows checks that a full tail buffer rejects records until the log catches up, and then doubles
+// in size, up to a limit. A record larger than a block is always rejected.
 func TestFullTailBufferGrows(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	require.Zero(t, k.keep(1, tailBlockSize))
 	fill := func() (taken int) {
 		k.append()
-		k.append() // the log has all, and space is free
+		k.append() // the log has all records, so the buffer is free
 		for k.keep(1, tailBlockSize/2-100) > 0 {
 			taken++
 		}
@@ -122,8 +123,8 @@ func TestFullTailBufferGrows(t *testing.T) {
 	require.Equal(t, 2*4*minBlocks, fill())
 }
 
-// TestTruncatedTailBufferRejectsRecords by somebody is an error of nobody: records are refused from
-// then on.
+// TestTruncatedTailBufferRejectsRecords checks that external truncation of the file disables the tail buffer
+// without causing an error.
 func TestTruncatedTailBufferRejectsRecords(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	require.Equal(t, 1, k.keep(1, 0))
@@ -136,8 +137,8 @@ func TestTruncatedTailBufferRejectsRecords(t *testing.T) {
 	require.EqualValues(t, 4, k.replayFiles(k.files()))
 }
 
-// TestTailBufferMapFailure is an error of nobody, either: there is none, or it stays as
-// short as it is, and what it does not take the log has by calls.
+// TestTailBufferMapFailure checks that a failed mapping causes no error. The tail buffer is absent or stops
+// growing, and the records it rejects reach the log through Append.
 func TestTailBufferMapFailure(t *testing.T) {
 	for from, room := range map[int]int{0: 0, 1: 2 * minBlocks} {
 		refused := 0
@@ -161,7 +162,7 @@ func TestTailBufferMapFailure(t *testing.T) {
 	}
 }
 
-// failingMapper maps nothing from some place of a file on.
+// failingMapper fails to map any region that starts at or after offset from.
 type failingMapper struct {
 	vfs.Mapper
 	from    int
@@ -176,7 +177,6 @@ func (r failingMapper) Map(name string, from, size int) ([]byte, io.Closer, erro
 	return r.Mapper.Map(name, from, size)
 }
 
-// TestVerifyDumpAndRangeReadTailBuffer: what checks a log, lists it, or reads a part of it.
 func TestVerifyDumpAndRangeReadTailBuffer(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	k.keep(10, 0)
@@ -220,7 +220,8 @@ func TestVerifyDumpAndRangeReadTailBuffer(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrGap)
 }
 
-// TestTailBufferOfNewerVersion may have what is missing otherwise.
+// TestTailBufferOfNewerVersion checks that Replay fails with ErrVersion, since the buffer may hold records that the
+// log lacks.
 func TestTailBufferOfNewerVersion(t *testing.T) {
 	k := newTailFixture(t, Options{})
 	k.keep(1, 0)
@@ -234,8 +235,8 @@ func TestTailBufferOfNewerVersion(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrVersion)
 }
 
-// TestOldVersionsRemoveTailBuffers when they open the log, as they take them for segments that
-// were never finished: they would go on from before what is there.
+// TestOldVersionsRemoveTailBuffers checks that the tail buffer is named like an unfinished segment. Versions
+// without tail buffers must remove it, because they continue the log from before its records.
 func TestOldVersionsRemoveTailBuffers(t *testing.T) {
 	n, suffix, ok := parseName(tailBufferName(history))
 	require.True(t, ok)

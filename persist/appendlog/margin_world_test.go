@@ -15,22 +15,21 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// tailFixture is a log on a real disk that is used as a store uses one: records are kept first
+// A tailFixture drives a log on a real disk as a store does: each record is first put in the tail buffer with Keep
 // and appended later.
 type tailFixture struct {
 	t        *testing.T
 	dir      string
 	d        vfs.FS
 	log      *Log
-	truth    []persist.Record // all that were kept or appended, from position 1 on
-	written  int64            // up to where Append has returned
+	truth    []persist.Record // all records passed to Keep or Append, from position 1
+	written  int64            // last position for which Append succeeded
 	snapshot int64
-	synced   map[string]int // bytes of each file that are durable
-	onCall   func()         // at the moments that a watched tells of
+	synced   map[string]int // durable size of each file
+	onCall   func()         // called by hookedFS
 }
 
-// hookedFS is a directory that tells of calls that make a segment or remove a file: between
-// any two of them the process may be killed.
+// hookedFS calls hook around each Rename and after each Remove, the points at which tests simulate a kill.
 type hookedFS struct {
 	vfs.FS
 	vfs.Mapper
@@ -53,7 +52,7 @@ func newTailFixture(t *testing.T, o Options) *tailFixture {
 	return newTailFixtureWithMapper(t, o, func(m vfs.Mapper) vfs.Mapper { return m })
 }
 
-// newTailFixtureWithMapper is newTailFixture where something else maps files.
+// newTailFixtureWithMapper is like newTailFixture but wraps the file system's Mapper with by.
 func newTailFixtureWithMapper(t *testing.T, o Options, by func(vfs.Mapper) vfs.Mapper) *tailFixture {
 	t.Helper()
 	dir := t.TempDir()
@@ -72,8 +71,7 @@ func newTailFixtureWithMapper(t *testing.T, o Options, by func(vfs.Mapper) vfs.M
 
 func (k *tailFixture) last() int64 { return int64(len(k.truth)) }
 
-// keep keeps so many records that have so many bytes more than usual, and says how many of
-// them the log has taken.
+// keep passes n records, each padded with more bytes, to Keep, and returns the number that it accepted.
 func (k *tailFixture) keep(n, more int) (taken int) {
 	for range n {
 		r := record(k.last() + 1)
@@ -86,11 +84,11 @@ func (k *tailFixture) keep(n, more int) (taken int) {
 	return taken
 }
 
-// append appends what was kept.
+// append appends the pending records.
 func (k *tailFixture) append() { k.appendWhileKeeping(0) }
 
-// appendWhileKeeping appends what was kept, while so many more records are: all of them are there
-// until Append has returned.
+// appendWhileKeeping appends the pending records, passing more new records to Keep between Turn and Append. It
+// checks that all are recoverable before Append runs.
 func (k *tailFixture) appendWhileKeeping(more int) {
 	k.log.Turn()
 	upTo := k.last()
@@ -102,7 +100,7 @@ func (k *tailFixture) appendWhileKeeping(more int) {
 	k.written = upTo
 }
 
-// begin begins a segment behind what was appended.
+// begin starts a segment after the last appended record.
 func (k *tailFixture) begin() {
 	require.NoError(k.t, k.log.Begin(history, k.written))
 	k.sync()
@@ -116,14 +114,14 @@ func (k *tailFixture) sync() {
 	}
 }
 
-// save is a snapshot of what was appended. The log need not have that any more.
+// save simulates a snapshot of the appended records and trims them from the log.
 func (k *tailFixture) save() {
 	k.begin()
 	k.snapshot = k.written
 	require.NoError(k.t, k.log.Trim(k.snapshot))
 }
 
-// files are what the process would leave if it were killed now.
+// files returns the files as a process killed now would leave them.
 func (k *tailFixture) files() map[string][]byte {
 	all, err := k.d.List()
 	require.NoError(k.t, err)
@@ -135,7 +133,7 @@ func (k *tailFixture) files() map[string][]byte {
 	return files
 }
 
-// disk is a disk with some files.
+// disk returns an in-memory file system that contains files.
 func disk(t *testing.T, files map[string][]byte) *vfs.Mem {
 	m := vfs.NewMem()
 	for name, b := range files {
@@ -144,8 +142,7 @@ func disk(t *testing.T, files map[string][]byte) *vfs.Mem {
 	return m
 }
 
-// replayFiles opens a log that some files make. What it has is what was done, up to the position
-// that is returned.
+// replayFiles replays the log made of files, checks its records, and returns the last position.
 func (k *tailFixture) replayFiles(files map[string][]byte) int64 {
 	k.t.Helper()
 	got, found, err := replay(k.t, disk(k.t, files), k.snapshot)
@@ -156,7 +153,7 @@ func (k *tailFixture) replayFiles(files map[string][]byte) int64 {
 	return found.Position
 }
 
-// step does something that a store does.
+// step performs one random operation, as a store would.
 func (k *tailFixture) step(rng *rand.Rand) {
 	switch n := rng.IntN(12); {
 	case n < 6:
@@ -172,8 +169,8 @@ func (k *tailFixture) step(rng *rand.Rand) {
 	}
 }
 
-// TestTailBufferSurvivesKill, whatever the log has of them: also those behind a cut,
-// behind a snapshot and behind a segment that is full. What was being appended may be torn.
+// TestTailBufferSurvivesKill checks that records accepted by Keep are recovered after a kill, including across
+// Begin, snapshots, segment rotation and torn appends.
 func TestTailBufferSurvivesKill(t *testing.T) {
 	seeds(t, max(*rounds/10, 1), func(t *testing.T, rng *rand.Rand) {
 		k := newTailFixture(t, Options{SegmentSize: 2000})
@@ -191,7 +188,7 @@ func TestTailBufferSurvivesKill(t *testing.T) {
 			} else if k.last() > k.written {
 				k.append()
 				name, b := lastSegment(t, k.files())
-				if had := len(files[name]); had > 0 { // it is still the same segment
+				if had := len(files[name]); had > 0 { // still the same segment
 					files[name] = b[:had+rng.IntN(len(b)-had+1)]
 					require.Equal(t, k.last(), k.replayFiles(files))
 				}
@@ -202,7 +199,7 @@ func TestTailBufferSurvivesKill(t *testing.T) {
 	})
 }
 
-// lastSegment is the last segment.
+// lastSegment returns the name and contents of the last segment in files.
 func lastSegment(t *testing.T, files map[string][]byte) (name string, b []byte) {
 	names := segments(slices.Collect(maps.Keys(files)))
 	require.NotEmpty(t, names)
@@ -210,14 +207,13 @@ func lastSegment(t *testing.T, files map[string][]byte) (name string, b []byte) 
 	return name, files[name]
 }
 
-// TestTailBufferAfterPowerCut: the disk has its pages as they were at any time, or
-// never were, and of the log what is durable and some of the rest. What is found is what
-// was done, without a gap, and no less than the log alone has.
+// TestTailBufferAfterPowerCut combines stale, zeroed and corrupt tail buffer pages with a partly synced log. Replay
+// must return a prefix of the records that is at least as long as without the tail buffer.
 func TestTailBufferAfterPowerCut(t *testing.T) {
 	more := 0
 	seeds(t, max(*rounds/10, 1), func(t *testing.T, rng *rand.Rand) {
 		k := newTailFixture(t, Options{SegmentSize: 3000})
-		var past [][]byte // of the margin
+		var past [][]byte // earlier contents of the tail buffer
 		for range 150 {
 			k.step(rng)
 			files := k.files()
@@ -239,8 +235,8 @@ func TestTailBufferAfterPowerCut(t *testing.T) {
 	require.Positive(t, more, "a margin is of use there, too, now and then")
 }
 
-// mixPages is a margin of which each page is from some time, or of zeros, or has a bit that is
-// wrong.
+// mixPages returns the last tail buffer in past, with random pages replaced by an older version, zeroed, or given a
+// flipped bit.
 func mixPages(rng *rand.Rand, past [][]byte) []byte {
 	const page = 512
 	b := bytes.Clone(past[len(past)-1])

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// threeSegments has the records 1 to 30, 10 in each.
+// threeSegments returns a log directory with records 1 to 30, ten per segment.
 func threeSegments(t testing.TB) *vfs.Mem {
 	t.Helper()
 	m := vfs.NewMem()
@@ -26,7 +26,7 @@ func threeSegments(t testing.TB) *vfs.Mem {
 	return m.Kill()
 }
 
-// quarantined are the contents of files that repair has set aside, by the names that they had.
+// quarantined returns the contents of the files that a repair has set aside, by original name.
 func quarantined(t testing.TB, d vfs.FS) map[string][]byte {
 	t.Helper()
 	found := map[string][]byte{}
@@ -40,8 +40,8 @@ func quarantined(t testing.TB, d vfs.FS) map[string][]byte {
 	return found
 }
 
-// TestRepair: with damage anywhere, a repaired log has what was before it, keeps all the
-// bytes, says what it dropped, and goes on.
+// TestRepair corrupts each byte in turn. The repaired log must contain the records before the corruption, preserve
+// the dropped bytes, report them, and accept new records.
 func TestRepair(t *testing.T) {
 	m := threeSegments(t)
 	names := logs(t, m)
@@ -51,7 +51,7 @@ func TestRepair(t *testing.T) {
 			flipped := bytes.Clone(content)
 			flipped[at] ^= 0x10
 			if at >= int(starts[9]) && i == 2 {
-				break // that is a torn tail
+				break // a torn tail, not corruption
 			}
 			d := m.Clone()
 			put(t, d, name, flipped)
@@ -75,8 +75,7 @@ func TestRepair(t *testing.T) {
 	}
 }
 
-// checkDropped holds a report to be about these files, the first of which is damaged at
-// an offset.
+// checkDropped checks that list reports the files in names, the first of which is corrupt at offset at.
 func checkDropped(t *testing.T, list []*persist.CorruptionError, names []string, at int64, content []byte) {
 	t.Helper()
 	require.Len(t, list, len(names))
@@ -93,7 +92,7 @@ func checkDropped(t *testing.T, list []*persist.CorruptionError, names []string,
 	}
 }
 
-// requireUsable uses a log that has records up to some position.
+// requireUsable checks that the log in d replays cleanly up to position last and accepts more records.
 func requireUsable(t *testing.T, d *vfs.Mem, last int64) {
 	t.Helper()
 	l := Open(d, Options{})
@@ -111,7 +110,7 @@ func requireUsable(t *testing.T, d *vfs.Mem, last int64) {
 	require.Equal(t, records(1, last+40), got)
 }
 
-// TestRepairOfAGap sets all aside that cannot be used.
+// TestRepairOfAGap checks that a repair sets aside all segments after a gap.
 func TestRepairOfAGap(t *testing.T) {
 	m := threeSegments(t)
 	require.NoError(t, m.Remove(logs(t, m)[0]))
@@ -128,7 +127,7 @@ func TestRepairOfAGap(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestRepairKeepsEarlierQuarantinedFiles when the same file is damaged twice.
+// TestRepairKeepsEarlierQuarantinedFiles corrupts and repairs the same segment repeatedly.
 func TestRepairKeepsEarlierQuarantinedFiles(t *testing.T) {
 	m := threeSegments(t)
 	name := logs(t, m)[0]
@@ -147,8 +146,8 @@ func TestRepairKeepsEarlierQuarantinedFiles(t *testing.T) {
 	require.Len(t, aside, 3, "%v", aside)
 }
 
-// TestPowerCutWhileRepairing: repair can be cut off at any call, and be done again; and
-// what it has dropped does not come back.
+// TestPowerCutWhileRepairing checks that a repair can be interrupted at any call and repeated, and that dropped
+// records do not reappear.
 func TestPowerCutWhileRepairing(t *testing.T) {
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		m := threeSegments(t)
@@ -173,7 +172,7 @@ func TestPowerCutWhileRepairing(t *testing.T) {
 		require.NoError(t, err)
 
 		failAt := 1 + rng.IntN(25)
-		d.Inject(vfs.FailAt(failAt, errDisk)) // perhaps a sync: then it stays uncertain for ever
+		d.Inject(vfs.FailAt(failAt, errDisk)) // if this hits a sync, durability stays unknown
 		l := Open(d, Options{Repair: true})
 		if _, err = l.Replay(t.Context(), "", 0, func(persist.Record) error { return nil }); err == nil {
 			err = l.Begin(history, last)

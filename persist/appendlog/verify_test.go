@@ -20,9 +20,9 @@ func TestVerify(t *testing.T) {
 	require.Len(t, reports, 3)
 	for i, r := range reports {
 		from := int64(i * 10)
-		durable := from + 10 // as the next one begins there
+		durable := from + 10 // the next segment begins there
 		if i == 2 {
-			durable-- // nothing says so of the last record
+			durable-- // no later record marks the last one as durable
 		}
 		require.Equal(t, Report{
 			Name: names[i], History: history, Position: from, Last: from + 10, Durable: durable, Records: 10, Bytes: int64(len(read(t, m, names[i]))),
@@ -37,7 +37,8 @@ func TestVerify(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-// TestVerifyMatchesReplay for every kind of trouble, and changes nothing.
+// TestVerifyMatchesReplay checks that Verify returns the same error as Replay for every kind of corruption, and
+// modifies no file.
 func TestVerifyMatchesReplay(t *testing.T) {
 	for _, c := range []struct {
 		what  string
@@ -93,7 +94,7 @@ func TestVerifyMatchesReplay(t *testing.T) {
 	}
 }
 
-// TestDump lists the records of a file on a real disk, with their places.
+// TestDump checks that Dump lists the records of a file on disk with their offsets.
 func TestDump(t *testing.T) {
 	dir := t.TempDir()
 	d, err := vfs.OS(dir)

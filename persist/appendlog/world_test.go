@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// simulation is a log that is used as a store uses one, and what is known about it. A snapshot
-// is a number here: it is durable when it is set.
+// A simulation drives a log as a store does and tracks the expected state. A snapshot is modeled as a position,
+// which is durable as soon as it is set.
 type simulation struct {
 	t        *testing.T
 	rng      *rand.Rand
@@ -21,19 +21,19 @@ type simulation struct {
 	disk     *vfs.Mem
 	faults   *vfs.Faults
 	log      *Log
-	truth    []persist.Record // what was done, from position 1 on, in memory too
-	written  int64            // up to where Append has returned
-	durable  int64            // up to where all is durable
+	truth    []persist.Record // all records from position 1, including failed appends
+	written  int64            // last position for which Append succeeded
+	durable  int64            // last durable position
 	snapshot int64
-	epoch    int // of openings: no two write the same
+	epoch    int // number of opens; makes the records of each unique
 	opened   bool
-	healthy  bool // since then
+	healthy  bool // no error since the last Begin
 	synced   bool // each Append is followed by Sync
-	calls    int  // to the file system, in all openings
+	calls    int  // file system calls, across all opens
 	onCall   func(n int, c vfs.Call) error
 }
 
-// errDisk is what goes wrong when a test wants it to.
+// errDisk is the error that tests inject.
 var errDisk = syscall.EIO
 
 func newSimulation(t *testing.T, rng *rand.Rand) *simulation {
@@ -43,7 +43,7 @@ func newSimulation(t *testing.T, rng *rand.Rand) *simulation {
 	return w
 }
 
-// use makes the world go on with a disk.
+// use switches the simulation to the disk m.
 func (w *simulation) use(m *vfs.Mem) {
 	w.disk, w.faults, w.opened = m, vfs.NewFaults(m), false
 	w.faults.Inject(func(c vfs.Call) error {
@@ -54,7 +54,7 @@ func (w *simulation) use(m *vfs.Mem) {
 	})
 }
 
-// copy is a world of its own with what a disk has.
+// copy returns an independent copy of the simulation that uses the disk m.
 func (w *simulation) copy(m *vfs.Mem) *simulation {
 	c := *w
 	c.truth, c.onCall = append([]persist.Record{}, w.truth...), nil
@@ -64,8 +64,7 @@ func (w *simulation) copy(m *vfs.Mem) *simulation {
 
 func (w *simulation) last() int64 { return int64(len(w.truth)) }
 
-// open opens the log. What it finds has to be what was done, no less than was durable,
-// and no more than was tried.
+// open opens the log and checks that it replays a prefix of the appended records that includes all durable records.
 func (w *simulation) open() {
 	w.epoch++
 	w.opened = false
@@ -86,7 +85,7 @@ func (w *simulation) open() {
 	w.durable, w.opened, w.healthy = w.last(), true, true
 }
 
-// requireInjected fails the test for an error that was not injected.
+// requireInjected fails the test unless err was injected.
 func (w *simulation) requireInjected(err error) {
 	w.t.Helper()
 	require.ErrorIs(w.t, err, errDisk)
@@ -100,7 +99,7 @@ func (w *simulation) checkReplay(got []persist.Record, found persist.Recovery, l
 	require.Equal(w.t, w.truth[w.snapshot:found.Position], got, "and is what was written")
 }
 
-// begin makes the log go on from where the store is.
+// begin calls Begin at the current position.
 func (w *simulation) begin() {
 	err := w.log.Begin(history, w.last())
 	if w.healthy = err == nil; !w.healthy {
@@ -110,7 +109,7 @@ func (w *simulation) begin() {
 	w.durable = w.last()
 }
 
-// step makes one call to the log, or a few.
+// step performs one random operation on the log.
 func (w *simulation) step() {
 	switch n := w.rng.IntN(20); {
 	case !w.opened:
@@ -178,7 +177,7 @@ func (w *simulation) sync() {
 	w.durable = w.last()
 }
 
-// syncWhileAppending syncs what was written while more is.
+// syncWhileAppending syncs the written records and appends more before the sync finishes.
 func (w *simulation) syncWhileAppending() {
 	upTo := w.last()
 	finish, err := w.log.StartSync()
@@ -199,10 +198,10 @@ func (w *simulation) syncWhileAppending() {
 	w.durable = max(w.durable, upTo)
 }
 
-// kill ends the process and starts another, which has to find all that was written.
+// kill simulates a killed process and a restart, which must recover all written records.
 func (w *simulation) kill() {
 	after := w.disk.Kill()
-	_ = w.log.Close() // it is a process that is not there any more
+	_ = w.log.Close() // the log belongs to the killed process
 	l := Open(after.Clone(), w.o)
 	var got []persist.Record
 	found, err := l.Replay(w.t.Context(), "", w.snapshot, collect(&got))
@@ -213,8 +212,8 @@ func (w *simulation) kill() {
 	w.open()
 }
 
-// checkPowerCut checks what a power cut leaves at this moment. With deep, the power is cut
-// again at each call of the recovery, and of what comes after it.
+// checkPowerCut checks recovery from a power cut at this moment. If deep is set, it also cuts the power at each
+// call during and after the recovery.
 func (w *simulation) checkPowerCut(deep bool) {
 	c := w.copy(w.disk.Clone().Crash(w.rng))
 	if deep {
@@ -237,7 +236,7 @@ func (w *simulation) checkPowerCut(deep bool) {
 	require.NoError(c.t, c.log.Close())
 }
 
-// changes reports whether a call changes what a power cut would leave.
+// changes reports whether op affects the state of the disk after a power cut.
 func changes(op vfs.Op) bool {
 	return op != vfs.OpReadAt && op != vfs.OpRead && op != vfs.OpOpen && op != vfs.OpSize && op != vfs.OpList && op != vfs.OpClose
 }

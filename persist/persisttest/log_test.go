@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// wrongLog is a log with one thing that is wrong.
+// wrongLog wraps a Log and overrides some of its methods with faulty versions.
 type wrongLog struct {
 	persist.Log
 	replay func(l persist.Log, ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error)
@@ -72,7 +72,7 @@ func (l wrongLog) Close() error {
 	return l.Log.Close()
 }
 
-// logFailures are the cases that a log does not pass.
+// logFailures returns the names of the conformance cases that the log fails.
 func logFailures(t *testing.T, open func() persist.Log) (failed []string) {
 	p := &logFixture{ctx: t.Context(), open: open}
 	for _, c := range logCases() {
@@ -84,7 +84,7 @@ func logFailures(t *testing.T, open func() persist.Log) (failed []string) {
 	return failed
 }
 
-// lossy is a log that keeps some of what is appended, or something else.
+// lossy returns a log whose Replay alters or drops records as change specifies.
 func lossy(change func(r persist.Record) (persist.Record, bool)) wrongLog {
 	return wrongLog{replay: func(l persist.Log, ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 		return l.Replay(ctx, history, after, func(r persist.Record) error {
@@ -96,7 +96,7 @@ func lossy(change func(r persist.Record) (persist.Record, bool)) wrongLog {
 	}}
 }
 
-// changed is a log whose reports are not right.
+// changed returns a log whose Replay results are altered by change.
 func changed(change func(history string, after int64, r *persist.Recovery, err error) error) wrongLog {
 	return wrongLog{replay: func(l persist.Log, ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 		found, err := l.Replay(ctx, history, after, apply)
@@ -104,7 +104,7 @@ func changed(change func(history string, after int64, r *persist.Recovery, err e
 	}}
 }
 
-// TestLogSuiteDetectsFaults every one of these faults, in the case that is about it.
+// TestLogSuiteDetectsFaults checks that each fault is first detected by the intended case.
 func TestLogSuiteDetectsFaults(t *testing.T) {
 	for _, c := range []struct {
 		fault string
@@ -195,7 +195,7 @@ func TestLogSuiteDetectsFaults(t *testing.T) {
 	}
 }
 
-// aliasingLog keeps the bytes that were lent to it.
+// aliasingLog wrongly retains the slices passed to Append.
 type aliasingLog struct {
 	persist.MemoryLog
 	lent map[int64][]byte
@@ -220,7 +220,7 @@ func TestLogSuiteDetectsRetainedBuffers(t *testing.T) {
 	require.Contains(t, logFailures(t, func() persist.Log { return k }), "what was appended is there")
 }
 
-// gapIgnoringLog has no gaps: it goes on where Begin says, and hands on what it has.
+// gapIgnoringLog wrongly suppresses ErrGap.
 type gapIgnoringLog struct{ persist.MemoryLog }
 
 func (f *gapIgnoringLog) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {

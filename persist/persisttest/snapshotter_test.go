@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// faults change one thing of what is right.
+// faults holds overrides that each break one Snapshotter operation.
 type faults struct {
 	create func(ctx context.Context, about persist.Snapshot) (context.Context, persist.Snapshot)
 	write  func(w persist.SnapshotWriter, c persist.Chunk) error
@@ -94,7 +94,7 @@ func (r wrongReader) Close() error {
 	return r.SnapshotReader.Close()
 }
 
-// failures are the cases that an implementation does not pass.
+// failures returns the names of the conformance cases that the Snapshotter fails.
 func failures(t *testing.T, open func() persist.Snapshotter) (failed []string) {
 	for _, c := range snapshotterCases() {
 		if err := c.check(snapshotFixture{t.Context(), open}); err != nil {
@@ -105,7 +105,7 @@ func failures(t *testing.T, open func() persist.Snapshotter) (failed []string) {
 	return failed
 }
 
-// chunkBuffer keeps what was lent to it.
+// chunkBuffer retains chunks and writes them only at commit.
 type chunkBuffer struct {
 	mu   sync.Mutex
 	kept []persist.Chunk
@@ -128,7 +128,7 @@ func (k *chunkBuffer) commit(w persist.SnapshotWriter, _ persist.Snapshot) error
 	return w.Commit()
 }
 
-// reverse is a writer that turns the order of chunks round.
+// reverse commits the buffered chunks in reverse order.
 func (k *chunkBuffer) reverse(w persist.SnapshotWriter, about persist.Snapshot) error {
 	slices.Reverse(k.kept)
 	return k.commit(w, about)
@@ -141,7 +141,7 @@ func (k *chunkBuffer) copying(w persist.SnapshotWriter, c persist.Chunk) error {
 
 var errAny = errors.New("any")
 
-// onCreate changes what a snapshot is said to be.
+// onCreate returns a fault that alters the snapshot's metadata.
 func onCreate(change func(*persist.Snapshot)) faults {
 	return faults{create: func(ctx context.Context, about persist.Snapshot) (context.Context, persist.Snapshot) {
 		change(&about)
@@ -149,7 +149,7 @@ func onCreate(change func(*persist.Snapshot)) faults {
 	}}
 }
 
-// onWrite changes a chunk.
+// onWrite returns a fault that alters each chunk written.
 func onWrite(change func(*persist.Chunk)) faults {
 	return faults{write: func(w persist.SnapshotWriter, c persist.Chunk) error {
 		change(&c)
@@ -157,7 +157,7 @@ func onWrite(change func(*persist.Chunk)) faults {
 	}}
 }
 
-// onCommit does not commit what it is said not to, and says it has.
+// onCommit returns a fault that makes Commit succeed without committing when really returns false.
 func onCommit(really func(persist.Snapshot) bool) faults {
 	return faults{commit: func(w persist.SnapshotWriter, about persist.Snapshot) error {
 		if !really(about) {
@@ -167,7 +167,7 @@ func onCommit(really func(persist.Snapshot) bool) faults {
 	}}
 }
 
-// onNext changes what a reading gives.
+// onNext returns a fault that alters the results of Next.
 func onNext(change func(*persist.Chunk, *error)) faults {
 	return faults{next: func(r persist.SnapshotReader) (persist.Chunk, error) {
 		c, err := r.Next()
@@ -176,7 +176,7 @@ func onNext(change func(*persist.Chunk, *error)) faults {
 	}}
 }
 
-// withoutContext never ends for its context's sake.
+// withoutContext returns faults that ignore context cancellation when writing and when reading.
 func withoutContext() (writing, reading faults) {
 	writing.create = func(ctx context.Context, about persist.Snapshot) (context.Context, persist.Snapshot) {
 		return context.WithoutCancel(ctx), about
@@ -187,7 +187,7 @@ func withoutContext() (writing, reading faults) {
 	return writing, reading
 }
 
-// anotherError is what a place returns that has no snapshot.
+// anotherError calls s.Open and replaces ErrNoSnapshot with a different error.
 func anotherError(s persist.Snapshotter, ctx context.Context) (persist.SnapshotReader, error) {
 	r, err := s.Open(ctx)
 	if errors.Is(err, persist.ErrNoSnapshot) {
@@ -196,7 +196,7 @@ func anotherError(s persist.Snapshotter, ctx context.Context) (persist.SnapshotR
 	return r, err
 }
 
-// TestSnapshotterSuiteDetectsFaults gives the suite implementations that break one promise each.
+// TestSnapshotterSuiteDetectsFaults runs the suite on implementations that each break one part of the contract.
 func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
 	var keeps, turns chunkBuffer
 	var most int64
@@ -204,7 +204,7 @@ func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
 	deafWriting, deafReading := withoutContext()
 	for name, c := range map[string]struct {
 		faults faults
-		found  []string // by these, and others maybe
+		found  []string // cases that must fail; others may fail too
 	}{
 		"none":               {},
 		"keeps what is lent": {faults{write: keeps.write, commit: keeps.commit}, []string{"what was committed is there"}},
@@ -249,13 +249,13 @@ func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
 	}
 }
 
-// TestSnapshotterSuiteDetectsLostSnapshot loses the snapshot when the process ends.
+// TestSnapshotterSuiteDetectsLostSnapshot uses a backend that loses its snapshot when it is reopened.
 func TestSnapshotterSuiteDetectsLostSnapshot(t *testing.T) {
 	failed := failures(t, func() persist.Snapshotter { return &persist.MemorySnapshots{} })
 	require.Contains(t, failed, "what was committed is there")
 }
 
-// visible shows a snapshot that is being written.
+// visible wrongly exposes a snapshot before Commit.
 type visible struct{ persist.MemorySnapshots }
 
 type visibleWriter struct{ persist.SnapshotWriter }

@@ -15,11 +15,10 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// sizes are around the thresholds at which Redis keeps collections in another way.
+// sizes lists collection sizes around the thresholds at which Redis changes encoding.
 var sizes = []int{1, 2, 127, 128, 129, 511, 512, 513, 5000}
 
-// fill gives a server keys of all types, around all thresholds, with deadlines and in
-// several databases.
+// fill creates keys of all types in several databases, with TTLs and at sizes around all encoding thresholds.
 func fill(t testing.TB, c *oracle.Client) {
 	later := fmt.Sprint(int64(4_000_000_000_123))
 	for _, s := range []string{"", "a", "0", "-1", "127", "128", "-32768", "32768", "2147483647", "-2147483648", "2147483648", "-0", "01",
@@ -77,8 +76,8 @@ func fill(t testing.TB, c *oracle.Client) {
 	do(t, c, "SELECT", "0")
 }
 
-// TestSaveLoadsInRedis saves a store as dump.rdb, which redis-check-rdb finds good, and which
-// redis-server shows as the store did.
+// TestSaveLoadsInRedis checks that a saved dump.rdb passes redis-check-rdb and that redis-server loads the same
+// contents from it.
 func TestSaveLoadsInRedis(t *testing.T) {
 	check := oracle.Program(t, "redis-check-rdb")
 	for name, o := range map[string]rdb.Options{"plain": {}, "compressed": {Compress: true}, "version 10": {Version: 10}} {
@@ -111,7 +110,7 @@ func digest(t testing.TB, s *store.Store) string {
 	return d
 }
 
-// TestLoadFromRedis opens what redis-server has saved, packed and not.
+// TestLoadFromRedis checks that a store loads files saved by redis-server with various encodings and options.
 func TestLoadFromRedis(t *testing.T) {
 	for name, args := range map[string][]string{
 		"as it is":         {},
@@ -145,7 +144,8 @@ func TestLoadFromRedis(t *testing.T) {
 	}
 }
 
-// TestFieldDeadlines: a hash whose fields have deadlines is written in version 12, or not.
+// TestFieldDeadlines checks that a hash with field TTLs is written as RDB version 12, and that saving it as an
+// older version fails.
 func TestFieldDeadlines(t *testing.T) {
 	for _, n := range []int{1, 600, 9000} {
 		dir := t.TempDir()

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// allocatedBy is how many bytes a function has taken in all.
+// allocatedBy returns the total number of bytes allocated while fn runs.
 func allocatedBy(fn func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -23,7 +23,7 @@ func allocatedBy(fn func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// TestDeclaredLengthsDoNotAllocate: a short file that claims to be long takes little memory.
+// TestDeclaredLengthsDoNotAllocate checks that a short file with huge length fields uses little memory.
 func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	long := binary.BigEndian.AppendUint64([]byte{0x81}, 500<<20)
 	for name, body := range map[string]string{
@@ -51,7 +51,7 @@ func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	}
 }
 
-// TestBigCollectionsAreStreamed: what is gathered of one is no more than some chunks.
+// TestBigCollectionsAreStreamed checks that the reader buffers only a few chunks of a large collection.
 func TestBigCollectionsAreStreamed(t *testing.T) {
 	const elements = 200_000
 	var out bytes.Buffer
@@ -83,7 +83,7 @@ func TestBigCollectionsAreStreamed(t *testing.T) {
 	require.Len(t, r.in.buf, inputSize)
 }
 
-// TestCRC: the one that Redis's own test has, and pieces.
+// TestCRC checks Redis's test vector, incremental updates and crcCombine.
 func TestCRC(t *testing.T) {
 	require.Equal(t, uint64(0xe9c6d914c4b8d9ca), crcUpdate(0, []byte("123456789")))
 	b := make([]byte, 1000)
@@ -107,7 +107,7 @@ func TestLZF(t *testing.T) {
 		require.Equal(t, packed, again)
 		require.Equal(t, len(s) > 20, shorter)
 		if !shorter {
-			continue // it may have been given up
+			continue // compression may have stopped early
 		}
 		out, ok := lzfDecompress(nil, packed, len(s))
 		require.True(t, ok)
@@ -117,8 +117,8 @@ func TestLZF(t *testing.T) {
 	}
 }
 
-// TestNextIntoReusesBuffer: who leaves the memory of chunks to the Reader has it
-// take new memory for the first ones only.
+// TestNextIntoReusesBuffer checks that a caller that passes its buffers back causes allocations only for the first
+// chunks.
 func TestNextIntoReusesBuffer(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, persist.Snapshot{Keys: 10_000, Parts: 1}, Options{})

@@ -9,7 +9,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestPayloadExchangeWithRedis of all types, around all thresholds.
+// TestPayloadExchangeWithRedis checks DUMP and RESTORE in both directions, for all types at sizes around the
+// encoding thresholds.
 func TestPayloadExchangeWithRedis(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -31,11 +32,11 @@ func exchange(t *testing.T, ours, redis *oracle.Client) {
 			do(t, c.to, "SELECT", db)
 			for _, k := range do(t, c.from, "KEYS", "*").Kids {
 				at := do(t, c.from, "PEXPIRETIME", k.Text)
-				if at.Text == "-1" || at.Kind == '-' { // there is none, or Redis 6 cannot tell
+				if at.Text == "-1" || at.Kind == '-' { // no TTL, or Redis 6, which lacks PEXPIRETIME
 					at.Text = "0"
 				}
 				if old && c.from == ours && do(t, ours, "TYPE", k.Text).Text == "stream" {
-					do(t, ours, "DEL", k.Text) // the payload is for Redis 7.0 and later
+					do(t, ours, "DEL", k.Text) // the payload requires Redis 7.0 or later
 					continue
 				}
 				payload := do(t, c.from, "DUMP", k.Text).Text
@@ -51,7 +52,7 @@ func exchange(t *testing.T, ours, redis *oracle.Client) {
 	}
 }
 
-// TestPayloadPreservesFieldTTLs: redis-server 7.0.15 does not know them.
+// TestPayloadPreservesFieldTTLs uses no oracle, because redis-server 7.0.15 has no field TTLs.
 func TestPayloadPreservesFieldTTLs(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()

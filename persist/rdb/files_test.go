@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/persist/rdb"
 )
 
-// read reads all of a file.
+// read reads the file b to the end and returns the report.
 func read(b []byte, o rdb.Options) (rdb.Report, error) {
 	r, err := rdb.NewReader(bytes.NewReader(b), o)
 	if err != nil {
@@ -31,15 +31,15 @@ func read(b []byte, o rdb.Options) (rdb.Report, error) {
 	return r.Report(), err
 }
 
-// refused are the files that redis-server 7.0.15 refuses, or that have what this library
-// does not.
+// refused lists the files that redis-server 7.0.15 rejects or that contain unsupported data, with the expected
+// error.
 var refused = map[string]error{
 	"redis-corrupt_ziplist":    persist.ErrCorrupt,
 	"redis_40_with_module":     rdb.ErrUnsupported,
 	"redis_60_with_module_aux": rdb.ErrUnsupported,
 }
 
-// newer are the files that redis-server 7.0.15 is too old for, and what is in them.
+// newer lists the files that are too new for redis-server 7.0.15, with their expected contents.
 var newer = map[string]string{
 	"expiration":                `0 "noexpire" string at -1: "1"`,
 	"set_listpack":              `0 "s" set at -1: "a" "b" "c" "d"`,
@@ -47,8 +47,7 @@ var newer = map[string]string{
 	"hash_as_listpack_with_hfe": `0 "listpack-hfe" hash at -1: "F1"="V1" "F2"="V2" "F3"="V3"`,
 }
 
-// TestRealFiles holds what a store has that is opened with a real server's file to what
-// redis-server shows.
+// TestRealFiles checks that a store and redis-server load the same contents from files written by real servers.
 func TestRealFiles(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(realFiles(t), "*.rdb"))
 	require.NoError(t, err)
@@ -76,7 +75,7 @@ func TestRealFiles(t *testing.T) {
 	}
 }
 
-// TestFieldTTLsInRealFiles: redis-server 7.0.15 does not know them.
+// TestFieldTTLsInRealFiles uses fixed expectations, because redis-server 7.0.15 has no field TTLs.
 func TestFieldTTLsInRealFiles(t *testing.T) {
 	for name, want := range map[string][]string{
 		"hash_with_hfe":             {"hash-hfe", "2755482424661", "2755483429282", "2755484433842", "-1"},
@@ -95,7 +94,7 @@ func TestFieldTTLsInRealFiles(t *testing.T) {
 	}
 }
 
-// TestSkip passes over what this library does not have, and says what it was.
+// TestSkip checks that Options.Skip skips unsupported data and lists it in the report.
 func TestSkip(t *testing.T) {
 	dir := realFiles(t)
 	for name, want := range map[string]struct {
@@ -119,7 +118,7 @@ func TestSkip(t *testing.T) {
 	}
 }
 
-// TestEmptyAndExpired counts what is not there in the end.
+// TestEmptyAndExpired checks that the report counts the keys dropped as empty or expired.
 func TestEmptyAndExpired(t *testing.T) {
 	dir := realFiles(t)
 	b, err := os.ReadFile(filepath.Join(dir, "redis-corrupt_empty_keys.rdb"))
@@ -140,7 +139,7 @@ func TestEmptyAndExpired(t *testing.T) {
 	require.EqualValues(t, 2, report.Keys, "it is there in that millisecond still")
 }
 
-// TestEveryFlippedBitIsFound: of files of version 5 and later with a checksum.
+// TestEveryFlippedBitIsFound checks bit flips and truncations of files with a checksum (version 5 and later).
 func TestEveryFlippedBitIsFound(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(realFiles(t), "*.rdb"))
 	require.NoError(t, err)

@@ -16,11 +16,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// pair is a key a with the value b, up to the checksum.
+// pair is the body of a file with the key "a" and the value "b", without the checksum.
 const pair = "\xfe\x00\x00\x01a\x01b\xff"
 
-// TestOpenAcceptsRealWorldVariants opens a store with files of other servers and services, and
-// with what people keep of them.
+// TestOpenAcceptsRealWorldVariants checks files from other servers and services, and copies with padding or a
+// replication EOF marker.
 func TestOpenAcceptsRealWorldVariants(t *testing.T) {
 	zeros := strings.Repeat("\x00", 8)
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
@@ -45,7 +45,7 @@ func TestOpenAcceptsRealWorldVariants(t *testing.T) {
 	}
 }
 
-// TestOpenDiagnosesNonRDBFile names what people take for a dump, so that they know what to do.
+// TestOpenDiagnosesNonRDBFile checks that the error identifies files that are commonly mistaken for an RDB file.
 func TestOpenDiagnosesNonRDBFile(t *testing.T) {
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
 	for name, c := range map[string]struct{ file, says string }{
@@ -72,8 +72,8 @@ func TestOpenDiagnosesNonRDBFile(t *testing.T) {
 	}
 }
 
-// TestRedisAcceptsTrailingZeros: redis-server loads a dump with zeros behind it, and does not start
-// with one that is empty, so that nobody goes on without the data.
+// TestRedisAcceptsTrailingZeros checks that Redis, like this package, loads a dump followed by zeros and rejects an
+// empty file rather than start without data.
 func TestRedisAcceptsTrailingZeros(t *testing.T) {
 	dir := t.TempDir()
 	file := append([]byte("REDIS0010"+pair), make([]byte, 512)...)

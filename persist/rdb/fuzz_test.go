@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// payloads are values of all types that redis-server 7.0.15 has dumped, without their
-// foot, and some that older and newer ones make.
+// payloads holds DUMP payloads without their footer: all types from redis-server 7.0.15, and some encodings of
+// older and newer versions.
 var payloads = []string{
 	"\x00\x05hello", "\x00\xc190", "\x00\xc3\t@d\x01aa\xe0W\x00\x01aa",
 	"\x12\x01\x02\x10\x10\x00\x00\x00\x03\x00\x81a\x02\x82bb\x03\x03\x01\xff",
@@ -33,14 +33,13 @@ var payloads = []string{
 	"\x15\x01\x10" + entryID + "\x1d" + entryBlock + "\x01\x05\x01\x05\x01\x00\x00\x01\x01\x01g\x05\x01\x01\x01" + entryID + "12345678\x02\x01\x01c1234567812345678\x01" + entryID,
 }
 
-// valkeyPayloads are those of a hash whose fields have deadlines, and of one that has none.
+// valkeyPayloads holds Valkey's payloads for a hash with field TTLs and a hash without.
 var valkeyPayloads = []string{
 	"\x16\x02\x01f\x01v\x10\x27\x00\x00\x00\x00\x00\x00\x01g\xc1\x90\x01\xff\xff\xff\xff\xff\xff\xff\xff",
 	"\x10\x12\x12\x00\x00\x00\x04\x00\x81f\x02\x81v\x02\x81g\x02\a\x01\xff",
 }
 
-// FuzzPayload reads any bytes as a value. What it takes comes out the same when it is laid
-// out and read again.
+// FuzzPayload decodes arbitrary bytes as a payload and checks that accepted values survive a round trip.
 func FuzzPayload(f *testing.F) {
 	for _, p := range payloads {
 		f.Add([]byte(p), false)
@@ -72,8 +71,8 @@ func FuzzPayload(f *testing.F) {
 	})
 }
 
-// FuzzReader reads any bytes as a file, whose checksum is made right. What it takes makes
-// the same keys when it is written and read again.
+// FuzzReader reads arbitrary bytes, followed by a valid checksum, as a file and checks that accepted files survive
+// a round trip.
 func FuzzReader(f *testing.F) {
 	all := []byte("REDIS0012\xfa\x09redis-ver\x057.4.0\xfe\x00\xfb\x10\x00")
 	for i, p := range payloads {
@@ -109,7 +108,7 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// readAll reads a file. The report is empty where it cannot be read.
+// readAll returns the chunks of the file b. The report is empty on error.
 func readAll(b []byte, o Options) (chunks []persist.Chunk, report Report, err error) {
 	r, err := NewReader(bytes.NewReader(b), o)
 	if err != nil {
@@ -127,8 +126,8 @@ func readAll(b []byte, o Options) (chunks []persist.Chunk, report Report, err er
 	}
 }
 
-// keysFromChunks are the keys that chunks make, with their elements in order. A key that is there
-// twice has both.
+// keysFromChunks maps each key in chunks to its concatenated elements. A duplicate key gets the elements of both
+// occurrences.
 func keysFromChunks(t *testing.T, chunks []persist.Chunk) map[string][]byte {
 	keys := map[string][]byte{}
 	for _, c := range chunks {

@@ -16,9 +16,8 @@ import (
 
 func eight(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }
 
-// written are values of every kind, with their elements in the parts that effects have. They
-// stand so in a payload, and in a file too, but where it says otherwise: there they come in
-// two chunks.
+// written lists values of every kind, with elements as effects represent them, and their encoding in a payload. The
+// file field is set if the encoding in a file, where the value is written in two chunks, is different.
 var written = []struct {
 	kind, form int64
 	elements   []string
@@ -35,7 +34,7 @@ var written = []struct {
 	{effect.Hash, 0, []string{"f", "v", "", "g", "7", ""}, "\x04\x02\x01f\x01v\x01g\xc0\x07", ""},
 	{effect.Hash, 1, []string{"f", "v", eight(5000), "g", "7", "", "h", "", eight(5070)},
 		"\x18\x88\x13\x00\x00\x00\x00\x00\x00\x03\x01\x01f\x01v\x00\x01g\xc0\x07@G\x01h\x00",
-		"\x18\x00\x00\x00\x00\x00\x00\x00\x00\x03S\x89\x01f\x01v\x00\x01g\xc0\x07S\xcf\x01h\x00"}, // the least deadline is not known yet
+		"\x18\x00\x00\x00\x00\x00\x00\x00\x00\x03S\x89\x01f\x01v\x00\x01g\xc0\x07S\xcf\x01h\x00"}, // the minimum expiration time is not known yet
 	{effect.Stream, 2, []string{"b" + entryID + entryBlock, "s" + entryID + "\x00\x00\x01\x01\x05\x01\x00"},
 		"\x13\x01\x10" + entryID + "\x1d" + entryBlock + "\x01\x05\x01\x05\x01\x00\x00\x01\x00", ""},
 	{effect.Stream, 3, []string{"b" + entryID + entryBlock, "s" + entryID + "\x00\x00\x01\x01\x05\x01\x01", "g" + entryID + "\x02\x01\x01g", "c\xe8\x07\x85\x07c", "p" + entryID + "\x84\x07\x02\x00"},
@@ -43,7 +42,7 @@ var written = []struct {
 			"\x01\x01c\xe8\x03\x00\x00\x00\x00\x00\x00\x84\x03\x00\x00\x00\x00\x00\x00\x01" + entryID, ""},
 }
 
-// The ID 5-1, and a block of a stream with that entry alone, {f: v}.
+// The ID 5-1, and a stream block that contains only that entry, {f: v}.
 const (
 	entryID    = "\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x01"
 	entryBlock = "\x1d\x00\x00\x00\n\x00\x01\x01\x00\x01\x01\x01\x81f\x02\x00\x01\x02\x01\x00\x01\x00\x01\x81v\x02\x04\x01\xff"
@@ -56,7 +55,7 @@ func blobs(elements ...string) (all [][]byte) {
 	return all
 }
 
-// TestGoldenValueEncodings: what is written is what was written ever since, byte for byte.
+// TestGoldenValueEncodings checks that the encoding of every kind of value stays the same, byte for byte.
 func TestGoldenValueEncodings(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, persist.Snapshot{Keys: 100, Parts: 1, Timed: 1}, Options{Compress: true})
@@ -96,7 +95,7 @@ func TestGoldenValueEncodings(t *testing.T) {
 	requireWritten("\x01\x02\x01a\x01b")
 }
 
-// TestAppendPayloadRejectsInvalidValue: of a type that files do not have, or without an element.
+// TestAppendPayloadRejectsInvalidValue covers unknown kinds and values with missing elements.
 func TestAppendPayloadRejectsInvalidValue(t *testing.T) {
 	for _, v := range []Value{{}, {Kind: 7, Elements: blobs("a")}, {Kind: -1, Elements: blobs("a")}, {Kind: effect.List}, {Kind: effect.ZSet, Elements: blobs("a")}} {
 		b, err := AppendPayload([]byte("before"), v)

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// readWith reads a file as if strings had so many bytes at most.
+// readWith reads the file b with the maximum string length lowered to the given number of bytes.
 func readWith(t *testing.T, b string, most uint64, o Options) (Report, error) {
 	r, err := NewReader(strings.NewReader(b), o)
 	require.NoError(t, err)
@@ -28,8 +28,8 @@ func readWith(t *testing.T, b string, most uint64, o Options) (Report, error) {
 	return r.Report(), err
 }
 
-// TestLongStrings: what is longer than a store takes is refused, wherever it stands, and is
-// not called damaged. A key that is left out does not matter.
+// TestLongStrings checks that a string over the limit is rejected with ErrTooLong, not ErrCorrupt, wherever it
+// occurs, unless its key is filtered out.
 func TestLongStrings(t *testing.T) {
 	long := "\x14" + strings.Repeat("x", 20)
 	for name, body := range map[string]string{
@@ -55,7 +55,8 @@ func TestLongStrings(t *testing.T) {
 	require.EqualValues(t, 1, report.Left)
 }
 
-// TestOversizedLengthInShortFile: the file may be cut, or the length damaged.
+// TestOversizedLengthInShortFile checks that the error is both ErrTooLong and ErrCorrupt, since the file may be
+// truncated or the length corrupt.
 func TestOversizedLengthInShortFile(t *testing.T) {
 	for _, n := range []uint64{effect.MaxString + 1, 1 << 62} {
 		body := "\x00\x03key\x81" + string(binary.BigEndian.AppendUint64(nil, n)) + "few"
@@ -68,7 +69,8 @@ func TestOversizedLengthInShortFile(t *testing.T) {
 	}
 }
 
-// TestOwnFilesUseLegacyStringLimit: a store of a version before the limit may have had some.
+// TestOwnFilesUseLegacyStringLimit checks that files written by Reside may contain longer strings, which versions
+// before the limit allowed.
 func TestOwnFilesUseLegacyStringLimit(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, persist.Snapshot{History: strings.Repeat("0", 32), Parts: 1}, Options{})

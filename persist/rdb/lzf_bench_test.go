@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// BenchmarkPack packs values of 64 bytes in which there is nothing to be packed.
+// BenchmarkPack measures LZF compression of incompressible 64-byte values.
 func BenchmarkPack(b *testing.B) {
 	random := rand.NewChaCha8([32]byte{})
 	values := make([]byte, 64<<10)

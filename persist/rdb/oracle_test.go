@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// realFiles are dump files that real servers wrote, in a folder beside the project, or
-// where the environment says.
+// realFiles returns the directory of RDB files written by real servers: $RESIDE_RDB_FILES, or shared/rdb next to
+// the repository. It skips the test if the directory does not exist.
 func realFiles(t testing.TB) string {
 	dir := os.Getenv("RESIDE_RDB_FILES")
 	if dir == "" {
@@ -27,7 +27,7 @@ func realFiles(t testing.TB) string {
 	return dir
 }
 
-// serve serves a store to clients.
+// serve starts a RESP server for s and returns its address.
 func serve(t testing.TB, s *store.Store) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -37,7 +37,7 @@ func serve(t testing.TB, s *store.Store) (addr string) {
 	return l.Addr().String()
 }
 
-// dial connects a client for the test.
+// dial returns a client for addr that is closed when the test ends.
 func dial(t testing.TB, addr string) *oracle.Client {
 	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
@@ -51,8 +51,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	return v
 }
 
-// openFile opens a store with a file as its snapshot, as it is opened where Redis has left
-// it.
+// openFile opens a store on a directory whose dump.rdb contains b.
 func openFile(t testing.TB, b []byte) (*store.Store, error) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, rdb.FileName), b, 0o600))

@@ -16,8 +16,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestExportToOtherServers exports a store to a file that servers of other versions load and show as
-// the store does, with the deadlines of fields for one that has them.
+// TestExportToOtherServers checks that other Redis and Valkey versions load an exported file with the same
+// contents, including hash field TTLs where the server supports them.
 func TestExportToOtherServers(t *testing.T) {
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
@@ -43,8 +43,7 @@ func TestExportToOtherServers(t *testing.T) {
 	}
 }
 
-// fillFields gives a server hashes whose fields have deadlines: small, large, and one
-// that has them on all of its fields.
+// fillFields creates small and large hashes with field TTLs, including hashes in which every field has a TTL.
 func fillFields(t testing.TB, c *oracle.Client) {
 	for _, n := range []int{1, 2, 100, 600} {
 		key := fmt.Sprint("timed", n)
@@ -57,7 +56,8 @@ func fillFields(t testing.TB, c *oracle.Client) {
 	}
 }
 
-// requireAlike compares what a store and another server show, as far as that can.
+// requireAlike compares the contents of a store and another server. Expiration times are compared only if the
+// server can report them.
 func requireAlike(t testing.TB, own, other *oracle.Client) {
 	t.Helper()
 	want, got := oracle.Contents(t, own), oracle.Contents(t, other)
@@ -76,7 +76,7 @@ func requireAlike(t testing.TB, own, other *oracle.Client) {
 	}
 }
 
-// TestLoadFromOtherServers opens what servers of other versions have saved.
+// TestLoadFromOtherServers checks that a store loads files saved by other Redis and Valkey versions.
 func TestLoadFromOtherServers(t *testing.T) {
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
@@ -105,7 +105,8 @@ func TestLoadFromOtherServers(t *testing.T) {
 	}
 }
 
-// TestPayloadExchangeWithOtherServers restores on each side what the other has dumped.
+// TestPayloadExchangeWithOtherServers checks that a store and another server can RESTORE each other's DUMP
+// payloads.
 func TestPayloadExchangeWithOtherServers(t *testing.T) {
 	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
@@ -115,7 +116,7 @@ func TestPayloadExchangeWithOtherServers(t *testing.T) {
 			exchange(t, own, other)
 			directions := map[string][]struct{ from, to *oracle.Client }{
 				"redis-8.0":  {{own, other}, {other, own}},
-				"valkey-9.1": {{other, own}}, // it takes no fields with deadlines from Redis either
+				"valkey-9.1": {{other, own}}, // Valkey does not accept Redis's field TTL payloads either
 			}
 			for _, c := range directions[name] {
 				do(t, c.from, "FLUSHALL")
@@ -130,8 +131,8 @@ func TestPayloadExchangeWithOtherServers(t *testing.T) {
 	}
 }
 
-// TestSkipUnsupportedFromOtherServers: what real servers have and a store does not, in the forms of each
-// version, is named, or passed over and listed, and what is around it is read.
+// TestSkipUnsupportedFromOtherServers checks that unsupported values in each server's files cause ErrUnsupported
+// or, with Skip, are listed in the report while the other keys are loaded.
 func TestSkipUnsupportedFromOtherServers(t *testing.T) {
 	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
@@ -173,8 +174,8 @@ func TestSkipUnsupportedFromOtherServers(t *testing.T) {
 	}
 }
 
-// TestFarFutureFieldTTLIsClamped: Valkey takes a deadline of a field in any year, as after
-// HEXPIREAT with milliseconds for seconds. The store has the latest that Redis loads.
+// TestFarFutureFieldTTLIsClamped checks that a field's expiration time is clamped to the maximum that Redis loads.
+// Valkey accepts any year, for example when HEXPIREAT is given milliseconds instead of seconds.
 func TestFarFutureFieldTTLIsClamped(t *testing.T) {
 	dir := t.TempDir()
 	valkey := dial(t, oracle.StartOther(t, "valkey-9.1", "--dir", dir))

@@ -27,9 +27,9 @@ var (
 	loads     = flag.String("loads", "", "the file that TestLoad loads, in a process that TestSpeed starts")
 )
 
-// TestSpeed tells how fast files are made and loaded, here and by redis-server, with LZF
-// and without, and how much memory a process has taken that loads one. Each loads faster
-// what it has saved itself, as that is in the order of its own tables:
+// TestSpeed compares this package with redis-server on the time to write and load a file, with and without LZF, and
+// on the peak memory of the loading process. Each side loads its own files faster, because their keys are in the
+// order of its hash tables. To run it:
 //
 //	go test ./persist/rdb -run TestSpeed -v -megabytes 1000
 func TestSpeed(t *testing.T) {
@@ -60,7 +60,7 @@ func speed(t *testing.T, s *store.Store, compress bool) {
 	own, peak := measureLoad(t, path)
 	lean, leanPeak := measureLoad(t, path, fmt.Sprintf("GOMEMLIMIT=%dMiB", peak*2/3), "GOGC=200")
 	theirs, saved, theirPeak := measureRedis(t, dir, compress)
-	ownOfTheirs, _ := measureLoad(t, path) // which is what redis-server has saved by now
+	ownOfTheirs, _ := measureLoad(t, path) // redis-server has overwritten the file by now
 	theirsOfTheirs, _, _ := measureRedis(t, dir, compress)
 	t.Logf("%d keys, %d MB, accounted %d MB", report.Keys, report.Bytes>>20, s.Stats().Memory>>20)
 	t.Logf("loads in %.2f s, redis-server in %.2f: %.2f times as fast; writes in %.2f s, redis-server in %.2f: %.2f times as fast",
@@ -69,8 +69,8 @@ func speed(t *testing.T, s *store.Store, compress bool) {
 	t.Logf("takes %d MB to load it, redis-server %d; with a GOMEMLIMIT of two thirds of that %d, in %.2f s", peak, theirPeak, leanPeak, lean)
 }
 
-// measureLoad is how long a process of its own loads a file, in seconds, and the most memory
-// that it has taken, in MB.
+// measureLoad loads the file at path in a child process. It returns the load time in seconds and the peak memory in
+// MB.
 func measureLoad(t *testing.T, path string, env ...string) (seconds float64, peak int) {
 	child := exec.Command(os.Args[0], "-test.run", "^TestLoad$", "-test.v", "-loads", path)
 	child.Env = append(os.Environ(), env...)
@@ -85,7 +85,7 @@ func measureLoad(t *testing.T, path string, env ...string) (seconds float64, pea
 	return seconds, peak
 }
 
-// TestLoad is a process of TestSpeed.
+// TestLoad is the child process of TestSpeed.
 func TestLoad(t *testing.T) {
 	if *loads == "" {
 		t.Skip("-loads says which file")
@@ -101,7 +101,7 @@ func TestLoad(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// peakRSS is the most memory that a process has taken of the system so far, in MB.
+// peakRSS returns the peak resident set size of process pid, in MB.
 func peakRSS(t *testing.T, pid int) int {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	require.NoError(t, err)
@@ -112,8 +112,8 @@ func peakRSS(t *testing.T, pid int) int {
 	return n >> 10
 }
 
-// measureRedis are how long redis-server loads the dump.rdb of a directory, and how long
-// it saves it, in seconds, and the most memory that it has taken after loading, in MB.
+// measureRedis returns the seconds that redis-server takes to load and to save the dump.rdb in dir, and its peak
+// memory after loading, in MB.
 func measureRedis(t *testing.T, dir string, compress bool) (loads, saves float64, peak int) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -145,7 +145,7 @@ func measureRedis(t *testing.T, dir string, compress bool) (loads, saves float64
 	return loads, time.Since(start).Seconds(), peak
 }
 
-// grow fills a store until a file of it would be so large.
+// grow fills s until its RDB file would have about the size given by -megabytes.
 func grow(t *testing.T, s *store.Store, values string) {
 	ctx := context.Background()
 	random, err := os.Open("/dev/urandom")

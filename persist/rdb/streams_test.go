@@ -15,8 +15,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// fillGroups gives a server streams with groups: of many blocks, with holes in them, empty ones, with
-// entries that are pending though they are gone. A server skips what its version does not know.
+// fillGroups creates streams with consumer groups, including streams with many blocks, with deleted entries, with
+// no entries, and with pending entries that were deleted. Errors from commands that the server's version lacks are
+// ignored.
 func fillGroups(t testing.TB, c *oracle.Client) {
 	add := func(key string, n int) {
 		for i := range n {
@@ -41,7 +42,7 @@ func fillGroups(t testing.TB, c *oracle.Client) {
 	do(t, c, "XCLAIM", "groups", "all", "carol", "0", "1001-0", "1001-1", "1002-0", "TIME", "1700000000123", "RETRYCOUNT", "17")
 	do(t, c, "XDEL", "groups", "1001-0", "1030-0")
 	do(t, c, "XGROUP", "CREATECONSUMER", "groups", "all", "idle")
-	read("groups", "none", "dave", "1") // there is nothing for it
+	read("groups", "none", "dave", "1") // returns no entries
 
 	add("trimmed", 500)
 	do(t, c, "XTRIM", "trimmed", "MAXLEN", "155")
@@ -63,7 +64,8 @@ func fillGroups(t testing.TB, c *oracle.Client) {
 	do(t, c, "PEXPIREAT", "set", "4000000000000")
 }
 
-// streamsOf is all that a server tells of its streams, word by word, but the pairs of these names.
+// streamsOf returns the XINFO STREAM FULL output for every key at addr, split into words, omitting the fields named
+// in but.
 func streamsOf(t testing.TB, addr string, but ...string) (all []string) {
 	c, err := oracle.Dial(addr, 3)
 	require.NoError(t, err)
@@ -75,7 +77,7 @@ func streamsOf(t testing.TB, addr string, but ...string) (all []string) {
 	return all
 }
 
-// without is a reply whose maps have not these names.
+// without returns v with the given names removed from all its maps.
 func without(v oracle.Value, names []string) oracle.Value {
 	var kids []oracle.Value
 	for i := 0; i < len(v.Kids); i++ {
@@ -89,7 +91,7 @@ func without(v oracle.Value, names []string) oracle.Value {
 	return v
 }
 
-// unknown are what servers before 7.2 do not tell of a stream.
+// unknown lists the XINFO STREAM fields that servers before 7.2 do not report.
 var unknown = map[string][]string{
 	"redis-6.0":    {"max-deleted-entry-id", "entries-added", "recorded-first-entry-id", "entries-read", "lag", "active-time"},
 	"redis-server": {"active-time"},
@@ -103,8 +105,8 @@ func startAny(t testing.TB, name string, args ...string) (addr string) {
 	return oracle.StartOther(t, name, args...)
 }
 
-// copyStreams dumps all streams of a server, and restores them in another one. It returns
-// those that this one refuses.
+// copyStreams copies all streams between two servers with DUMP and RESTORE. It returns the keys that the target
+// rejects.
 func copyStreams(t testing.TB, from, to string) (refused []string) {
 	a, b := dial(t, from), dial(t, to)
 	do(t, b, "FLUSHALL")
@@ -116,8 +118,8 @@ func copyStreams(t testing.TB, from, to string) (refused []string) {
 	return refused
 }
 
-// TestStreamsFromOtherServers: a store tells of a stream with groups, from a file or a payload, what the server
-// tells that wrote it, and of one from Redis 6.0 what 7.0 makes of it.
+// TestStreamsFromOtherServers checks that a stream loaded from a file or a DUMP payload has the same XINFO output
+// as on the server that wrote it. A stream from Redis 6.0 must be upgraded as Redis 7.0 upgrades it.
 func TestStreamsFromOtherServers(t *testing.T) {
 	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +136,7 @@ func TestStreamsFromOtherServers(t *testing.T) {
 			require.Len(t, do(t, c, "KEYS", "*").Kids, 6)
 			require.Equal(t, want, streamsOf(t, own, unknown[name]...))
 			if name == "redis-6.0" {
-				later := []string{"active-time", "recorded-first-entry-id"} // 7.0 has the greatest ID there if the stream is empty
+				later := []string{"active-time", "recorded-first-entry-id"} // 7.0 reports the maximum ID for an empty stream
 				require.Equal(t, streamsOf(t, oracle.StartRedis(t, "--dir", dir), later...), streamsOf(t, own, later...))
 			}
 			require.Empty(t, copyStreams(t, other, own))
@@ -143,8 +145,8 @@ func TestStreamsFromOtherServers(t *testing.T) {
 	}
 }
 
-// TestStreamsToOtherServers: each server tells of a store's streams what the store does. Before 7.2 they load
-// them if their version is asked for, and payloads of groups with consumers are not for them.
+// TestStreamsToOtherServers checks that every server reports the same XINFO output for exported streams as the
+// store. Servers before 7.2 need a file of their own RDB version, and reject payloads of groups with consumers.
 func TestStreamsToOtherServers(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -174,7 +176,7 @@ func TestStreamsToOtherServers(t *testing.T) {
 	}
 }
 
-// TestStreamsSurviveReopen: a store that lives in a dump.rdb has all of its streams again.
+// TestStreamsSurviveReopen checks that a store persisted in dump.rdb recovers all its streams.
 func TestStreamsSurviveReopen(t *testing.T) {
 	d, err := rdb.At(t.TempDir(), rdb.Options{})
 	require.NoError(t, err)

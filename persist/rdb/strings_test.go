@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// fillStrings gives a server what has commands of its own and is a string or a sorted set: HyperLogLogs,
-// sparse, dense, and one whose estimate is not kept, bitmaps, and places on the earth.
+// fillStrings creates the types that are stored as strings or sorted sets: HyperLogLogs (sparse, dense, and without
+// a cached cardinality), bitmaps and geospatial indexes.
 func fillStrings(t testing.TB, c *oracle.Client) {
 	for _, n := range []int{0, 1, 500, 30_000} {
 		words := []string{"PFADD", fmt.Sprint("hll", n)}
@@ -32,7 +32,7 @@ func fillStrings(t testing.TB, c *oracle.Client) {
 	do(t, c, "BITFIELD", "bits", "SET", "i37", "#9", "-123456789")
 }
 
-// requireStringsAlike asks two servers what there is in it.
+// requireStringsAlike checks that two servers reply identically to commands on the keys created by fillStrings.
 func requireStringsAlike(t testing.TB, a, b *oracle.Client) {
 	t.Helper()
 	for _, line := range []string{

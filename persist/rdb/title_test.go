@@ -30,8 +30,8 @@ func openedPosition(t *testing.T, d *Directory) int64 {
 	return r.About().Position
 }
 
-// TestFailedCommitKeepsPreviousFile: when Commit fails, at whichever call and whatever fails
-// behind it, the file from before is opened, in this process and by the next one.
+// TestFailedCommitKeepsPreviousFile checks that after Commit fails at any file system call, both this process and
+// the next open the previous file, even if the cleanup fails too.
 func TestFailedCommitKeepsPreviousFile(t *testing.T) {
 	for _, before := range []int64{0, 10} {
 		for _, fault := range []func(int, error) vfs.Fault{vfs.FailAt, vfs.FailFrom} {

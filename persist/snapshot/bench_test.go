@@ -20,8 +20,8 @@ import (
 
 const benchKeys = 1_000_000
 
-// chunksOf are the effects of a million strings with keys of 16 bytes, in chunks of
-// 64 KiB in 64 parts.
+// chunksOf returns the effects for a million strings with 16-byte keys, as 64 KiB chunks in 64 parts, and their
+// total size.
 func chunksOf(b *testing.B, value func(r *rand.ChaCha8) []byte) (all []persist.Chunk, bytes int64) {
 	b.Helper()
 	r := rand.NewChaCha8([32]byte{1})
@@ -50,9 +50,8 @@ func jsonValue(r *rand.ChaCha8) []byte {
 	return fmt.Appendf(nil, `{"id":%06d,"name":"user-%05d","mail":"u%05d@example.com"}`, n%1e6, n>>20%1e5, n>>40%1e5)
 }
 
-// BenchmarkSnapshot writes a million strings by two goroutines and reads them by one.
-// With to=disk it makes snapshots in a Directory, durable ones, and reads a file that was
-// just written.
+// BenchmarkSnapshot writes a million strings from two goroutines and reads them from one. With to=disk it writes
+// durable snapshots to a Directory, and reads a recently written file.
 func BenchmarkSnapshot(b *testing.B) {
 	for _, values := range []struct {
 		name string
@@ -117,7 +116,7 @@ func benchWrite(b *testing.B, to io.Writer, chunks []persist.Chunk, o snapshot.O
 	require.NoError(b, w.Close())
 }
 
-// benchChunks writes the chunks, as a store with two cores does.
+// benchChunks writes chunks from two goroutines, as a store with two cores does.
 func benchChunks(b *testing.B, write func(persist.Chunk) error, chunks []persist.Chunk) {
 	var both sync.WaitGroup
 	for half := range 2 {

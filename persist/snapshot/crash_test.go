@@ -14,29 +14,29 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// outcomes is how many power cuts are looked at for each moment.
+// outcomes is the number of random power cuts simulated at each point.
 const outcomes = 20
 
-// powerCuts checks the directory as it may be after the power was cut now, and when its
-// process was killed now.
+// powerCuts calls check on states that m could be in after a power cut, and on its state after the process is
+// killed.
 func powerCuts(t *testing.T, m *vfs.Mem, seed uint64, check func(*Directory)) {
 	t.Helper()
 	for i := range uint64(outcomes) {
-		t.Log("seed", seed, i) // shown when it fails
+		t.Log("seed", seed, i) // shown on failure
 		check(Dir(m.Clone().Crash(rand.New(rand.NewPCG(seed, i))), Options{}))
 	}
 	check(Dir(m.Clone().Kill(), Options{}))
 }
 
-// withOld is a directory with one snapshot, at position 10, that is durable.
+// withOld returns a file system with one durable snapshot at position 10, and a fault injector for it.
 func withOld(t *testing.T) (*vfs.Mem, *vfs.Faults) {
 	m := vfs.NewMem()
 	save(t, Dir(m, Options{}), 10)
 	return m, vfs.NewFaults(m)
 }
 
-// TestPowerCutDuringSave cuts the power at each call: the old snapshot or the
-// new one is there, and whole. What Commit has made is.
+// TestPowerCutDuringSave checks that a power cut at any call leaves the old or the new snapshot intact, and the new
+// snapshot once Commit has returned.
 func TestPowerCutDuringSave(t *testing.T) {
 	seed := testenv.Seed(t)
 	var calls int
@@ -61,9 +61,9 @@ func TestPowerCutDuringSave(t *testing.T) {
 	require.Greater(t, calls, 8)
 }
 
-// TestSaveWithFaultAtEveryCall lets each call fail, alone or with all that follow, and writes stop
-// halfway. A Commit that says so has made the new snapshot, and after any other the old
-// one is there; power cuts change nothing but that a new one may be back, and whole.
+// TestSaveWithFaultAtEveryCall fails each call once, permanently, or with a short write. Open must find the new
+// snapshot if Commit succeeded and the old snapshot otherwise. After a power cut, a failed snapshot may reappear,
+// but only intact.
 func TestSaveWithFaultAtEveryCall(t *testing.T) {
 	seed := testenv.Seed(t)
 	for name, fault := range map[string]func(n int) vfs.Fault{
@@ -97,7 +97,7 @@ func TestSaveWithFaultAtEveryCall(t *testing.T) {
 	}
 }
 
-// TestFullDiskKeepsOldSnapshot: the old snapshot stays, and nothing of the new one.
+// TestFullDiskKeepsOldSnapshot also checks that no part of the new snapshot remains.
 func TestFullDiskKeepsOldSnapshot(t *testing.T) {
 	m, _ := withOld(t)
 	had := names(t, m)
@@ -117,7 +117,8 @@ func TestFullDiskKeepsOldSnapshot(t *testing.T) {
 	save(t, d, 20)
 }
 
-// TestReadReturnsIOErrors lets each call of a reading fail: that is no damage, and no end.
+// TestReadReturnsIOErrors checks that a failure of any call during a read is returned as is, not as corruption or
+// EOF.
 func TestReadReturnsIOErrors(t *testing.T) {
 	_, faults := withOld(t)
 	for n := 1; ; n++ {
@@ -144,8 +145,7 @@ func read(t *testing.T, d *Directory) error {
 	return err
 }
 
-// TestRemoveErrorsDoNotBlockSave: leftovers and older snapshots stay until they
-// can be removed.
+// TestRemoveErrorsDoNotBlockSave checks that temporary files and older snapshots stay until they can be removed.
 func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 	m, faults := withOld(t)
 	put(t, m, fileName{5, 5, true}.String(), nil)
@@ -160,8 +160,8 @@ func TestRemoveErrorsDoNotBlockSave(t *testing.T) {
 	require.Equal(t, []string{fileName{3, 30, false}.String()}, names(t, m))
 }
 
-// TestFailedSnapshotIsHidden: it has its name, and cannot be removed, when Commit
-// fails. In this process nobody sees it, and later it is removed.
+// TestFailedSnapshotIsHidden covers a Commit that fails after the rename and cannot remove the file. The process
+// must ignore the file and remove it later.
 func TestFailedSnapshotIsHidden(t *testing.T) {
 	m, faults := withOld(t)
 	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir, vfs.OpRemove))
@@ -176,8 +176,8 @@ func TestFailedSnapshotIsHidden(t *testing.T) {
 	require.Equal(t, []string{fileName{3, 15, false}.String()}, names(t, m), "its number is not used again")
 }
 
-// TestFailedSnapshotNumberIsNotReused: a directory that could not be synced may
-// give back what was removed from it.
+// TestFailedSnapshotNumberIsNotReused guards against a removed file reappearing because the directory could not be
+// synced.
 func TestFailedSnapshotNumberIsNotReused(t *testing.T) {
 	m, faults := withOld(t)
 	faults.Inject(vfs.Fail(syscall.EIO, vfs.OpSyncDir))

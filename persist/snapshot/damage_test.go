@@ -30,7 +30,7 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 	verified(t, b)
 }
 
-// TestEveryTruncationIsFound cuts a small snapshot off at each byte.
+// TestEveryTruncationIsFound truncates a small snapshot at each byte.
 func TestEveryTruncationIsFound(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{})
@@ -40,7 +40,8 @@ func TestEveryTruncationIsFound(t *testing.T) {
 	}
 }
 
-// TestTrailingDataIsRejected but the zeros that fill the last page of some places.
+// TestTrailingDataIsRejected checks that only zeros, with which some backends pad the last page, may follow the
+// trailer.
 func TestTrailingDataIsRejected(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{})
@@ -53,7 +54,7 @@ func TestTrailingDataIsRejected(t *testing.T) {
 	require.Equal(t, chunks, got)
 }
 
-// frames are the pieces of a stream: prefix, header, chunks, trailer.
+// frames splits a snapshot into its prefix, header, chunks and trailer.
 func frames(t *testing.T, b []byte) (all [][]byte) {
 	t.Helper()
 	all = append(all, b[:prefixSize])
@@ -67,7 +68,7 @@ func frames(t *testing.T, b []byte) (all [][]byte) {
 	return all
 }
 
-// TestRearrangedFramesAreDetected leaves frames out, doubles them and changes their places.
+// TestRearrangedFramesAreDetected omits, duplicates and swaps frames.
 func TestRearrangedFramesAreDetected(t *testing.T) {
 	about, chunks := sample()
 	all := frames(t, written(t, about, chunks, Options{}))
@@ -115,13 +116,13 @@ func TestReaderDiagnosesOtherFormats(t *testing.T) {
 	}
 }
 
-// forged is a stream whose checksums are right, but that no writer writes.
+// forged builds a stream with valid checksums from an arbitrary header and frames.
 func forged(header []byte, frames ...[]byte) []byte {
 	b := append(prefix(version), frame(headOf(kindHeader, header), header)...)
 	return append(b, bytes.Join(frames, nil)...)
 }
 
-// chunkWithReservedByte is a chunk with something where nothing may be.
+// chunkWithReservedByte returns a chunk frame with a nonzero reserved byte.
 func chunkWithReservedByte(payload string) []byte {
 	h := headOf(kindChunk, []byte(payload))
 	h.keys = 1
@@ -136,7 +137,7 @@ func frame(h head, payload []byte) []byte {
 	return append(b[:], payload...)
 }
 
-// withTrailer is a stream with the trailer that it should have.
+// withTrailer appends the trailer t to b, with the correct stream checksum.
 func withTrailer(b []byte, t trailer) []byte {
 	sum := xxhash.New()
 	_, _ = sum.Write(b[:prefixSize])
@@ -148,7 +149,7 @@ func withTrailer(b []byte, t trailer) []byte {
 	return append(b, frame(headOf(kindTrailer, t.encode()), t.encode())...)
 }
 
-// TestInvalidFramesWithValidChecksums reads what has the right checksums, and is wrong.
+// TestInvalidFramesWithValidChecksums checks that each kind of malformed frame is reported as corruption.
 func TestInvalidFramesWithValidChecksums(t *testing.T) {
 	good, err := encodeHeader(persist.Snapshot{Parts: 1, Keys: 1}, "")
 	require.NoError(t, err)
@@ -157,7 +158,7 @@ func TestInvalidFramesWithValidChecksums(t *testing.T) {
 		require.NoError(t, err)
 		return b
 	}
-	// whole has a chunk of one key, and the trailer that fits.
+	// whole builds a stream with a one-key chunk and a matching trailer.
 	whole := func(header []byte, chunk []byte) []byte {
 		h, _ := parseHead((*[headSize]byte)(chunk))
 		return withTrailer(forged(header, chunk), trailer{chunks: 1, keys: 1, effects: int64(h.raw)})
@@ -224,7 +225,7 @@ func TestUnknownHeaderFieldsAreSkipped(t *testing.T) {
 	require.Equal(t, persist.Snapshot{Position: 7}, about)
 }
 
-// TestDeclaredChunkSizeDoesNotAllocate reads a chunk that says it has 2 GiB, and has 2 MiB.
+// TestDeclaredChunkSizeDoesNotAllocate reads a chunk that declares 2 GiB but contains 2 MiB.
 func TestDeclaredChunkSizeDoesNotAllocate(t *testing.T) {
 	good, err := encodeHeader(persist.Snapshot{Parts: 1}, "")
 	require.NoError(t, err)

@@ -30,7 +30,7 @@ func TestDirectoryOnDisk(t *testing.T) {
 	require.Error(t, err, "it is no directory")
 }
 
-// save makes a snapshot at a position, with the sample's content.
+// save saves the sample snapshot at position.
 func save(t testing.TB, d *Directory, position int64) {
 	t.Helper()
 	require.NoError(t, trySave(d, position))
@@ -52,8 +52,7 @@ func trySave(d *Directory, position int64) error {
 	return w.Commit()
 }
 
-// find reads the newest snapshot, which has the sample's content, and returns its
-// position.
+// find checks that the newest snapshot has the sample's content and returns its position.
 func find(t testing.TB, d *Directory) int64 {
 	t.Helper()
 	r, err := d.Open(context.Background())
@@ -211,7 +210,7 @@ func TestList(t *testing.T) {
 	require.Len(t, names(t, m), 4, "to look changes nothing")
 }
 
-// TestCorruptNewestSnapshotIsAnError: an older one is not taken for it.
+// TestCorruptNewestSnapshotIsAnError checks that Open does not fall back to an older snapshot.
 func TestCorruptNewestSnapshotIsAnError(t *testing.T) {
 	m := vfs.NewMem()
 	d := Dir(m, Options{Keep: 2})
@@ -244,7 +243,7 @@ func TestMismatchedFileNameIsCorruption(t *testing.T) {
 	requireCorruption(t, err)
 }
 
-// TestReaderSurvivesReplacement reads what has no name any more.
+// TestReaderSurvivesReplacement checks that an open snapshot stays readable after its file is removed.
 func TestReaderSurvivesReplacement(t *testing.T) {
 	for name, d := range map[string]*Directory{"memory": Dir(vfs.NewMem(), Options{}), "disk": onDisk(t, t.TempDir())} {
 		t.Run(name, func(t *testing.T) {
@@ -265,8 +264,7 @@ func onDisk(t testing.TB, dir string) *Directory {
 	return d
 }
 
-// TestLastCommittedSnapshotWins: the newest is the one that was committed last, whenever it
-// was begun.
+// TestLastCommittedSnapshotWins checks that commit order, not creation order, determines the newest snapshot.
 func TestLastCommittedSnapshotWins(t *testing.T) {
 	d := Dir(vfs.NewMem(), Options{})
 	first, err := d.Create(t.Context(), persist.Snapshot{Position: 10})

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// writeLarge begins a snapshot and writes more than what is synced in the background.
+// writeLarge creates a snapshot and writes enough data to trigger background syncs.
 func writeLarge(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
 	w, err := d.Create(t.Context(), persist.Snapshot{Parts: 1})
 	require.NoError(t, err)
@@ -25,7 +25,7 @@ func writeLarge(t *testing.T, d *Directory) (persist.SnapshotWriter, error) {
 	return w, nil
 }
 
-// failNthSync lets the n-th Sync of a file fail, and counts them.
+// failNthSync returns a fault that fails the nth file Sync with err, and a counter of Sync calls.
 func failNthSync(n int, err error) (vfs.Fault, *int) {
 	calls := new(int)
 	return func(c vfs.Call) error {
@@ -38,7 +38,7 @@ func failNthSync(n int, err error) (vfs.Fault, *int) {
 	}, calls
 }
 
-// TestBackgroundSyncErrorFailsSnapshot is not made good by one that comes later.
+// TestBackgroundSyncErrorFailsSnapshot checks that a later successful sync does not hide the error.
 func TestBackgroundSyncErrorFailsSnapshot(t *testing.T) {
 	for n := 1; ; n++ {
 		m, faults := withOld(t)
@@ -62,8 +62,8 @@ func TestBackgroundSyncErrorFailsSnapshot(t *testing.T) {
 	}
 }
 
-// TestWritesContinueDuringSync holds the first Sync until all is written. The end
-// waits for it, and knows when it fails.
+// TestWritesContinueDuringSync blocks the first Sync until all data is written. Commit and Abort must wait for it,
+// and Commit must return its error.
 func TestWritesContinueDuringSync(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(persist.SnapshotWriter) error

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// A snapshot is written to any stream, and checked.
+// This example writes a snapshot to an io.Writer, verifies it, and shows how corruption is reported.
 func Example() {
 	var backup bytes.Buffer // or a file, a connection, an object in a blob store
 	w, err := snapshot.NewWriter(&backup, persist.Snapshot{Position: 1700, Keys: 2, Parts: 1}, snapshot.Options{})

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// fixChecksums gives bytes the checksums that they should have, as far as they are frames, so
-// that what stands behind a checksum is reached.
+// fixChecksums returns a copy of b with correct frame checksums, so that the fuzzer reaches the code after checksum
+// verification.
 func fixChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) < prefixSize {
@@ -35,7 +35,7 @@ func fixChecksums(b []byte) []byte {
 	return b
 }
 
-// FuzzReader reads anything. What is a snapshot can be written again, and is the same.
+// FuzzReader reads arbitrary bytes and checks that valid snapshots survive a round trip.
 func FuzzReader(f *testing.F) {
 	about, chunks := sample()
 	for _, b := range [][]byte{
@@ -67,7 +67,7 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// TestFixChecksums holds FuzzReader to reach what is behind the checksums.
+// TestFixChecksums checks that FuzzReader's modified inputs pass checksum verification.
 func TestFixChecksums(t *testing.T) {
 	about, chunks := sample()
 	b := written(t, about, chunks, Options{Uncompressed: true})

@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFilesOfVersion1StayReadable reads files that were written when the format was
-// new. They are never written again.
+// TestFilesOfVersion1StayReadable reads golden files of format version 1, which must never be regenerated.
 func TestFilesOfVersion1StayReadable(t *testing.T) {
 	about, chunks := sample()
 	for _, name := range []string{"version1.rsnap", "version1-uncompressed.rsnap"} {
@@ -22,7 +21,7 @@ func TestFilesOfVersion1StayReadable(t *testing.T) {
 	}
 }
 
-// TestVersion1MatchesGoldenFile: another layout is another version.
+// TestVersion1MatchesGoldenFile checks that the layout does not change without a new version number.
 func TestVersion1MatchesGoldenFile(t *testing.T) {
 	about, chunks := sample()
 	b, err := os.ReadFile("testdata/version1-uncompressed.rsnap")

@@ -15,16 +15,16 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// simulation is a directory through saves, faults, kills and power cuts, and what may be found
-// in it.
+// A simulation runs a Directory through saves, faults, kills and power cuts, and tracks the snapshots that Open may
+// find.
 type simulation struct {
 	r         *rand.Rand
 	m         *vfs.Mem
 	faults    *vfs.Faults
 	d         *Directory
-	durable   int64   // the last one that is durable, 0 for none
-	uncertain []int64 // those since whose Commit has failed: they may be back
-	visible   int64   // what this process finds
+	durable   int64   // position of the last durable snapshot, or 0
+	uncertain []int64 // later snapshots whose Commit failed; they may reappear
+	visible   int64   // position that the current process must find
 }
 
 func newSimulation(seed uint64) *simulation {
@@ -33,13 +33,13 @@ func newSimulation(seed uint64) *simulation {
 	return l
 }
 
-// begin is a new process.
+// begin simulates the start of a new process on m.
 func (l *simulation) begin(m *vfs.Mem) {
 	l.m, l.faults = m, vfs.NewFaults(m)
 	l.d = Dir(l.faults, Options{Keep: 1 + l.r.IntN(2)})
 }
 
-// save makes a snapshot, often with a call that fails or all from one on.
+// save saves a snapshot at position, often with a single or a permanent injected fault.
 func (l *simulation) save(t *testing.T, position int64) {
 	switch l.r.IntN(3) {
 	case 0:
@@ -57,7 +57,7 @@ func (l *simulation) save(t *testing.T, position int64) {
 	require.Equal(t, l.visible, l.find(t), "in the process that has saved it")
 }
 
-// find is what is there, 0 for nothing.
+// find returns the position of the newest snapshot, or 0 if there is none.
 func (l *simulation) find(t *testing.T) int64 {
 	r, err := l.d.Open(t.Context())
 	if errors.Is(err, persist.ErrNoSnapshot) {
@@ -68,7 +68,7 @@ func (l *simulation) find(t *testing.T) int64 {
 	return find(t, l.d)
 }
 
-// restart ends the process, or the machine, and looks what is there.
+// restart simulates a kill or a power cut and checks the snapshot found afterward.
 func (l *simulation) restart(t *testing.T) {
 	crash := l.r.IntN(2) == 0
 	if crash {
@@ -79,18 +79,18 @@ func (l *simulation) restart(t *testing.T) {
 	l.visible = l.find(t)
 	require.True(t, l.visible == l.durable || slices.Contains(l.uncertain, l.visible), "found %d, saved %d, perhaps %v", l.visible, l.durable, l.uncertain)
 	if crash {
-		l.durable, l.uncertain = l.visible, nil // all that is there is durable
+		l.durable, l.uncertain = l.visible, nil // everything that survived is durable
 	}
 }
 
-// TestRandomSavesAndCrashes goes through many, in which positions only grow, as they do but for a
-// recovery to a point in time.
+// TestRandomSavesAndCrashes runs many simulations. Positions only increase, as they do except in point-in-time
+// recovery.
 func TestRandomSavesAndCrashes(t *testing.T) {
 	first := testenv.Seed(t)
 	for seed := first; seed < first+uint64(*lives); seed++ {
 		simulate(t, seed)
 	}
-	simulate(t, 7334100719048539047) // saves fail one after another, and one of them is back behind the next process's
+	simulate(t, 7334100719048539047) // consecutive saves fail, and one reappears after the next process's save
 }
 
 var lives = flag.Int("lives", 60, "that TestRandomSavesAndCrashes goes through")

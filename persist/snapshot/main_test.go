@@ -13,12 +13,12 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain fails the run if a test leaks a goroutine.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var errDisk = errors.New("the disk is broken")
 
-// sample is a small snapshot: a plain chunk, a packed one, an empty one.
+// sample returns a small snapshot with incompressible, compressible and empty chunks.
 func sample() (persist.Snapshot, []persist.Chunk) {
 	about := persist.Snapshot{
 		History:   "0123456789abcdef0123456789abcdef",
@@ -36,7 +36,7 @@ func sample() (persist.Snapshot, []persist.Chunk) {
 	}
 }
 
-// written is the stream of a snapshot.
+// written returns the encoded snapshot.
 func written(t testing.TB, about persist.Snapshot, chunks []persist.Chunk, o Options) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -50,7 +50,7 @@ func written(t testing.TB, about persist.Snapshot, chunks []persist.Chunk, o Opt
 	return b.Bytes()
 }
 
-// readAll reads a stream to its end or to an error, which is nil at the end.
+// readAll reads a snapshot up to the first error. It returns a nil error at EOF.
 func readAll(from io.Reader, o Options) (about persist.Snapshot, chunks []persist.Chunk, err error) {
 	r, err := NewReader(from, o)
 	if err != nil {
@@ -68,7 +68,7 @@ func readAll(from io.Reader, o Options) (about persist.Snapshot, chunks []persis
 	}
 }
 
-// asCorruption is the error as a *persist.CorruptionError, which it has to be.
+// asCorruption requires err to be a *persist.CorruptionError and returns it.
 func asCorruption(t testing.TB, err error, info ...any) *persist.CorruptionError {
 	t.Helper()
 	var d *persist.CorruptionError

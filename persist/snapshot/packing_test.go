@@ -10,14 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// noise is what cannot be compressed.
+// noise returns n incompressible bytes.
 func noise(n int) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(b)
 	return b
 }
 
-// tries counts how often a packer tries to compress the bytes in n calls.
+// tries calls p.pack n times and returns how often compression was attempted and how often it succeeded.
 func tries(p *packer, raw []byte, n int) (tried, succeeded int) {
 	for range n {
 		if p.pause.Load() <= 0 {
@@ -87,7 +87,7 @@ func TestUnpackChecksTheLength(t *testing.T) {
 	require.False(t, ok)
 }
 
-// TestUnpackIgnoresDeclaredSize: a block of a few bytes that says it has 1 GiB.
+// TestUnpackIgnoresDeclaredSize checks that a tiny block that declares 1 GiB causes no large allocation.
 func TestUnpackIgnoresDeclaredSize(t *testing.T) {
 	b := binary.AppendUvarint(nil, 1<<30)
 	b = append(b, noise(100)...)

@@ -60,8 +60,8 @@ func TestNextAfterCloseFails(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrClosed)
 }
 
-// numbered is a chunk of a part that says where it belongs. Some can be compressed, and
-// some are too big for the buffer.
+// numbered returns a random chunk whose first two bytes are part and i. Some chunks are compressible, and some
+// exceed the write buffer.
 func numbered(r *rand.Rand, part, i int) persist.Chunk {
 	size := r.IntN(4 << 10)
 	if r.IntN(50) == 0 {
@@ -77,8 +77,8 @@ func numbered(r *rand.Rand, part, i int) persist.Chunk {
 	return persist.Chunk{Part: part, Keys: i, Effects: b}
 }
 
-// TestConcurrentWritesKeepPartOrder holds each part to its order while all are written at once, from
-// buffers that are overwritten after the call.
+// TestConcurrentWritesKeepPartOrder writes all parts concurrently, from buffers that are overwritten after each
+// call.
 func TestConcurrentWritesKeepPartOrder(t *testing.T) {
 	const parts, each = 8, 100
 	seed := testenv.Seed(t)
@@ -192,7 +192,7 @@ func TestVerify(t *testing.T) {
 	requireCorruption(t, err)
 }
 
-// failing accepts some bytes.
+// failing is a writer that fails once it has accepted left bytes.
 type failing struct{ left int }
 
 func (f *failing) Write(b []byte) (int, error) {
@@ -212,7 +212,7 @@ func TestWriteErrorIsSticky(t *testing.T) {
 		}
 	}
 	require.ErrorIs(t, err, errDisk)
-	to.left = 1 << 30 // it has room again
+	to.left = 1 << 30 // the writer works again
 	require.ErrorIs(t, w.Write(persist.Chunk{}), errDisk)
 	require.ErrorIs(t, w.Close(), errDisk)
 }

@@ -13,25 +13,23 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// plain is a format: what the chunks have.
+// plain is a Stream that writes the effects of each chunk without framing.
 type plain struct {
 	to  io.Writer
 	end func()
 }
 
-// Write writes a chunk.
 func (p plain) Write(c persist.Chunk) error {
 	_, err := p.to.Write(c.Effects)
 	return err
 }
 
-// Close writes nothing.
 func (p plain) Close() error {
 	p.end()
 	return nil
 }
 
-// begin begins a file that will have a name.
+// begin creates a temporary file that Commit renames to name.
 func begin(t *testing.T, f *Files, name string, end func()) *File {
 	w, err := f.Create(t.Context(), Plan{
 		Name:    func([]string) string { return "new " + name },
@@ -44,7 +42,8 @@ func begin(t *testing.T, f *Files, name string, end func()) *File {
 
 func isNew(name string) bool { return strings.HasPrefix(name, "new ") }
 
-// TestSweepRemovesAbandonedFiles, but for another process.
+// TestSweepRemovesAbandonedFiles checks that files being written survive the sweeps of their own Files, but not
+// those of another process.
 func TestSweepRemovesAbandonedFiles(t *testing.T) {
 	m := vfs.NewMem()
 	f := NewFiles(m, isNew)
@@ -62,7 +61,7 @@ func TestSweepRemovesAbandonedFiles(t *testing.T) {
 	require.ElementsMatch(t, []string{"a", "b"}, names)
 }
 
-// TestLateSyncErrorFailsCommit, behind all that is written, fails the file too.
+// TestLateSyncErrorFailsCommit covers a background sync that fails after the last write.
 func TestLateSyncErrorFailsCommit(t *testing.T) {
 	m := vfs.NewMem()
 	faults, ended, first := vfs.NewFaults(m), make(chan struct{}), true
@@ -82,7 +81,7 @@ func TestLateSyncErrorFailsCommit(t *testing.T) {
 	require.Empty(t, names)
 }
 
-// TestCreateWithCanceledContext, not even to sweep.
+// TestCreateWithCanceledContext checks that Create fails before it touches the file system.
 func TestCreateWithCanceledContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -11,14 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// slow is a writer whose Writes wait until they are let go.
+// slow is a writer whose Write calls block until they are released through next.
 type slow struct {
 	bytes.Buffer
 	begun int
 	next  chan error
 }
 
-// Write waits.
 func (s *slow) Write(b []byte) (int, error) {
 	s.begun++
 	if err := <-s.next; err != nil {
@@ -27,12 +26,12 @@ func (s *slow) Write(b []byte) (int, error) {
 	return s.Buffer.Write(b)
 }
 
-// piece is one of a size, whose bytes say which.
+// piece returns a Piece whose body is size bytes of value n.
 func piece(part, n, size int) Piece {
 	return Piece{Body: bytes.Repeat([]byte{byte(n)}, size), Part: part, Count: func() {}}
 }
 
-// fill lets some goroutines put pieces until all of them wait, or have no more.
+// fill starts goroutines that call Put until it fails, and returns once all have blocked or exited.
 func fill(s *Sink, goroutines int) (all *sync.WaitGroup) {
 	all = new(sync.WaitGroup)
 	for part := range goroutines {
@@ -45,8 +44,8 @@ func fill(s *Sink, goroutines int) (all *sync.WaitGroup) {
 	return all
 }
 
-// TestSinkIsUnlockedDuringWrite: while one takes for ever, and all others wait for it, the
-// sink can be asked, and be ended; then no further Write begins.
+// TestSinkIsUnlockedDuringWrite checks that Err and Fail work while a Write is blocked, and that no further Write
+// starts after Fail.
 func TestSinkIsUnlockedDuringWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := &slow{next: make(chan error)}
@@ -74,7 +73,7 @@ func TestSinkIsUnlockedDuringWrite(t *testing.T) {
 	})
 }
 
-// TestFirstErrorIsSticky, for all who wait, too.
+// TestFirstErrorIsSticky checks that the first error also ends the calls that are blocked in Put.
 func TestFirstErrorIsSticky(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to, full := &slow{next: make(chan error)}, errors.New("full")
@@ -90,7 +89,7 @@ func TestFirstErrorIsSticky(t *testing.T) {
 
 type short struct{}
 
-// Write takes less than it should, and does not say so.
+// Write performs a short write without returning an error.
 func (short) Write(b []byte) (int, error) { return len(b) - 1, nil }
 
 func TestAShortWriteIsAnError(t *testing.T) {
@@ -101,10 +100,10 @@ func TestAShortWriteIsAnError(t *testing.T) {
 
 type panicking struct{}
 
-// Write panics.
 func (panicking) Write([]byte) (int, error) { panic("no") }
 
-// TestWriterPanicAbortsStream, and comes to whoever was writing.
+// TestWriterPanicAbortsStream checks that the panic reaches the goroutine that was writing and that later calls
+// fail.
 func TestWriterPanicAbortsStream(t *testing.T) {
 	s := NewSink(panicking{})
 	require.PanicsWithValue(t, "no", func() { _ = s.Put(piece(0, 1, bigSize)) })
@@ -112,8 +111,8 @@ func TestWriterPanicAbortsStream(t *testing.T) {
 	s.Stop(nil)
 }
 
-// TestPiecesOfAPartAreContiguous: while it says that more follows, others wait; and pieces of all
-// sizes stand in the order in which they were counted.
+// TestPiecesOfAPartAreContiguous checks that other parts wait after a piece with More set, and that pieces of all
+// sizes are written in the order of their Count calls.
 func TestPiecesOfAPartAreContiguous(t *testing.T) {
 	var out bytes.Buffer
 	s := NewSink(&out)
@@ -137,7 +136,7 @@ func TestPiecesOfAPartAreContiguous(t *testing.T) {
 	last := -1
 	for _, n := range bytes.Split(want, []byte{'>'})[1:] {
 		if len(n) == 0 {
-			continue // of which nothing can be told
+			continue // an empty piece cannot be identified
 		}
 		if last%4 == 3 || last < 0 {
 			require.Zero(t, n[0]%4, "a part begins in the middle")
