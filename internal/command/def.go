@@ -114,11 +114,11 @@ func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, 
 	return r
 }
 
-// awaitBlocked makes r a blocking command and returns r. When the op returns engine.ErrEmpty, the caller may block
+// withBlocking makes r a blocking command and returns r. When the op returns engine.ErrEmpty, the caller may block
 // as described by wait.
 //
 //go:noinline
-func awaitBlocked[A, R any](r *Def[A, R], wait func(*A) *Wait) *Def[A, R] {
+func withBlocking[A, R any](r *Def[A, R], wait func(*A) *Wait) *Def[A, R] {
 	r.wait = wait
 	r.untyped.wait = func(args anyArgs) *Wait { return wait(args.(*A)) }
 	return r
@@ -137,9 +137,9 @@ func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
 	return r
 }
 
-// accessCounts writes the integer reply n if ok is true. It returns the results for a fastFunc: a zero commit point and
+// replyInt writes the integer reply n if ok is true. It returns the results for a fastFunc: a zero commit point and
 // ok.
-func accessCounts(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
+func replyInt(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
 	if ok {
 		out.Int(n)
 	}

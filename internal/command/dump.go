@@ -40,7 +40,7 @@ func dump(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return dumpPayload(e)
+	return encodePayload(e)
 }
 
 // DumpWithTTL returns the DUMP payload of k and its TTL in milliseconds (0 for none), as RESTORE takes them. The
@@ -56,7 +56,7 @@ func DumpWithTTL(tx *engine.Tx, k engine.Key) (payload []byte, ttl int64, err er
 	return payload, ttl, err
 }
 
-func dumpPayload(e *engine.Entry) ([]byte, error) {
+func encodePayload(e *engine.Entry) ([]byte, error) {
 	v := rdb.Value{Kind: rdb.Kind(e.Kind())}
 	e.Each(func(parts ...[]byte) { v.Elements = append(v.Elements, parts...) })
 	return rdb.AppendPayload(nil, v)
@@ -64,7 +64,7 @@ func dumpPayload(e *engine.Entry) ([]byte, error) {
 
 // SerializedLen returns the size of e's value in an RDB file, in bytes. O(n).
 func SerializedLen(e *engine.Entry) (int, error) {
-	b, err := dumpPayload(e)
+	b, err := encodePayload(e)
 	const kind, version, checksum = 1, 2, 8
 	return len(b) - kind - version - checksum, err
 }

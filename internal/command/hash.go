@@ -112,7 +112,7 @@ func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 
 func hsetFast(ctx context.Context, e *engine.Engine, a *HSetArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := HSetFast(ctx, e, &a.Key, accessTime, a.Pairs...)
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 // FieldValueArgs are a key, a field and a value.
@@ -306,5 +306,5 @@ func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 
 func hdelFast(ctx context.Context, e *engine.Engine, a *FieldsArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := HDelFast(ctx, e, &a.Key, accessTime, a.Fields...)
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }

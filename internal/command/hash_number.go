@@ -76,7 +76,7 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 
 func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 // overflows reports whether n+by overflows int64.

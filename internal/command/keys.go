@@ -38,7 +38,7 @@ func delFast(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, out *
 	if was {
 		n = 1
 	}
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 func deleting(one func(*engine.Tx, engine.Key) (bool, error)) func(*engine.Tx, KeysArgs) (int64, error) {

@@ -82,7 +82,7 @@ func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 func pushFast(back bool) fastFunc[PushArgs] {
 	return func(ctx context.Context, e *engine.Engine, a *PushArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 		n, ok := PushFast(ctx, e, &a.Key, accessTime, back, a.Elements...)
-		return accessCounts(out, n, ok)
+		return replyInt(out, n, ok)
 	}
 }
 

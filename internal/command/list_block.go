@@ -38,7 +38,7 @@ var (
 
 func bpopDef(name, summary string, back bool) *Def[BPopArgs, Popped] {
 	op := func(tx *engine.Tx, a BPopArgs) (Popped, error) { return popFirst(tx, a.Keys, back, 1) }
-	return awaitBlocked(define(Info{Name: name, Group: "list", Since: "2.0.0", Flags: Write | Blocking,
+	return withBlocking(define(Info{Name: name, Group: "list", Since: "2.0.0", Flags: Write | Blocking,
 		Summary: summary}, (*BPopArgs).walk, op, &keyAndItem),
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.List) })
 }
@@ -113,7 +113,7 @@ var (
 	LMPop = define(Info{Name: "lmpop", Group: "list", Since: "7.0.0", Flags: Write,
 		Summary: "Returns elements of the first list that has any and removes them."},
 		(*MPopArgs).list, lmpop, &keyAndItems)
-	BLMPop = awaitBlocked(define(Info{Name: "blmpop", Group: "list", Since: "7.0.0", Flags: Write | Blocking,
+	BLMPop = withBlocking(define(Info{Name: "blmpop", Group: "list", Since: "7.0.0", Flags: Write | Blocking,
 		Summary: "Returns elements of the first list that has any and removes them; blocks until one is available."},
 		(*MPopArgs).blist, blmpop, &keyAndItems), func(a *MPopArgs) *Wait { return a.waitFor(engine.List) })
 )

@@ -85,10 +85,10 @@ func lmove(tx *engine.Tx, a MoveArgs) ([]byte, error) {
 
 // BLMove defines BLMOVE, and BRPopLPush its deprecated form BRPOPLPUSH.
 var (
-	BLMove = awaitBlocked(define(Info{Name: "blmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM | Blocking,
+	BLMove = withBlocking(define(Info{Name: "blmove", Group: "list", Since: "6.2.0", Flags: Write | DenyOOM | Blocking,
 		Summary: "Moves an element from an end of a list to an end of another one; blocks until one is available."},
 		(*MoveArgs).blocking, blmove, &reply.Bulk), (*MoveArgs).wait)
-	BRPopLPush = awaitBlocked(define(Info{Name: "brpoplpush", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Blocking,
+	BRPopLPush = withBlocking(define(Info{Name: "brpoplpush", Group: "list", Since: "2.2.0", Flags: Write | DenyOOM | Blocking,
 		Summary: "Moves an element from the tail of a list to the head of another one; blocks until one is available."},
 		(*MoveArgs).oldBlocking, blmove, &reply.Bulk), (*MoveArgs).wait)
 )

@@ -80,7 +80,7 @@ func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 
 func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 // SRemFast is the fast path of SREM. It returns the number of removed members. If ok is false, the caller must run
@@ -103,7 +103,7 @@ func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 
 func sremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := SRemFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 // SCard defines SCARD.

@@ -310,5 +310,5 @@ func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uin
 	}
 	c.CountHit()
 	c.Release(n > 0)
-	return accessCounts(out, n, true)
+	return replyInt(out, n, true)
 }

@@ -100,7 +100,7 @@ type StreamRead struct {
 }
 
 // XRead defines XREAD.
-var XRead = awaitBlocked(define(Info{Name: "xread", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Blocking,
+var XRead = withBlocking(define(Info{Name: "xread", Group: "stream", Since: "5.0.0", Flags: ReadOnly | Blocking,
 	Summary: "Returns the entries of streams after the given IDs; optionally blocks until there are any."},
 	(*XReadArgs).walk, xread, &streamsReply), (*XReadArgs).waitFor)
 

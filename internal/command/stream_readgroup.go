@@ -70,7 +70,7 @@ func (a *XReadGroupArgs) waitFor() *Wait {
 }
 
 // XReadGroup defines XREADGROUP.
-var XReadGroup = awaitBlocked(define(Info{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Blocking,
+var XReadGroup = withBlocking(define(Info{Name: "xreadgroup", Group: "stream", Since: "5.0.0", Flags: Write | Reads | Blocking,
 	Summary: "Delivers stream entries to a consumer of a group; optionally blocks until there are any."},
 	(*XReadGroupArgs).walk, xreadgroup, &streamsReply), (*XReadGroupArgs).waitFor)
 

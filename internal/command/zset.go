@@ -304,7 +304,7 @@ func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 
 func zremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, ok := ZRemFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return accessCounts(out, n, ok)
+	return replyInt(out, n, ok)
 }
 
 // ZCard defines ZCARD.

@@ -86,7 +86,7 @@ var (
 
 func bzpopDef(name, summary string, high bool) *Def[BPopArgs, ZPopped] {
 	op := func(tx *engine.Tx, a BPopArgs) (ZPopped, error) { return zpopFirst(tx, a.Keys, high, 1) }
-	return awaitBlocked(define(Info{Name: name, Group: "sorted_set", Since: "5.0.0", Flags: Write | Fast | Blocking,
+	return withBlocking(define(Info{Name: name, Group: "sorted_set", Since: "5.0.0", Flags: Write | Fast | Blocking,
 		Summary: summary}, (*BPopArgs).walk, op, &keyMemberScore),
 		func(a *BPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 }
@@ -128,7 +128,7 @@ var (
 	ZMPop = define(Info{Name: "zmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write,
 		Summary: "Returns members of the first sorted set that has any and removes them."},
 		(*MPopArgs).zset, func(tx *engine.Tx, a MPopArgs) (ZPopped, error) { return ignoreEmpty(bzmpop(tx, a)) }, &keyAndScores)
-	BZMPop = awaitBlocked(define(Info{Name: "bzmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write | Blocking,
+	BZMPop = withBlocking(define(Info{Name: "bzmpop", Group: "sorted_set", Since: "7.0.0", Flags: Write | Blocking,
 		Summary: "Returns members of the first sorted set that has any and removes them; blocks until one is available."},
 		(*MPopArgs).bzset, bzmpop, &keyAndScores), func(a *MPopArgs) *Wait { return a.waitFor(engine.ZSet) })
 )
