@@ -1,11 +1,11 @@
-# Run by .ci/run, which also runs go vet. A linter stands here when what it finds is nearly
-# always a mistake; matters of taste are left to those who read a change.
+# Run by .ci/run, which also runs go vet. A linter is enabled only if its findings are nearly
+# always mistakes; matters of taste are left to reviewers.
 version: "2"
 
 linters:
   default: none
   enable:
-    - errcheck     # an error is handled, or thrown away where one can see it
+    - errcheck     # errors are handled or discarded explicitly
     - errorlint    # %w for a cause, errors.As for a kind
     - durationcheck
     - errname      # ErrX for sentinels, XError for types
@@ -16,7 +16,7 @@ linters:
     - nilerr
     - nolintlint   # an exception names its linter and its reason
     - perfsprint
-    - revive       # comments on packages and on what they export
+    - revive       # doc comments on packages and exported names
     - staticcheck
     - testifylint
     - unconvert
@@ -26,22 +26,22 @@ linters:
     - wastedassign
   settings:
     errcheck:
-      exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln] # a program that cannot print cannot say so either
+      exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln] # a failure to print cannot be reported
     errorlint:
-      # Ops and engine return their sentinels bare, and are asked with == on paths
-      # where a walk along a chain of errors would cost.
+      # Ops and the engine return most sentinels unwrapped, and hot paths compare them with ==
+      # to avoid the cost of errors.Is.
       comparison: false
     gocritic:
       disabled-checks: [mapKey] # keys of test tables have spaces on purpose
     modernize:
       disable:
-        - slicesbackward # an iterator is no gain where an index is at hand
+        - slicesbackward # an index loop is as clear as the iterator
         - stringsbuilder # as concat-loop below: tests join a few short strings
     nolintlint:
       require-explanation: true
       require-specific: true
     perfsprint:
-      # Only what is plain wrong: Errorf without a verb.
+      # Report only Errorf without a verb.
       integer-format: false
       error-format: true
       string-format: false
@@ -59,18 +59,18 @@ linters:
         - -ST1003 # names follow Redis where Redis has one
         - -ST1005 # Redis's error texts have capitals and full stops
         - -ST1016
-        - -ST1020 # a comment may begin with what matters
+        - -ST1020 # one comment may describe several names
         - -ST1021
         - -ST1022
     testifylint:
-      # What makes a test say less than it seems to; not which call is the finest.
+      # Only checks that find assertions weaker than they appear, not stylistic ones.
       disable-all: true
       enable: [bool-compare, error-is-as, error-nil, expected-actual, go-require, nil-compare, useless-assert]
   exclusions:
     rules:
       - path: internal/test/interop/
         linters: [staticcheck]
-        text: SA1019 # old commands are called as long as clients have them
+        text: SA1019 # deprecated commands are tested while clients offer them
 
 issues:
   max-issues-per-linter: 0
