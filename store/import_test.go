@@ -214,5 +214,5 @@ func TestDatabasesThatAreNotThere(t *testing.T) {
 	require.NoError(t, s.Close())
 	_, err = store.Open(dir, store.Options{})
 	require.ErrorIs(t, err, store.ErrDB)
-	require.ErrorContains(t, err, "64, and the store has 16")
+	require.ErrorContains(t, err, "64 databases, but the store has only 16")
 }

@@ -52,7 +52,7 @@ var (
 	// ErrIncompatible is returned when two engines differ in their number of stripes or databases.
 	ErrIncompatible = errors.New("reside: cannot combine engines with different numbers of stripes or databases")
 	// ErrDB is returned when a database number is out of range.
-	ErrDB = errors.New("reside: database does not exist; see Options.Databases")
+	ErrDB = errors.New("reside: database does not exist")
 	// ErrTooLong is returned when a string, key or element is longer than MaxString.
 	ErrTooLong = effect.ErrTooLong
 	// ErrMalformed is returned when an effect is invalid for its operation or for the current data.

@@ -33,7 +33,7 @@ func (r Result) String() string {
 	case r.OK:
 		return fmt.Sprintf("all is well: %d records", r.Records)
 	case r.File == "":
-		return r.Problem + "\nno cut can mend this: it takes a backup"
+		return r.Problem + "\ntruncation cannot repair this file: restore it from a backup"
 	}
 	return fmt.Sprintf("%s\nreside fix would cut %s at offset %d, behind %d records", r.Problem, r.File, r.Offset, r.Records)
 }

@@ -61,7 +61,7 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, store.ErrDB) || strings.Contains(err.Error(), "the store has"):
+	case errors.Is(err, store.ErrDB):
 		err = fmt.Errorf("%w (set the number of databases with -databases)", err)
 	}
 	return fmt.Errorf("%s: %w", name, err)

@@ -53,7 +53,7 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 // put creates the key of record l in s. If the key is expired or empty, it counts that in left instead.
 func (o *Options) put(ctx context.Context, s *store.Store, l record, left *skipCounts) error {
 	if l.DB < 0 || l.DB >= file.NumDatabases(s) {
-		return fmt.Errorf("database %d is out of range: the store has %d", l.DB, file.NumDatabases(s))
+		return fmt.Errorf("%w: the input uses database %d, but the store has only %d", store.ErrDB, l.DB, file.NumDatabases(s))
 	}
 	if l.Expires != nil && l.Expires.Before(time.Now()) {
 		left.Expired++

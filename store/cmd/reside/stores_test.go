@@ -145,7 +145,7 @@ func TestFixOwnLog(t *testing.T) {
 	saved := sh.find("torn/*.rsnap")
 	sh.write(saved, flipped(sh.read(saved), len(sh.read(saved))-100))
 	before := sh.files("torn")
-	sh.says(exitNo, "fix torn", "it takes a backup")
+	sh.says(exitNo, "fix torn", "restore it from a backup")
 	sh.says(exitFailure, "get torn s", filepath.Base(saved))
 	require.Equal(t, before, sh.files("torn"))
 }
