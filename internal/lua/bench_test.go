@@ -9,12 +9,12 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// trivial is a host that has one reply for all.
-type trivial struct{ reply []byte }
+// stubHost is a host that has one reply for all.
+type stubHost struct{ reply []byte }
 
-func (h trivial) Do([][]byte, int) []byte                { return h.reply }
-func (h trivial) Allowed([][]byte) (allowed, known bool) { return true, true }
-func (h trivial) Log(int, string)                        {}
+func (h stubHost) Do([][]byte, int) []byte                { return h.reply }
+func (h stubHost) Allowed([][]byte) (allowed, known bool) { return true, true }
+func (h stubHost) Log(int, string)                        {}
 
 func BenchmarkRun(b *testing.B) {
 	for _, c := range []struct{ name, source string }{
@@ -36,7 +36,7 @@ func BenchmarkRun(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			s, err := lua.Compile([]byte(c.source))
 			require.NoError(b, err)
-			in, h, w := lua.New(), trivial{[]byte("$5\r\nvalue\r\n")}, &wire.Writer{Proto: 2}
+			in, h, w := lua.New(), stubHost{[]byte("$5\r\nvalue\r\n")}, &wire.Writer{Proto: 2}
 			keys, args := [][]byte{[]byte("key")}, [][]byte{[]byte("value")}
 			b.ReportAllocs()
 			for b.Loop() {

@@ -14,7 +14,7 @@ import (
 
 // canceler is a host whose first command starts a countdown of polls, after which its context ends.
 type canceler struct {
-	trivial
+	stubHost
 	ctx   *pollCounter
 	polls int
 }
@@ -30,7 +30,7 @@ func (c *canceler) Do([][]byte, int) []byte {
 // requirePolls fails unless work, which runs after setup, polls its context more than 16 times.
 func requirePolls(t *testing.T, setup, work, reply string) {
 	t.Helper()
-	h := &canceler{trivial{[]byte(reply)}, cancelAfter(t, 1e9), 16}
+	h := &canceler{stubHost{[]byte(reply)}, cancelAfter(t, 1e9), 16}
 	s := compiled(t, setup+" redis.call('start') "+work)
 	require.ErrorIs(t, lua.New().Run(h.ctx, h, s, nil, nil, &wire.Writer{}), context.Canceled, work[:min(len(work), 100)])
 }
@@ -87,7 +87,7 @@ func TestCostlyStepsPoll(t *testing.T) {
 	}
 }
 
-func TestWeighingPolls(t *testing.T) {
+func TestMemoryMeasurementPolls(t *testing.T) {
 	in := lua.New()
 	in.SetMemory(8 << 20)
 	h := &canceler{ctx: cancelAfter(t, 1e9), polls: 16}
@@ -97,13 +97,13 @@ func TestWeighingPolls(t *testing.T) {
 
 func TestCanceledRehashKeepsTable(t *testing.T) {
 	in := lua.New()
-	l, err := in.Load(t.Context(), trivial{}, []byte("#!lua name=l\nlocal t = {} for i = 1, 2^15 do t[-i] = i end "+
+	l, err := in.Load(t.Context(), stubHost{}, []byte("#!lua name=l\nlocal t = {} for i = 1, 2^15 do t[-i] = i end "+
 		"redis.register_function('add', function() t.x = 0 end) "+
 		"redis.register_function('count', function() local n = 0 for _ in pairs(t) do n = n + 1 end return n end)"))
 	require.NoError(t, err)
 	w := wire.Writer{}
-	require.ErrorIs(t, in.Call(cancelAfter(t, 16), trivial{}, l.Functions[0], nil, nil, &w), context.Canceled)
-	require.NoError(t, in.Call(t.Context(), trivial{}, l.Functions[1], nil, nil, &w))
+	require.ErrorIs(t, in.Call(cancelAfter(t, 16), stubHost{}, l.Functions[0], nil, nil, &w), context.Canceled)
+	require.NoError(t, in.Call(t.Context(), stubHost{}, l.Functions[1], nil, nil, &w))
 	require.Equal(t, ":32768\r\n", string(w.Buf))
 }
 
@@ -123,5 +123,5 @@ func TestLongStringsAsRedis(t *testing.T) {
 			tonumber('9007199254740993.' .. z .. '1'), tonumber('9007199254740993.' .. z), tonumber('1e' .. z .. '2'), tonumber('1e-1' .. z),
 			tonumber('0x' .. z .. 'f.8' .. z), tonumber('0x1' .. z .. 'p-' .. 4 * n), tonumber(z .. 'z', 36), tonumber('1' .. z, 2))
 	end return r`
-	require.Equal(t, s.theirs(prelude+source, nil, nil), s.ours(lua.New(), prelude+source, nil, nil))
+	require.Equal(t, s.evalRedis(prelude+source, nil, nil), s.evalLocal(lua.New(), prelude+source, nil, nil))
 }

@@ -14,24 +14,24 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// hostile runs a script with input that anybody may have sent. It must come to an end, in
+// runUntrusted runs a script with input that anybody may have sent. It must come to an end, in
 // bounded memory, with a result or an error of Lua.
-func hostile(t *testing.T, in *lua.Interp, s *lua.Script, args ...string) string {
-	return within(t, time.Minute, in, s, args...)
+func runUntrusted(t *testing.T, in *lua.Interp, s *lua.Script, args ...string) string {
+	return runWithTimeout(t, time.Minute, in, s, args...)
 }
 
-// within kills the script after some time.
-func within(t *testing.T, d time.Duration, in *lua.Interp, s *lua.Script, args ...string) string {
+// runWithTimeout kills the script after some time.
+func runWithTimeout(t *testing.T, d time.Duration, in *lua.Interp, s *lua.Script, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	w := wire.Writer{Proto: 3}
-	if err := in.Run(ctx, trivial{[]byte("+OK\r\n")}, s, nil, toBytes(args), &w); err != nil {
+	if err := in.Run(ctx, stubHost{[]byte("+OK\r\n")}, s, nil, toBytes(args), &w); err != nil {
 		return err.Error()
 	}
 	return string(w.Buf)
 }
 
-func limited() *lua.Interp {
+func newLimitedInterp() *lua.Interp {
 	in := lua.New()
 	in.SetMemory(64 << 20)
 	return in
@@ -48,12 +48,12 @@ func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{`{"a":[1,2.5e3,null,true,{"b":"\u00e9\ud83d\ude00"}],"":{}}`, `[[[[`, `"\u12`, `-0x1p-3`, `nan`, strings.Repeat(`{"a":`, 2000), "[1,\x00"} {
 		f.Add(seed)
 	}
-	in := limited()
+	in := newLimitedInterp()
 	s := compiled(f, `cjson.encode_sparse_array(true) cjson.encode_invalid_numbers(true) cjson.encode_max_depth(5000) cjson.decode_max_depth(5000) `+
 		`local ok, v = pcall(cjson.decode, ARGV[1]) if not ok then return 'refused' end `+
 		`local s = cjson.encode(v) return cjson.encode(cjson.decode(s)) == s and 'same' or s`)
 	f.Fuzz(func(t *testing.T, input string) {
-		require.Regexp(t, "refused|same", hostile(t, in, s, input))
+		require.Regexp(t, "refused|same", runUntrusted(t, in, s, input))
 	})
 }
 
@@ -64,13 +64,13 @@ func FuzzMessagePack(f *testing.F) {
 		strings.Repeat("\x91", 15) + "\x81\x90\x01"} {
 		f.Add(seed)
 	}
-	in := limited()
+	in := newLimitedInterp()
 	s := compiled(f, `local r = {pcall(cmsgpack.unpack, ARGV[1])} if not r[1] then return 'refused' end `+
 		`pcall(cmsgpack.unpack_one, ARGV[1], 1) pcall(cmsgpack.unpack_limit, ARGV[1], 3, 2) `+
 		`local s = cmsgpack.pack(unpack(r, 1, 5)) return cmsgpack.pack(cmsgpack.unpack(s)) == s and 'same' or 'differs'`)
 	f.Fuzz(func(t *testing.T, input string) {
 		// A table that is nested too deep is packed as nil, as in Redis, also where it is a key.
-		require.Regexp(t, "refused|same|differs|table index is nil", hostile(t, in, s, input))
+		require.Regexp(t, "refused|same|differs|table index is nil", runUntrusted(t, in, s, input))
 	})
 }
 
@@ -79,12 +79,12 @@ func FuzzStruct(f *testing.F) {
 	for _, seed := range [][2]string{{">bhild", "12345678901234567890"}, {"Bc0", "\xffabc"}, {"!16i32", "a"}, {"c2147483647", "a"}, {"!2147483648d", "a"}, {"dc0", "\x00\x00\x00\x00\x00\x00\xf8\x7f"}} {
 		f.Add(seed[0], seed[1])
 	}
-	in := limited()
+	in := newLimitedInterp()
 	s := compiled(f, `pcall(struct.size, ARGV[1]) local r = {pcall(struct.unpack, ARGV[1], ARGV[2])} pcall(struct.unpack, ARGV[1], ARGV[2], #ARGV[1]) `+
 		`if not r[1] then pcall(struct.pack, ARGV[1], 1, ARGV[2], -1e300, 5, 6) return 'refused' end `+
 		`pcall(struct.pack, ARGV[1], unpack(r, 2)) return 'fine'`)
 	f.Fuzz(func(t *testing.T, format, data string) {
-		require.Regexp(t, "refused|fine", hostile(t, in, s, format, data))
+		require.Regexp(t, "refused|fine", runUntrusted(t, in, s, format, data))
 	})
 }
 
@@ -99,14 +99,14 @@ func FuzzScript(f *testing.F) {
 			f.Add(line)
 		}
 	}
-	in := limited()
+	in := newLimitedInterp()
 	after := compiled(f, `return #KEYS + #ARGV + cjson.decode('[1]')[1]`)
 	f.Fuzz(func(t *testing.T, source string) {
 		s, err := lua.Compile([]byte(prelude + source))
 		if err != nil {
 			return
 		}
-		within(t, 200*time.Millisecond, in, s, "a", "b")
-		require.Equal(t, ":1\r\n", hostile(t, in, after))
+		runWithTimeout(t, 200*time.Millisecond, in, s, "a", "b")
+		require.Equal(t, ":1\r\n", runUntrusted(t, in, after))
 	})
 }

@@ -110,11 +110,11 @@ func TestCallAsRedis(t *testing.T) {
 	}
 }
 
-// TestLoadEnds: a library that does not come to an end fails when its time is up.
-func TestLoadEnds(t *testing.T) {
+// TestLoadTimesOut: a library that does not come to an end fails when its time is up.
+func TestLoadTimesOut(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	_, err := lua.New().Load(ctx, trivial{}, []byte("#!lua name=a\nwhile true do end"))
+	_, err := lua.New().Load(ctx, stubHost{}, []byte("#!lua name=a\nwhile true do end"))
 	require.EqualError(t, err, "ERR Error registering functions: ERR FUNCTION LOAD timeout")
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }

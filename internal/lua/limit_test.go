@@ -36,7 +36,7 @@ func allocated(f func()) uint64 {
 // runLimited runs source under testLimit. In it, big() returns a new string of 256 KiB, and
 // measure() records the size of the heap. runLimited returns the largest growth that was recorded.
 func runLimited(t *testing.T, source string) (held int64, err error) {
-	in, g := lua.New(), &gauge{}
+	in, g := lua.New(), &memoryGauge{}
 	in.SetMemory(testLimit)
 	s := compiled(t, `local function big() return ('x'):rep(2^18) end local function measure() pcall(redis.call, 'x') end `+source)
 	before := liveHeap()
@@ -44,8 +44,8 @@ func runLimited(t *testing.T, source string) (held int64, err error) {
 	return int64(g.heap) - before, err
 }
 
-// keep returns a script that stores 100 values of an expression.
-func keep(expression string) string {
+// retainScript returns a script that stores 100 values of an expression.
+func retainScript(expression string) string {
 	return `local t = {} for i = 1, 100 do t[i] = ` + expression + ` end measure()`
 }
 
@@ -57,19 +57,19 @@ func recurse(body string) string {
 func TestDroppedValuesAreNotRetained(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	for name, source := range map[string]string{
-		"sub":                    keep(`big():sub(2, 100)`),
-		"match":                  keep(`big():match('x')`),
-		"find":                   keep(`select(3, big():find('(xx)'))`),
-		"gmatch":                 keep(`big():gmatch('x')()`),
-		"cjson":                  keep(`cjson.decode('["a","' .. big() .. '"]')[1]`),
-		"cmsgpack":               keep(`(cmsgpack.unpack(cmsgpack.pack('a', big())))`),
-		"struct":                 keep(`(struct.unpack('c2', big()))`),
-		"constant":               keep(`loadstring('return {name = 1} --' .. big(), '=chunk')()`),
-		"chunk":                  keep(`loadstring('local name return name.x --' .. big(), '=chunk')`),
-		"number in a local":      keep(`(function() local s = big() s = 1 return s end)()`),
+		"sub":                    retainScript(`big():sub(2, 100)`),
+		"match":                  retainScript(`big():match('x')`),
+		"find":                   retainScript(`select(3, big():find('(xx)'))`),
+		"gmatch":                 retainScript(`big():gmatch('x')()`),
+		"cjson":                  retainScript(`cjson.decode('["a","' .. big() .. '"]')[1]`),
+		"cmsgpack":               retainScript(`(cmsgpack.unpack(cmsgpack.pack('a', big())))`),
+		"struct":                 retainScript(`(struct.unpack('c2', big()))`),
+		"constant":               retainScript(`loadstring('return {name = 1} --' .. big(), '=chunk')()`),
+		"chunk":                  retainScript(`loadstring('local name return name.x --' .. big(), '=chunk')`),
+		"number in a local":      retainScript(`(function() local s = big() s = 1 return s end)()`),
 		"loop variable":          `local t = {} for n = 1, 100 do do local s = big() end for i = 1, 1 do t[n] = i end end measure()`,
 		"assigned loop variable": `local t = {} for i = 1, 100 do t[#t + 1] = i i = big() end measure()`,
-		"shrunken array":         keep(`(function() local a = {} for j = 1, 8 do a[j] = j end a[8] = nil for j = 9, 2^13 do a[j - 1] = j end for j = 2, 2^13 do a[j] = nil end a.x = 1 return a end)()`),
+		"shrunken array":         retainScript(`(function() local a = {} for j = 1, 8 do a[j] = j end a[8] = nil for j = 9, 2^13 do a[j - 1] = j end for j = 2, 2^13 do a[j] = nil end a.x = 1 return a end)()`),
 		"finished calls":         `local function f(n) if n > 0 then f(n - 1) end local a, b, c, d, e, g, h, s s = big() end f(100) measure()`,
 		"command arguments":      `for n = 100, 1, -1 do local a = {} for i = 1, n do a[i] = i end a[n] = big() redis.acl_check_cmd(unpack(a)) end measure()`,
 		"unused coroutines":      `for i = 1, 100 do coroutine.wrap(function(s) coroutine.yield() end)(big()) end measure()`,
@@ -90,13 +90,13 @@ func TestDroppedValuesAreNotRetained(t *testing.T) {
 func TestRetainedValuesAreCounted(t *testing.T) {
 	const closure = `(function(s) return function() return s end end)(big())`
 	for name, source := range map[string]string{
-		"gmatch":         keep(`big():gmatch('x')`),
-		"chunk constant": keep(`loadstring('return "' .. big() .. '"', '=chunk')`),
-		"chunk name":     keep(`loadstring('return 1', big())`),
-		"chunk code":     keep(`loadstring('local a ' .. ('a = a.b '):rep(1000), '=chunk')`),
-		"upvalue":        keep(closure),
-		"metatable":      keep(`setmetatable({}, {big()})`),
-		"new coroutine":  keep(`coroutine.create(` + closure + `)`),
+		"gmatch":         retainScript(`big():gmatch('x')`),
+		"chunk constant": retainScript(`loadstring('return "' .. big() .. '"', '=chunk')`),
+		"chunk name":     retainScript(`loadstring('return 1', big())`),
+		"chunk code":     retainScript(`loadstring('local a ' .. ('a = a.b '):rep(1000), '=chunk')`),
+		"upvalue":        retainScript(closure),
+		"metatable":      retainScript(`setmetatable({}, {big()})`),
+		"new coroutine":  retainScript(`coroutine.create(` + closure + `)`),
 		"KEYS":           `for i = 1, 100 do KEYS[i] = big() end`,
 		"resumer":        recurse(`local s = big() coroutine.wrap(f)(n + 1)`),
 		"callee":         recurse(closure + `(f(n + 1))`),
@@ -138,7 +138,7 @@ func TestBuildersStopAtLimit(t *testing.T) {
 }
 
 func TestLargeReplyStopsAtLimit(t *testing.T) {
-	in, h := lua.New(), trivial{[]byte("*1000\r\n" + strings.Repeat("*1000\r\n"+strings.Repeat("*0\r\n", 1000), 1000))}
+	in, h := lua.New(), stubHost{[]byte("*1000\r\n" + strings.Repeat("*1000\r\n"+strings.Repeat("*0\r\n", 1000), 1000))}
 	in.SetMemory(testLimit)
 	s := compiled(t, `redis.call('x')`)
 	require.Less(t, allocated(func() {
@@ -159,12 +159,12 @@ func TestCatchingMemoryErrorsIsBounded(t *testing.T) {
 
 func TestLibraryStateIsLimited(t *testing.T) {
 	in := lua.New()
-	l, err := in.Load(t.Context(), trivial{}, []byte("#!lua name=l\nlocal t = {} "+
+	l, err := in.Load(t.Context(), stubHost{}, []byte("#!lua name=l\nlocal t = {} "+
 		"redis.register_function('add', function() t[#t + 1] = ('x'):rep(2^18) end) redis.register_function('clear', function() t = nil t = {} end)"))
 	require.NoError(t, err)
 	call := func(i int) error {
 		in.SetMemory(testLimit)
-		return in.Call(t.Context(), trivial{}, l.Functions[i], nil, nil, &wire.Writer{})
+		return in.Call(t.Context(), stubHost{}, l.Functions[i], nil, nil, &wire.Writer{})
 	}
 	added := 0
 	for range 100 {
@@ -235,7 +235,7 @@ func TestScriptSize(t *testing.T) {
 }
 
 func TestLongMessagesAreTruncated(t *testing.T) {
-	g := &gauge{}
+	g := &memoryGauge{}
 	s := compiled(t, `local t = {} for i = 1, 8 do t[i] = select(2, pcall(error, ('x'):rep(2^22))) end redis.call('x') error(t[1] .. t[2], 0)`)
 	before := liveHeap()
 	err := lua.New().Run(t.Context(), g, s, nil, nil, &wire.Writer{})

@@ -59,7 +59,7 @@ func (s *server) compareMath(expression string, pairs [][2]float64) (identical f
 }
 
 // float returns a number of one of the kinds that scripts compute with, or any finite number.
-func (r maker) float() float64 {
+func (r generator) float() float64 {
 	switch r.IntN(8) {
 	case 0:
 		return float64(r.IntN(120) - 20)
@@ -79,7 +79,7 @@ func (r maker) float() float64 {
 	return math.Ldexp(2*r.Float64()-1, r.IntN(2098)-1074)
 }
 
-func (r maker) pairs(n int) [][2]float64 {
+func (r generator) pairs(n int) [][2]float64 {
 	pairs := make([][2]float64, n)
 	for i := range pairs {
 		pairs[i] = [2]float64{r.float(), r.float()}
@@ -98,7 +98,7 @@ var (
 // With -v, TestMathAsRedis prints how close each function is.
 func TestMathAsRedis(t *testing.T) {
 	s := newMathServer(t)
-	pairs := newMaker(t).pairs(testenv.Long(200000, 3000))
+	pairs := newGenerator(t).pairs(testenv.Long(200000, 3000))
 	for _, f := range exactFunctions {
 		_, worst := s.compareMath(f, pairs)
 		require.Zero(t, worst, f)
@@ -161,7 +161,7 @@ func TestPowersAndRootsAsRedis(t *testing.T) {
 
 func TestNumberTextsAsRedis(t *testing.T) {
 	s := newMathServer(t)
-	pairs := newMaker(t).pairs(testenv.Long(50000, 500))
+	pairs := newGenerator(t).pairs(testenv.Long(50000, 500))
 	for _, f := range []string{
 		`tostring(x)`, `x .. ''`, `cjson.encode({[x] = y, z = 1})`, `('%g %f %e %.17g %.0f %.3f'):format(x, x, x, x, x, x)`,
 		`struct.pack('<ddd', tonumber(('%.16e'):format(x)), tonumber(tostring(x)), cjson.decode(('%.25g'):format(x)))`,
@@ -180,7 +180,7 @@ func TestSharedRandomAsRedis(t *testing.T) {
 		scripts, functions := lua.New(), lua.New()
 		scripts.ShareRandom(&random)
 		functions.ShareRandom(&random)
-		require.Equal(t, s.theirs(`return math.random(1e9)`, nil, nil), s.ours(scripts, `return math.random(1e9)`, nil, nil))
+		require.Equal(t, s.evalRedis(`return math.random(1e9)`, nil, nil), s.evalLocal(scripts, `return math.random(1e9)`, nil, nil))
 
 		_, err := s.eval.Do("FUNCTION", "LOAD", "REPLACE", source)
 		require.NoError(t, err)

@@ -25,7 +25,7 @@ func runFor(t testing.TB, in *lua.Interp, source string, ctx context.Context) (s
 	s, err := lua.Compile([]byte(source))
 	require.NoError(t, err)
 	w := wire.Writer{Proto: 3}
-	err = in.Run(ctx, trivial{[]byte("+OK\r\n")}, s, nil, nil, &w)
+	err = in.Run(ctx, stubHost{[]byte("+OK\r\n")}, s, nil, nil, &w)
 	return string(w.Buf), err
 }
 
@@ -87,8 +87,8 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 	}
 }
 
-// TestDroppedMemoryIsFree: only what is held counts.
-func TestDroppedMemoryIsFree(t *testing.T) {
+// TestGarbageDoesNotCountTowardLimit: only what is held counts.
+func TestGarbageDoesNotCountTowardLimit(t *testing.T) {
 	in := lua.New()
 	in.SetMemory(50 << 20)
 	got, err := run(t, in, `local n = 0 for i = 1, 300 do local s = ('x'):rep(1e6) .. i n = n + #s end return n`)

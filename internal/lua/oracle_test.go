@@ -92,8 +92,8 @@ func appendValue(b []byte, v oracle.Value) []byte {
 	return w.Buf
 }
 
-// ours is what our interpreter makes of a script.
-func (s *server) ours(in *lua.Interp, source string, keys, args []string) string {
+// evalLocal is what our interpreter makes of a script.
+func (s *server) evalLocal(in *lua.Interp, source string, keys, args []string) string {
 	w := wire.Writer{Proto: s.proto}
 	c, err := lua.Compile([]byte(source))
 	if err == nil {
@@ -114,8 +114,8 @@ func toBytes(list []string) (b [][]byte) {
 	return b
 }
 
-// theirs is what redis-server makes of it.
-func (s *server) theirs(source string, keys, args []string) string {
+// evalRedis is what redis-server makes of it.
+func (s *server) evalRedis(source string, keys, args []string) string {
 	words := append([]string{"EVAL", source, string(rune('0' + len(keys)))}, append(keys, args...)...)
 	v, err := s.eval.Do(words...)
 	require.NoError(s.t, err, source)
@@ -139,8 +139,8 @@ func TestSnippets(t *testing.T) {
 					continue
 				}
 				source := prelude + line
-				want := s.theirs(source, []string{"k1", "k2"}, []string{"a1", "", "3"})
-				if got := s.ours(in, source, []string{"k1", "k2"}, []string{"a1", "", "3"}); got != want {
+				want := s.evalRedis(source, []string{"k1", "k2"}, []string{"a1", "", "3"})
+				if got := s.evalLocal(in, source, []string{"k1", "k2"}, []string{"a1", "", "3"}); got != want {
 					t.Errorf("RESP%d %s:%d: %s\n got %s\nwant %s", proto, path, i+1, line, got, want)
 				}
 			}
@@ -164,8 +164,8 @@ func TestEveryFunctionHasASnippet(t *testing.T) {
 		snippets = append(snippets, text...)
 	}
 	s := newServer(t, oracle.StartRedis(t), 2)
-	ours := strings.Fields(strings.Trim(s.ours(lua.New(), list, nil, nil), `"`))
-	theirs := strings.Fields(strings.Trim(s.theirs(list, nil, nil), `"`))
+	ours := strings.Fields(strings.Trim(s.evalLocal(lua.New(), list, nil, nil), `"`))
+	theirs := strings.Fields(strings.Trim(s.evalRedis(list, nil, nil), `"`))
 	require.Contains(t, theirs, "struct.pack")
 	for _, name := range theirs {
 		if name == "__redis__err__handler" { // the server's own

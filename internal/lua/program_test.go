@@ -15,7 +15,7 @@ import (
 
 // program writes random programs. Each function counts its calls, so that all end.
 type program struct {
-	maker
+	generator
 	strings.Builder
 	scope []string // local variables
 	dots  bool
@@ -94,7 +94,7 @@ func (p *program) call(depth int) string {
 
 // function is a function with a body of its own, whose text is taken out of the builder.
 func (p *program) function(depth int) string {
-	inner := &program{maker: p.maker, scope: append([]string(nil), p.scope...), names: p.names, dots: p.IntN(2) == 0, co: p.co}
+	inner := &program{generator: p.generator, scope: append([]string(nil), p.scope...), names: p.names, dots: p.IntN(2) == 0, co: p.co}
 	var params []string
 	for range p.IntN(3) {
 		params = append(params, inner.fresh())
@@ -179,10 +179,10 @@ func (p *program) body(depth int, vars ...string) {
 // errors and all that they showed on the way are the same.
 func TestRandomPrograms(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
-	r := newMaker(t)
+	r := newGenerator(t)
 	in := lua.New()
 	for range testenv.Long(300, testenv.Short(120, 60)) {
-		p := &program{maker: r}
+		p := &program{generator: r}
 		p.WriteString(prelude + `local out, n = {}, 0 local function count() n = n + 1 if n > 60 then error('enough', 0) end end ` +
 			`local function emit(...) out[#out + 1] = all(...):sub(1, 300) if #out > 200 then error('enough', 0) end end ` +
 			`local function num(x) return tonumber(x) or type(x) == 'table' and #x or x and 1 or 0 end ` +
@@ -195,7 +195,7 @@ func TestRandomPrograms(t *testing.T) {
 		}
 		fmt.Fprintf(p, "emit(pcall(%s)) emit(pcall(f, g, 1)) emit(pcall(g, 2, h, 3)) emit(pcall(h)) return out", p.function(4))
 		source := p.String()
-		got, want := s.ours(in, source, nil, nil), s.theirs(source, nil, nil)
+		got, want := s.evalLocal(in, source, nil, nil), s.evalRedis(source, nil, nil)
 		require.NotContains(t, want, "Error compiling", source[len(prelude):])
 		if got == want {
 			continue

@@ -15,12 +15,12 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// maker makes sources of random values.
-type maker struct{ *rand.Rand }
+// generator makes sources of random values.
+type generator struct{ *rand.Rand }
 
-func (r maker) pick(list ...string) string { return list[r.IntN(len(list))] }
+func (r generator) pick(list ...string) string { return list[r.IntN(len(list))] }
 
-func (r maker) number() string {
+func (r generator) number() string {
 	switch r.IntN(6) {
 	case 0:
 		return strconv.Itoa(r.IntN(10))
@@ -36,7 +36,7 @@ func (r maker) number() string {
 	return r.pick("2^53", "-2^31", "2^32", "255", "256", "-128", "-129", "0.1", "1e15", "1e14")
 }
 
-func (r maker) text() string {
+func (r generator) text() string {
 	var b strings.Builder
 	b.WriteByte('"')
 	for range r.IntN(r.IntN(50) + 1) {
@@ -49,7 +49,7 @@ func (r maker) text() string {
 	return b.String() + `"`
 }
 
-func (r maker) value(depth int) string {
+func (r generator) value(depth int) string {
 	switch r.IntN(8) {
 	case 0:
 		return r.pick("true", "false", "nil", "cjson.null")
@@ -64,7 +64,7 @@ func (r maker) value(depth int) string {
 	return r.table(depth - 1)
 }
 
-func (r maker) table(depth int) string {
+func (r generator) table(depth int) string {
 	list := make([]string, r.IntN(8))
 	keyed := r.IntN(3)
 	for i := range list {
@@ -83,15 +83,15 @@ func (r maker) table(depth int) string {
 	return "{" + strings.Join(list, ",") + "}"
 }
 
-func newMaker(t *testing.T) maker {
+func newGenerator(t *testing.T) generator {
 	seed := testenv.Seed(t)
-	return maker{rand.New(rand.NewPCG(seed, 0))}
+	return generator{rand.New(rand.NewPCG(seed, 0))}
 }
 
 // TestRandomValues sends random values out as replies and through each library and back.
 func TestRandomValues(t *testing.T) {
 	addr := oracle.StartRedis(t)
-	r := newMaker(t)
+	r := newGenerator(t)
 	in := lua.New()
 	servers := []*server{newServer(t, addr, 2), newServer(t, addr, 3)}
 	for range testenv.Long(500, 150) {
@@ -111,7 +111,7 @@ func TestRandomValues(t *testing.T) {
 				// Options of cjson stay in Redis.
 				source = prelude + "cjson.encode_sparse_array(false) local v = " + v + " " + use
 			}
-			require.Equal(t, s.theirs(source, nil, nil), s.ours(in, source, nil, nil), source[len(prelude):])
+			require.Equal(t, s.evalRedis(source, nil, nil), s.evalLocal(in, source, nil, nil), source[len(prelude):])
 		}
 	}
 }
@@ -121,7 +121,7 @@ func TestRandomValues(t *testing.T) {
 // was, so that one script has several results in Redis.
 func TestRandomTables(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
-	r := newMaker(t)
+	r := newGenerator(t)
 	in := lua.New()
 	for range 300 {
 		var b strings.Builder
@@ -144,14 +144,14 @@ func TestRandomTables(t *testing.T) {
 		}
 		b.WriteString("return all(r, t, #t, table.maxn(t), cmsgpack.pack(t))")
 		source := b.String()
-		require.Equal(t, s.theirs(source, nil, nil), s.ours(in, source, nil, nil), source[len(prelude):])
+		require.Equal(t, s.evalRedis(source, nil, nil), s.evalLocal(in, source, nil, nil), source[len(prelude):])
 	}
 }
 
 // TestRandomPatterns matches random patterns with random texts of few letters.
 func TestRandomPatterns(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
-	r := newMaker(t)
+	r := newGenerator(t)
 	in := lua.New()
 	for range 300 {
 		var calls []string
@@ -168,14 +168,14 @@ func TestRandomPatterns(t *testing.T) {
 			calls = append(calls, "try(string.find, "+args+")", "try(string.match, "+args+", "+strconv.Itoa(r.IntN(9)-4)+")",
 				"try(string.gsub, "+args+", '<%0>')", "try(string.gsub, "+args+", '%1', 2)")
 		}
-		s.agreeOn(in, calls)
+		s.requireSameResults(in, calls)
 	}
 }
 
 // TestRandomFormats formats random numbers and texts in random ways.
 func TestRandomFormats(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
-	r := newMaker(t)
+	r := newGenerator(t)
 	in := lua.New()
 	for range 200 {
 		var calls []string
@@ -190,7 +190,7 @@ func TestRandomFormats(t *testing.T) {
 			f.WriteString(r.pick("d", "i", "u", "o", "x", "X", "e", "E", "f", "g", "G", "c", "s", "q"))
 			calls = append(calls, "try(string.format, '"+f.String()+"', "+r.pick(r.number(), r.number(), r.text(), "1/0", "0", "-0.5")+")")
 		}
-		s.agreeOn(in, calls)
+		s.requireSameResults(in, calls)
 	}
 }
 
@@ -206,22 +206,22 @@ func TestFormatsWhereRoundingCarries(t *testing.T) {
 					calls = append(calls, fmt.Sprintf("string.format('%s', %se%d)", strings.Replace(format, "P", precision, 1), digits, exp))
 				}
 			}
-			s.agreeOn(in, calls)
+			s.requireSameResults(in, calls)
 		}
 	}
 }
 
-// agreeOn compares the values of many expressions in one script, and names the first that differs.
-func (s *server) agreeOn(in *lua.Interp, calls []string) {
+// requireSameResults compares the values of many expressions in one script, and names the first that differs.
+func (s *server) requireSameResults(in *lua.Interp, calls []string) {
 	s.t.Helper()
 	source := prelude + "return {" + strings.Join(calls, ",") + "}"
-	want, got := s.theirs(source, nil, nil), s.ours(in, source, nil, nil)
+	want, got := s.evalRedis(source, nil, nil), s.evalLocal(in, source, nil, nil)
 	if got == want {
 		return
 	}
 	for _, call := range calls {
 		one := prelude + "return " + call
-		require.Equal(s.t, s.theirs(one, nil, nil), s.ours(in, one, nil, nil), call)
+		require.Equal(s.t, s.evalRedis(one, nil, nil), s.evalLocal(in, one, nil, nil), call)
 	}
 	require.Equal(s.t, want, got)
 }

@@ -65,7 +65,7 @@ func TestLargeResultAsRedis(t *testing.T) {
 		`local r = {} for i = 1, 100 do r[i] = t end return r`
 	for proto := 2; proto <= 3; proto++ {
 		s := newServer(t, addr, proto)
-		require.Equal(t, s.theirs(source, nil, nil), s.ours(lua.New(), source, nil, nil))
+		require.Equal(t, s.evalRedis(source, nil, nil), s.evalLocal(lua.New(), source, nil, nil))
 	}
 }
 
@@ -84,16 +84,16 @@ func TestArgumentsOverMemoryLimit(t *testing.T) {
 	in := lua.New()
 	in.SetMemory(1 << 20)
 	args := toBytes([]string{strings.Repeat("x", 2<<20)})
-	err := in.Run(t.Context(), trivial{}, compiled(t, `return 1`), nil, args, &wire.Writer{})
+	err := in.Run(t.Context(), stubHost{}, compiled(t, `return 1`), nil, args, &wire.Writer{})
 	require.ErrorContains(t, err, "not enough memory")
 
-	l, err := in.Load(t.Context(), trivial{}, []byte("#!lua name=l\nredis.register_function('f', function() end)"))
+	l, err := in.Load(t.Context(), stubHost{}, []byte("#!lua name=l\nredis.register_function('f', function() end)"))
 	require.NoError(t, err)
-	require.ErrorContains(t, in.Call(t.Context(), trivial{}, l.Functions[0], nil, args, &wire.Writer{}), "not enough memory")
+	require.ErrorContains(t, in.Call(t.Context(), stubHost{}, l.Functions[0], nil, args, &wire.Writer{}), "not enough memory")
 }
 
 // panicking is a host whose commands panic.
-type panicking struct{ trivial }
+type panicking struct{ stubHost }
 
 func (panicking) Do([][]byte, int) []byte { panic("host failed") }
 
@@ -109,7 +109,7 @@ func TestPanicReachesCaller(t *testing.T) {
 		}, body)
 
 		in := lua.New()
-		l, err := in.Load(t.Context(), trivial{}, []byte("#!lua name=l\nredis.register_function('f', function() "+suspend+body+" end)"))
+		l, err := in.Load(t.Context(), stubHost{}, []byte("#!lua name=l\nredis.register_function('f', function() "+suspend+body+" end)"))
 		require.NoError(t, err)
 		requireHostPanic(t, func() {
 			_ = in.Call(t.Context(), panicking{}, l.Functions[0], nil, nil, &wire.Writer{})
@@ -119,7 +119,7 @@ func TestPanicReachesCaller(t *testing.T) {
 }
 
 func TestNilReplyEndsScript(t *testing.T) {
-	err := lua.New().Run(t.Context(), trivial{}, compiled(t, `pcall(redis.call, 'x') return 1`), nil, nil, &wire.Writer{})
+	err := lua.New().Run(t.Context(), stubHost{}, compiled(t, `pcall(redis.call, 'x') return 1`), nil, nil, &wire.Writer{})
 	require.ErrorContains(t, err, "Script killed")
 }
 

@@ -23,8 +23,8 @@ func read(t testing.TB, reply []byte) oracle.Value {
 	return v
 }
 
-// TestKilled: whatever a script does, it ends with its context, and says so as Redis does.
-func TestKilled(t *testing.T) {
+// TestContextKillsScript: whatever a script does, it ends with its context, and says so as Redis does.
+func TestContextKillsScript(t *testing.T) {
 	in := lua.New()
 	for name, source := range map[string]string{
 		"loop":           `while true do end`,
@@ -56,8 +56,8 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeft: whatever a script has done, the next one finds an interpreter as new.
-func TestNothingIsLeft(t *testing.T) {
+// TestRunResetsInterpreter: whatever a script has done, the next one finds an interpreter as new.
+func TestRunResetsInterpreter(t *testing.T) {
 	const look = `local r = {#KEYS, #ARGV, tostring(KEYS.x), tostring(getmetatable(KEYS)), cjson.encode_max_depth(), ` +
 		`tostring(pcall(cjson.encode, {[100] = 1})), math.random(1000) > 0 and 1} ` +
 		`for k in pairs(_G) do r[#r + 1] = k end r[#r + 1] = tostring(redis.call('ping').ok) return r`
@@ -79,26 +79,26 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
-// TestRandomGoesOn: numbers begin as in a redis-server that has just started, and go on from
+// TestRandomSequenceContinuesAcrossRuns: numbers begin as in a redis-server that has just started, and go on from
 // run to run. A seed lasts as long as the script that has set it.
-func TestRandomGoesOn(t *testing.T) {
+func TestRandomSequenceContinuesAcrossRuns(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	in := lua.New()
 	const source = `return {math.random(1000000), math.random(1000000)}`
 	var second string
 	for i := range 3 {
-		want := s.theirs(source, nil, nil)
-		require.Equal(t, want, s.ours(in, source, nil, nil))
+		want := s.evalRedis(source, nil, nil)
+		require.Equal(t, want, s.evalLocal(in, source, nil, nil))
 		if i == 1 {
 			second = want
 		}
 	}
 	in = lua.New()
-	s.ours(in, source, nil, nil)
-	s.ours(in, `math.randomseed(5) return math.random()`, nil, nil)
-	require.Equal(t, second, s.ours(in, source, nil, nil))
+	s.evalLocal(in, source, nil, nil)
+	s.evalLocal(in, `math.randomseed(5) return math.random()`, nil, nil)
+	require.Equal(t, second, s.evalLocal(in, source, nil, nil))
 	in.Seed(5)
-	require.Equal(t, s.theirs(`math.randomseed(5) `+source, nil, nil), s.ours(in, source, nil, nil))
+	require.Equal(t, s.evalRedis(`math.randomseed(5) `+source, nil, nil), s.evalLocal(in, source, nil, nil))
 }
 
 // TestScriptsAreShared runs one script in many interpreters at once.
@@ -112,7 +112,7 @@ func TestScriptsAreShared(t *testing.T) {
 			in := lua.New()
 			for range 50 {
 				w := wire.Writer{Proto: 2}
-				if err := in.Run(t.Context(), trivial{}, s, nil, [][]byte{[]byte("k3")}, &w); err != nil {
+				if err := in.Run(t.Context(), stubHost{}, s, nil, [][]byte{[]byte("k3")}, &w); err != nil {
 					t.Error(err)
 				}
 				replies[i] = string(w.Buf)
@@ -132,7 +132,7 @@ func TestReplies(t *testing.T) {
 		s, err := lua.Compile([]byte(prelude + source))
 		require.NoError(t, err)
 		w := wire.Writer{Proto: 3}
-		require.NoError(t, lua.New().Run(t.Context(), trivial{[]byte(reply)}, s, nil, nil, &w))
+		require.NoError(t, lua.New().Run(t.Context(), stubHost{[]byte(reply)}, s, nil, nil, &w))
 		return read(t, w.Buf).String()
 	}
 	for _, c := range []struct{ reply, inLua, back string }{
@@ -165,21 +165,21 @@ func TestErrorIsCounted(t *testing.T) {
 	for source, counted := range map[string]bool{`redis.call('x')`: true, `error('x')`: false, `error(redis.pcall('x'))`: true} {
 		s, err := lua.Compile([]byte(source))
 		require.NoError(t, err)
-		err = lua.New().Run(t.Context(), trivial{[]byte("-MY text\r\n")}, s, nil, nil, &wire.Writer{Proto: 2})
+		err = lua.New().Run(t.Context(), stubHost{[]byte("-MY text\r\n")}, s, nil, nil, &wire.Writer{Proto: 2})
 		var e *lua.Error
 		require.ErrorAs(t, err, &e)
 		require.Equal(t, counted, e.Counted, source)
 	}
 }
 
-// TestNumbersForCommands: commands get numbers with all digits, as in Redis 7.2, where
+// TestNumberArgumentsAsRedis: commands get numbers with all digits, as in Redis 7.2, where
 // 7.0 wrote 0.10000000000000001.
-func TestNumbersForCommands(t *testing.T) {
+func TestNumberArgumentsAsRedis(t *testing.T) {
 	addr := oracle.StartOther(t, "redis-8.0")
 	s := newServer(t, addr, 2)
 	const source = `local r = {} for i, v in ipairs{0.1, 1e20, 3, -7, 1e15, 1e22, 123456789.123, 1e-7, -0.0, 1/3, 2^53, 1e17, 2^62, 2^63, 2^64, 1e21, 5e-324, 1.5e300} do ` +
 		`r[i] = redis.call('echo', v) end return r`
-	require.Equal(t, s.theirs(source, nil, nil), s.ours(lua.New(), source, nil, nil))
+	require.Equal(t, s.evalRedis(source, nil, nil), s.evalLocal(lua.New(), source, nil, nil))
 }
 
 // TestVersion: the number says the same as the text.
@@ -195,7 +195,7 @@ func TestShebang(t *testing.T) {
 	for _, line := range []string{"#!lua", "#!lua flags=no-writes,allow-oom", "#!lua flags=x", "#!lua flags=", "#!lua foo=1", "#!python", "#!", "#!lua name=x",
 		"#!lua  flags=allow-stale  ", "#!lua flags=no-writes flags=allow-oom"} {
 		for _, rest := range []string{"", "\nreturn 1", "\nreturn nosuch", "\n= 1"} {
-			require.Equal(t, s.theirs(line+rest, nil, nil), s.ours(lua.New(), line+rest, nil, nil), line+rest)
+			require.Equal(t, s.evalRedis(line+rest, nil, nil), s.evalLocal(lua.New(), line+rest, nil, nil), line+rest)
 		}
 	}
 	c, err := lua.Compile([]byte("#!lua flags=no-writes,allow-cross-slot-keys\nreturn 1"))

@@ -85,7 +85,7 @@ func TestLongChainsAsRedis(t *testing.T) {
 			`return t`+strings.Repeat(".t", n)+`.none`+strings.Repeat(".a", 16))
 	}
 	for _, source := range sources {
-		require.Equal(t, s.theirs(setup+source, nil, nil), s.ours(lua.New(), setup+source, nil, nil), source[:min(len(source), 200)])
+		require.Equal(t, s.evalRedis(setup+source, nil, nil), s.evalLocal(lua.New(), setup+source, nil, nil), source[:min(len(source), 200)])
 	}
 	got, err := run(t, lua.New(), `return loadstring('local x = 1 return x' .. ('+x'):rep(120000))()`)
 	require.NoError(t, err)
@@ -103,13 +103,13 @@ func TestCoroutineLimit(t *testing.T) {
 	require.ErrorContains(t, err, "too many coroutines")
 }
 
-// gauge is a host that records the most memory in use when a command is called.
-type gauge struct {
-	trivial
+// memoryGauge is a host that records the most memory in use when a command is called.
+type memoryGauge struct {
+	stubHost
 	heap, stack uint64
 }
 
-func (g *gauge) Do([][]byte, int) []byte {
+func (g *memoryGauge) Do([][]byte, int) []byte {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)
@@ -126,7 +126,7 @@ func TestCoroutineStacksCountAsMemory(t *testing.T) {
 		"msgpack": `cmsgpack.unpack(('\145'):rep(1000) .. '\1')`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			in, g := lua.New(), &gauge{}
+			in, g := lua.New(), &memoryGauge{}
 			in.SetMemory(limit)
 			s := compiled(t, `local t = {} local ok, err = pcall(function() for i = 1, 200 do `+
 				`t[i] = coroutine.wrap(function() `+body+` coroutine.yield() end) t[i]() end end) pcall(redis.call, 'x') error(err, 0)`)
@@ -138,12 +138,12 @@ func TestCoroutineStacksCountAsMemory(t *testing.T) {
 
 func TestCoroutineOfEarlierCallIsDead(t *testing.T) {
 	in := lua.New()
-	l, err := in.Load(t.Context(), trivial{}, []byte("#!lua name=l\nlocal c redis.register_function('f', function() "+
+	l, err := in.Load(t.Context(), stubHost{}, []byte("#!lua name=l\nlocal c redis.register_function('f', function() "+
 		"c = c or coroutine.create(function() coroutine.yield() end) return select(2, coroutine.resume(c)) end)"))
 	require.NoError(t, err)
 	w := wire.Writer{Proto: 3}
 	for range 2 {
-		require.NoError(t, in.Call(t.Context(), trivial{}, l.Functions[0], nil, nil, &w))
+		require.NoError(t, in.Call(t.Context(), stubHost{}, l.Functions[0], nil, nil, &w))
 	}
 	require.Equal(t, "_\r\n$28\r\ncannot resume dead coroutine\r\n", string(w.Buf))
 }

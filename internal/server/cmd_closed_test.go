@@ -20,32 +20,32 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// lineOnData is a line of a script that calls a command on data.
-type lineOnData struct {
+// dataCommand is a line of a script that calls a command on data.
+type dataCommand struct {
 	words []string
 	keys  []engine.Key
 }
 
-// linesOnData are the lines that can be decoded, of every command on data by its name; the
+// dataCommands are the lines that can be decoded, of every command on data by its name; the
 // shortest come first.
-func linesOnData(t *testing.T, table *command.Table) map[string][]lineOnData {
-	lines := map[string][]lineOnData{}
+func dataCommands(t *testing.T, table *command.Table) map[string][]dataCommand {
+	lines := map[string][]dataCommand{}
 	for _, line := range scriptLines(t) {
-		n, words := called(table, line)
+		n, words := findCommand(table, line)
 		if n == nil {
 			continue
 		}
 		w := new(arg.Walker)
 		if call, keyed := n.NewCall().(command.Keyed); keyed && call.Decode(w, words, 0) == nil {
-			lines[n.Meta().Name] = append(lines[n.Meta().Name], lineOnData{line, w.Keys})
+			lines[n.Meta().Name] = append(lines[n.Meta().Name], dataCommand{line, w.Keys})
 		}
 	}
-	size := func(l lineOnData) int { return len(strings.Join(l.words, " ")) }
+	size := func(l dataCommand) int { return len(strings.Join(l.words, " ")) }
 	for _, n := range table.All() {
 		if _, keyed := n.NewCall().(command.Keyed); keyed && n.Subs == nil {
 			of := lines[n.Meta().Name]
 			require.NotEmpty(t, of, n.Meta().Name)
-			slices.SortStableFunc(of, func(a, b lineOnData) int { return cmp.Compare(size(a), size(b)) })
+			slices.SortStableFunc(of, func(a, b dataCommand) int { return cmp.Compare(size(a), size(b)) })
 		}
 	}
 	return lines
@@ -55,20 +55,20 @@ func linesOnData(t *testing.T, table *command.Table) map[string][]lineOnData {
 // shows nothing; every command on data is tried as scripts have it.
 func TestEveryCommandOnAClosedStore(t *testing.T) {
 	const closed = "-ERR reside: the store is closed\r\n"
-	s, addr := startKept(t, durable.Options{})
+	s, addr := startDurable(t, durable.Options{})
 	c := dial(t, addr)
 	c.do("SET k v", "+OK\r\n")
 	s.eng.Close()
 	require.NoError(t, s.persist.Close())
 
-	for _, lines := range linesOnData(t, s.table) {
+	for _, lines := range dataCommands(t, s.table) {
 		for _, l := range lines {
 			c.send(wireCommand(l.words...))
 			c.want(closed)
 		}
 	}
 
-	for _, line := range append([]string{"SHUTDOWN SAVE"}, aboutStores...) {
+	for _, line := range append([]string{"SHUTDOWN SAVE"}, storeWideCommands...) {
 		c.send(line + "\r\n")
 		reply, err := c.r.ReadString('\n')
 		require.NoError(t, err, line)
@@ -81,16 +81,16 @@ func TestEveryCommandOnAClosedStore(t *testing.T) {
 
 const closedError = "-ERR reside: the store is closed"
 
-// aboutStores are commands that are about the whole store, or wait for others. SHUTDOWN is
+// storeWideCommands are commands that are about the whole store, or wait for others. SHUTDOWN is
 // left out, as it ends the server.
-var aboutStores = []string{
+var storeWideCommands = []string{
 	"SAVE", "BGSAVE", "BGREWRITEAOF", "DEBUG RELOAD", "DEBUG LOADAOF", "DEBUG POPULATE 3", "CONFIG SET appendonly yes",
 	"WATCH k", "INFO persistence", "WAIT 1 0",
 }
 
-// persist sends lines again and again until the store is closed, and behind each a SET that
+// sendUntilClosed sends lines again and again until the store is closed, and behind each a SET that
 // counts them. It returns what GET is to answer the next time.
-func (p *peer) persist(name string, lines []lineOnData) (last string) {
+func (p *peer) sendUntilClosed(name string, lines []dataCommand) (last string) {
 	last = "nil"
 	for n := 0; ; n++ {
 		p.send("SELECT 0\r\n" + wireCommand(lines[n%len(lines)].words...) + "SELECT 15\r\n" + wireCommand("SET", name, strconv.Itoa(n)))
@@ -110,20 +110,20 @@ func (p *peer) persist(name string, lines []lineOnData) (last string) {
 // TestEveryCommandWhileTheStoreCloses is answered. What was acknowledged is there the next
 // time, and nothing that was refused.
 func TestEveryCommandWhileTheStoreCloses(t *testing.T) {
-	all := linesOnData(t, newTable())
-	flush := map[string][]lineOnData{"flushall": all["flushall"]} // which would take away what others count
+	all := dataCommands(t, newTable())
+	flush := map[string][]dataCommand{"flushall": all["flushall"]} // which would take away what others count
 	delete(all, "flushall")
 	for _, policy := range []durable.Policy{durable.EverySecond, durable.Always} {
-		closeUnder(t, policy, all, aboutStores)
-		closeUnder(t, policy, flush, nil)
+		closeUnderLoad(t, policy, all, storeWideCommands)
+		closeUnderLoad(t, policy, flush, nil)
 	}
 }
 
-// closeUnder closes a store while clients send lines of commands on data, each those of one,
+// closeUnderLoad closes a store while clients send lines of commands on data, each those of one,
 // and others, and opens it again.
-func closeUnder(t *testing.T, policy durable.Policy, onData map[string][]lineOnData, others []string) {
+func closeUnderLoad(t *testing.T, policy durable.Policy, onData map[string][]dataCommand, others []string) {
 	o := durable.Options{Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Policy: policy}
-	s, addr := startKept(t, o)
+	s, addr := startDurable(t, o)
 	var closed atomic.Bool
 	var mu sync.Mutex
 	var calls sync.WaitGroup
@@ -131,7 +131,7 @@ func closeUnder(t *testing.T, policy durable.Policy, onData map[string][]lineOnD
 	for name, lines := range onData {
 		p := dial(t, addr)
 		calls.Go(func() {
-			last := p.persist(name, lines[:min(len(lines), 5)])
+			last := p.sendUntilClosed(name, lines[:min(len(lines), 5)])
 			mu.Lock()
 			defer mu.Unlock()
 			want[name] = last

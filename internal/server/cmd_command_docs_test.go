@@ -13,9 +13,9 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// told are rows whose arguments are told otherwise than the oracle tells them, with
+// docsDeviations are rows whose arguments are told otherwise than the oracle tells them, with
 // the reason.
-var told = map[string]string{
+var docsDeviations = map[string]string{
 	"zrank":                   "7.2 has WITHSCORE",
 	"zrevrank":                "7.2 has WITHSCORE",
 	"bitop":                   "7.2 tells of the operations",
@@ -49,10 +49,10 @@ func TestArgumentsEqualOracle(t *testing.T) {
 			continue
 		}
 		want := ""
-		if args, ok := mapped(v.Kids[1], "arguments"); ok {
+		if args, ok := mapValue(v.Kids[1], "arguments"); ok {
 			want = oracleTree(args)
 		}
-		if told[name] != "" {
+		if docsDeviations[name] != "" {
 			assert.NotEqual(t, want, tree(n.Spec.Arguments), "%s: not told otherwise any more", name)
 			continue
 		}
@@ -60,8 +60,8 @@ func TestArgumentsEqualOracle(t *testing.T) {
 	}
 }
 
-// mapped is the value of a key in a map.
-func mapped(v oracle.Value, key string) (oracle.Value, bool) {
+// mapValue is the value of a key in a map.
+func mapValue(v oracle.Value, key string) (oracle.Value, bool) {
 	for i := 0; i+1 < len(v.Kids); i += 2 {
 		if v.Kids[i].Text == key {
 			return v.Kids[i+1], true
@@ -75,12 +75,12 @@ func mapped(v oracle.Value, key string) (oracle.Value, bool) {
 func oracleTree(list oracle.Value) string {
 	var parts []string
 	for _, a := range list.Kids {
-		typ, _ := mapped(a, "type")
-		token, _ := mapped(a, "token")
-		flags, _ := mapped(a, "flags")
-		sub, nested := mapped(a, "arguments")
+		typ, _ := mapValue(a, "type")
+		token, _ := mapValue(a, "token")
+		flags, _ := mapValue(a, "flags")
+		sub, nested := mapValue(a, "arguments")
 		text := typ.Text
-		if spec, ok := mapped(a, "key_spec_index"); ok {
+		if spec, ok := mapValue(a, "key_spec_index"); ok {
 			text += spec.Text
 		}
 		if token.Text != "" {

@@ -54,18 +54,18 @@ var before80 = map[string]string{
 	"waitaof":    "7.2 does not let scripts wait",
 }
 
-// notBuilt are the commands of Redis that have no row yet, by what they belong to.
-var notBuilt = map[string]string{
+// unimplemented are the commands of Redis that have no row yet, by what they belong to.
+var unimplemented = map[string]string{
 	"users":       "acl",
 	"monitoring":  "latency lolwut monitor slowlog",
 	"others":      "module",
 	"vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrem vsetattr vsim",
 }
 
-// TestFactsEqualOracle holds every row to what COMMAND tells of it on a real server: arity,
+// TestCommandInfoMatchesRedis holds every row to what COMMAND tells of it on a real server: arity,
 // flags, key positions, ACL categories, tips and key specs. What is newer than 7.0.15 is held
 // to 8.0. Every command that these have is there, or in the list of those that are not built.
-func TestFactsEqualOracle(t *testing.T) {
+func TestCommandInfoMatchesRedis(t *testing.T) {
 	for name, addr := range map[string]func(t *testing.T) string{
 		"7.0.15": func(t *testing.T) string { return oracle.StartRedis(t) },
 		"8.0":    func(t *testing.T) string { return oracle.StartOther(t, "redis-8.0") },
@@ -77,23 +77,23 @@ func TestFactsEqualOracle(t *testing.T) {
 				want, known := told[m.Name]
 				switch newer := name == "8.0"; {
 				case !newer && since72[m.Name] != "", newer && before80[m.Name] != "":
-					assert.NotEqual(t, want, rowFacts(t, n), "%s: no different any more", m.Name)
+					assert.NotEqual(t, want, defFacts(t, n), "%s: no different any more", m.Name)
 				case known && (!newer || since72[m.Name] != "" || m.Since >= "7.2"):
-					assert.Equal(t, want, rowFacts(t, n), m.Name)
+					assert.Equal(t, want, defFacts(t, n), m.Name)
 				case newer:
 					assert.True(t, known, "%s is no command of Redis", m.Name)
 				}
 			}
 			for name := range told {
 				parent, _, _ := strings.Cut(name, "|")
-				assert.True(t, table.Find(name) != nil || isNotBuilt(parent), "%s has no row", name)
+				assert.True(t, table.Find(name) != nil || isUnimplemented(parent), "%s has no row", name)
 			}
 		})
 	}
 }
 
-func isNotBuilt(name string) bool {
-	for _, names := range notBuilt {
+func isUnimplemented(name string) bool {
+	for _, names := range unimplemented {
 		if slices.Contains(strings.Fields(names), name) {
 			return true
 		}
@@ -101,10 +101,10 @@ func isNotBuilt(name string) bool {
 	return false
 }
 
-// TestNotBuiltIsNotThere: a command that has a row leaves the list.
-func TestNotBuiltIsNotThere(t *testing.T) {
+// TestUnimplementedListIsCurrent: a command that has a row leaves the list.
+func TestUnimplementedListIsCurrent(t *testing.T) {
 	table := newTable()
-	for _, names := range notBuilt {
+	for _, names := range unimplemented {
 		for name := range strings.FieldsSeq(names) {
 			assert.Nil(t, table.Find(name), "%s is built", name)
 		}
@@ -163,13 +163,13 @@ func specText(k oracle.Value) string {
 	return strings.Join(parts, " ")
 }
 
-// rowFacts are what a client is told of a row.
-func rowFacts(t *testing.T, n *command.Named) []string {
-	return oracleFacts(replied(t, func(w *wire.Writer) { putCommand(w, n) }))
+// defFacts are what a client is told of a row.
+func defFacts(t *testing.T, n *command.Named) []string {
+	return oracleFacts(decodeReply(t, func(w *wire.Writer) { putCommand(w, n) }))
 }
 
-// replied is what a RESP2 client reads of what f writes.
-func replied(t *testing.T, f func(*wire.Writer)) oracle.Value {
+// decodeReply is what a RESP2 client reads of what f writes.
+func decodeReply(t *testing.T, f func(*wire.Writer)) oracle.Value {
 	w := wire.Writer{Proto: 2}
 	f(&w)
 	v, err := oracle.ReadValue(bufio.NewReader(bytes.NewReader(w.Buf)))
@@ -177,35 +177,35 @@ func replied(t *testing.T, f func(*wire.Writer)) oracle.Value {
 	return v
 }
 
-// listed are the facts of a command in the list of Redis's own.
-type listed struct{ group, name, since, arity, flags, acl, keys string }
+// listedCommand are the facts of a command in the list of Redis's own.
+type listedCommand struct{ group, name, since, arity, flags, acl, keys string }
 
 // readList reads the list of all commands' facts, which stands beside the
 // project where it is developed.
-func readList(t *testing.T) []listed {
+func readList(t *testing.T) []listedCommand {
 	f, err := os.Open("../../../shared/redis-commands.tsv")
 	if err != nil {
 		t.Skip("the list of Redis's commands is not here: ", err)
 	}
 	defer func() { require.NoError(t, f.Close()) }()
-	var list []listed
+	var list []listedCommand
 	for s := bufio.NewScanner(f); s.Scan(); {
 		if p := strings.Split(s.Text(), "\t"); len(p) == 7 && p[0] != "group" {
-			list = append(list, listed{p[0], strings.ToLower(p[1]), p[2], p[3], p[4], p[5], p[6]})
+			list = append(list, listedCommand{p[0], strings.ToLower(p[1]), p[2], p[3], p[4], p[5], p[6]})
 		}
 	}
 	require.NotEmpty(t, list)
 	return list
 }
 
-// TestFactsEqualList holds every row to the list of Redis 7.2 (and of 7.4 and 8.0
+// TestCommandInfoMatchesList holds every row to the list of Redis 7.2 (and of 7.4 and 8.0
 // for hash fields), and finds commands that have no row.
-func TestFactsEqualList(t *testing.T) {
+func TestCommandInfoMatchesList(t *testing.T) {
 	table := newTable()
 	families := strings.Fields("pubsub string bitmap hyperloglog list set sorted_set hash geo transactions generic connection server")
 	for _, l := range readList(t) {
 		parent, _, _ := strings.Cut(l.name, "|")
-		if !slices.Contains(families, l.group) || isNotBuilt(parent) {
+		if !slices.Contains(families, l.group) || isUnimplemented(parent) {
 			continue
 		}
 		n := table.Find(l.name)
@@ -216,14 +216,14 @@ func TestFactsEqualList(t *testing.T) {
 		assert.Equal(t, l.group, m.Group, l.name)
 		assert.Equal(t, l.since, m.Since, l.name)
 		assert.Equal(t, l.arity, fmt.Sprint(n.Spec.Arity), "arity of %s", l.name)
-		assert.Equal(t, shown(l.flags), sortedWords(n.Meta().Flags.Names(), "movablekeys"), "flags of %s", l.name)
+		assert.Equal(t, visibleFlags(l.flags), sortedWords(n.Meta().Flags.Names(), "movablekeys"), "flags of %s", l.name)
 		keys := strings.ReplaceAll(l.keys, "UPDATE+ACCESS", "ACCESS+UPDATE") // the order is COMMAND's
 		assert.Equal(t, keys, keysText(n.Spec.Keys), "keys of %s", l.name)
 	}
 }
 
-// shown are the listed flags without those that COMMAND never shows.
-func shown(flags string) string {
+// visibleFlags are the listed flags without those that COMMAND never shows.
+func visibleFlags(flags string) string {
 	return sortedWords(strings.FieldsFunc(flags, func(r rune) bool { return r == ',' }),
 		"sentinel", "only_sentinel", "protected", "may_replicate", "touches_arbitrary_keys")
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDebugObjectTellsOfTheLastUse: lru is its second in 24 bits, which goes on by itself
+// TestDebugObjectReportsLastAccess: lru is its second in 24 bits, which goes on by itself
 // no more than the time of the key's use.
-func TestDebugObjectTellsOfTheLastUse(t *testing.T) {
+func TestDebugObjectReportsLastAccess(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		p := dial(t, addr)
 		p.do(`RESTORE k 0 "\x00\x01v\x06\x00\a\xe5\xa62\xecm\xb6]" IDLETIME 5000`, "+OK\r\n")

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// startKept starts a server for a store that is kept in memory.
-func startKept(t testing.TB, o durable.Options) (s *Server, addr string) {
+// startDurable starts a server for a store that is kept in memory.
+func startDurable(t testing.TB, o durable.Options) (s *Server, addr string) {
 	e := engine.New(engine.Options{})
 	if o.Snapshots == nil {
 		o.Snapshots = new(persist.MemorySnapshots)
@@ -34,15 +34,15 @@ func startKept(t testing.TB, o durable.Options) (s *Server, addr string) {
 // TestSaveScripts runs the scripts about snapshots and the log.
 func TestSaveScripts(t *testing.T) {
 	oracle.RunAll(t, "testdata/*.script", func(t *testing.T) (string, func(*testing.T)) {
-		_, addr := startKept(t, durable.Options{LogOff: true})
+		_, addr := startDurable(t, durable.Options{LogOff: true})
 		return addr, nil
 	})
 }
 
-// TestInfoCountsWhatHadExpiredWhenItWasLoaded, as Redis does.
-func TestInfoCountsWhatHadExpiredWhenItWasLoaded(t *testing.T) {
+// TestInfoCountsKeysExpiredAtLoad, as Redis does.
+func TestInfoCountsKeysExpiredAtLoad(t *testing.T) {
 	own := func(t *testing.T) string {
-		_, addr := startKept(t, durable.Options{LogOff: true})
+		_, addr := startDurable(t, durable.Options{LogOff: true})
 		return addr
 	}
 	for name, start := range map[string]func(t *testing.T) string{"redis": func(t *testing.T) string { return oracle.StartRedis(t) }, "reside": own} {

@@ -14,14 +14,14 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// audience are subscribers of one channel who read all they get.
-type audience struct {
-	heard []atomic.Int64 // messages, by subscriber
-	all   sync.WaitGroup
+// subscriberGroup are subscribers of one channel who read all they get.
+type subscriberGroup struct {
+	received []atomic.Int64 // messages, by subscriber
+	all      sync.WaitGroup
 }
 
 // listen lets somebody read messages until it has had the last one, and holds them to their order.
-func (a *audience) listen(c *peer, i, last int) {
+func (a *subscriberGroup) listen(c *peer, i, last int) {
 	a.all.Go(func() {
 		for n := range last {
 			v, err := oracle.ReadValue(c.r)
@@ -32,33 +32,33 @@ func (a *audience) listen(c *peer, i, last int) {
 			if !assert.Equal(c.t, fmt.Sprint(n), word) {
 				return
 			}
-			a.heard[i].Add(1)
+			a.received[i].Add(1)
 		}
 	})
 }
 
-// behind is how many messages the slowest of them still has to read.
-func (a *audience) behind(sent int) int {
+// maxLag is how many messages the slowest of them still has to read.
+func (a *subscriberGroup) maxLag(sent int) int {
 	most := 0
-	for i := range a.heard {
-		most = max(most, sent-int(a.heard[i].Load()))
+	for i := range a.received {
+		most = max(most, sent-int(a.received[i].Load()))
 	}
 	return most
 }
 
-// TestStalledSubscribersHarmNobody: of 100 subscribers 10 never read and 10 hang up. The others miss nothing,
+// TestStalledSubscribersAreIsolated: of 100 subscribers 10 never read and 10 hang up. The others miss nothing,
 // and what waits for those who stall is bounded.
-func TestStalledSubscribersHarmNobody(t *testing.T) {
+func TestStalledSubscribersAreIsolated(t *testing.T) {
 	const readers, stalled, leaving, messages, limit = 80, 10, 10, 2000, 1 << 20
 	s, addr := start(t, Options{})
 	patiently := func() *peer { // a thousand messages for a hundred take their time
 		c := dial(t, addr)
-		require.NoError(t, c.SetDeadline(time.Now().Add(2*patience)))
+		require.NoError(t, c.SetDeadline(time.Now().Add(2*testTimeout)))
 		return c
 	}
 	w := patiently()
 	w.do(fmt.Sprintf("CONFIG SET client-output-buffer-limit \"pubsub %d 0 0\"", limit), "+OK\r\n")
-	a := audience{heard: make([]atomic.Int64, readers)}
+	a := subscriberGroup{received: make([]atomic.Int64, readers)}
 	for i := range readers {
 		c := patiently()
 		c.ask("SUBSCRIBE a")
@@ -81,7 +81,7 @@ func TestStalledSubscribersHarmNobody(t *testing.T) {
 			for range 50 {
 				w.read()
 			}
-			until(t, func() bool { return a.behind(n) < 100 })
+			until(t, func() bool { return a.maxLag(n) < 100 })
 		}
 		if n%(messages/2/leaving) == 0 && n < messages/2 {
 			require.NoError(t, left[n/(messages/2/leaving)].Close())
@@ -96,8 +96,8 @@ func TestStalledSubscribersHarmNobody(t *testing.T) {
 	require.Equal(t, fmt.Sprintf(`["a" :%d]`, readers), w.ask("PUBSUB NUMSUB a"))
 }
 
-// TestLateSubscriberIsCutOff by the soft limit, as on a real server: too much waits for too long.
-func TestLateSubscriberIsCutOff(t *testing.T) {
+// TestSoftLimitDisconnectsSubscriber by the soft limit, as on a real server: too much waits for too long.
+func TestSoftLimitDisconnectsSubscriber(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial(t, addr), dial(t, addr)
 		w.do(`CONFIG SET client-output-buffer-limit "pubsub 0 64kb 1"`, "+OK\r\n")

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestOthersSeeSubscriptions in CLIENT LIST and INFO, as on a real server.
-func TestOthersSeeSubscriptions(t *testing.T) {
+// TestClientListAndInfoShowSubscriptions in CLIENT LIST and INFO, as on a real server.
+func TestClientListAndInfoShowSubscriptions(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial(t, addr), dial(t, addr)
 		id := strings.TrimPrefix(c.ask("CLIENT ID"), ":")
@@ -43,13 +43,13 @@ func TestOthersSeeSubscriptions(t *testing.T) {
 		seen("sub=0 psub=0 ssub=0", "N", "normal", 0, 0, 0)
 		c.ask("SUBSCRIBE a")
 		w.do("CLIENT KILL TYPE pubsub", ":1\r\n")
-		require.Empty(t, c.gone())
+		require.Empty(t, c.readUntilClosed())
 		until(t, func() bool { return w.ask("PUBSUB NUMSUB a") == `["a" :0]` })
 	})
 }
 
-// TestNotifyKeyspaceEventsIsRedis compares what CONFIG makes of letters.
-func TestNotifyKeyspaceEventsIsRedis(t *testing.T) {
+// TestNotifyKeyspaceEventsMatchesRedis compares what CONFIG makes of letters.
+func TestNotifyKeyspaceEventsMatchesRedis(t *testing.T) {
 	answers := map[string][]string{}
 	eachServer(t, func(t *testing.T, addr string) {
 		c := dial(t, addr)
@@ -62,8 +62,8 @@ func TestNotifyKeyspaceEventsIsRedis(t *testing.T) {
 	require.Equal(t, answers[t.Name()+"/redis"], answers[t.Name()+"/reside"])
 }
 
-// TestMessagesComeWithoutReplies: who wants no replies still gets messages, and is told of subscriptions.
-func TestMessagesComeWithoutReplies(t *testing.T) {
+// TestReplyOffDeliversMessages: who wants no replies still gets messages, and is told of subscriptions.
+func TestReplyOffDeliversMessages(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial3(t, addr, ""), dial(t, addr)
 		c.send("CLIENT REPLY OFF\r\nPING\r\nSUBSCRIBE a\r\nPING\r\nPUBLISH a 1\r\n")
@@ -87,22 +87,22 @@ func TestPublisherWithoutReplies(t *testing.T) {
 	})
 }
 
-// TestSubscriberMayBeSilent: the time that others may be silent does not count.
-func TestSubscriberMayBeSilent(t *testing.T) {
+// TestSubscriberHasNoIdleTimeout: the time that others may be silent does not count.
+func TestSubscriberHasNoIdleTimeout(t *testing.T) {
 	_, addr := start(t, Options{Timeout: 50 * time.Millisecond})
 	c, silent := dial(t, addr), dial(t, addr)
 	c.ask("SUBSCRIBE a")
-	require.Empty(t, silent.gone())
+	require.Empty(t, silent.readUntilClosed())
 	silent = dial(t, addr)
-	require.Empty(t, silent.gone())
+	require.Empty(t, silent.readUntilClosed())
 	require.Equal(t, `["pong" ""]`, c.ask("PING"))
 	c.ask("UNSUBSCRIBE")
-	require.Empty(t, c.gone())
+	require.Empty(t, c.readUntilClosed())
 }
 
-// TestNothingComesBehindTheEnd: what was published before a subscription has ended comes before the reply
+// TestNoMessageAfterUnsubscribe: what was published before a subscription has ended comes before the reply
 // that says so, and nothing after it, whatever others publish meanwhile.
-func TestNothingComesBehindTheEnd(t *testing.T) {
+func TestNoMessageAfterUnsubscribe(t *testing.T) {
 	for _, proto := range []string{"2", "3"} {
 		t.Run("RESP"+proto, func(t *testing.T) {
 			_, addr := start(t, Options{})
@@ -148,8 +148,8 @@ func TestNothingComesBehindTheEnd(t *testing.T) {
 	}
 }
 
-// TestAllHearTheSameOrder: publishers are heard in one order by everybody.
-func TestAllHearTheSameOrder(t *testing.T) {
+// TestSubscribersReceiveSameOrder: publishers are heard in one order by everybody.
+func TestSubscribersReceiveSameOrder(t *testing.T) {
 	_, addr := start(t, Options{})
 	const each, publishers = 2000, 3
 	heard := make([][]string, 4)

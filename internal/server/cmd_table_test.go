@@ -34,9 +34,9 @@ func scriptLines(t *testing.T) (lines [][]string) {
 	return lines
 }
 
-// called is the command that a line calls, nil for none or a wrong number of words, with
+// findCommand is the command that a line calls, nil for none or a wrong number of words, with
 // what stands behind its name.
-func called(table *command.Table, line []string) (n *command.Named, rest [][]byte) {
+func findCommand(table *command.Table, line []string) (n *command.Named, rest [][]byte) {
 	words := make([][]byte, len(line))
 	for i, w := range line {
 		words[i] = []byte(w)
@@ -48,9 +48,9 @@ func called(table *command.Table, line []string) (n *command.Named, rest [][]byt
 	return n, words[name:]
 }
 
-// TestEveryRowInAScript finds rows that no script calls. What a script sends counts
+// TestScriptsCoverEveryCommand finds rows that no script calls. What a script sends counts
 // even where the reply is an error: the order of checks is part of a command.
-func TestEveryRowInAScript(t *testing.T) {
+func TestScriptsCoverEveryCommand(t *testing.T) {
 	called := map[string]bool{}
 	for _, line := range scriptLines(t) {
 		called[strings.ToLower(line[0])] = true
@@ -68,12 +68,12 @@ func TestEveryRowInAScript(t *testing.T) {
 func TestSessionDecodeEncodeDecode(t *testing.T) {
 	table, decoded := newTable(), 0
 	for _, line := range scriptLines(t) {
-		n, words := called(table, line)
+		n, words := findCommand(table, line)
 		if n == nil {
 			continue
 		}
 		first, second := n.NewCall(), n.NewCall()
-		if _, keyed := first.(command.Keyed); keyed || first.Decode(new(arg.Walker), words, 0) != nil || spoilt(first) {
+		if _, keyed := first.(command.Keyed); keyed || first.Decode(new(arg.Walker), words, 0) != nil || hasArgErr(first) {
 			continue
 		}
 		again := command.Encode(new(arg.Walker), first)
@@ -84,8 +84,8 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 	require.NotZero(t, decoded)
 }
 
-// spoilt reports whether the arguments hold an error for the op to return.
-func spoilt(c command.Call) bool {
+// hasArgErr reports whether the arguments hold an error for the op to return.
+func hasArgErr(c command.Call) bool {
 	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByNameFunc(func(name string) bool { return name == "argErr" || name == "bad" })
 	return bad.IsValid() && !bad.IsNil()
 }

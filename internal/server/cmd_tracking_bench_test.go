@@ -28,7 +28,7 @@ func benchmarkWire(b *testing.B, first, commands string) {
 	defer e.Close()
 	s := New(e, nil, Options{})
 	defer func() { require.NoError(b, s.Close()) }()
-	nc := &endless{input: first, next: make(chan struct{}), waits: make(chan struct{})}
+	nc := &repeatingConn{input: first, next: make(chan struct{}), waits: make(chan struct{})}
 	defer close(nc.next)
 	s.ServeConn(nc)
 	<-nc.waits

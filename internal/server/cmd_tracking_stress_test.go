@@ -25,25 +25,25 @@ type versions struct {
 	begun, done [stressKeys]atomic.Int64
 }
 
-// cacher is a client that keeps copies of values, by the protocol.
-type cacher struct {
+// cachingClient is a client that keeps copies of values, by the protocol.
+type cachingClient struct {
 	*peer
 	name  string
 	of    *versions
 	read  string // a command that reads %s, its own replies before that of GET left out
 	skip  int    // how many of them
-	cache map[int]copied
+	cache map[int]cacheEntry
 	hits  int
 }
 
-// copied is a copy of a value.
-type copied struct {
+// cacheEntry is a copy of a value.
+type cacheEntry struct {
 	version int64 // -1 for a missing key
 	begun   int64 // the key's last write that had begun when the value came
 }
 
 // next reads the next reply; the invalidations before it take effect.
-func (c *cacher) next() oracle.Value {
+func (c *cachingClient) next() oracle.Value {
 	for {
 		v, err := oracle.ReadValue(c.r)
 		require.NoError(c.t, err)
@@ -62,7 +62,7 @@ func (c *cacher) next() oracle.Value {
 }
 
 // fetch reads keys from the server, all in one go.
-func (c *cacher) fetch(keys []int) {
+func (c *cachingClient) fetch(keys []int) {
 	var lines strings.Builder
 	for _, k := range keys {
 		lines.WriteString(strings.ReplaceAll(c.read, "%s", strconv.Itoa(k)))
@@ -76,11 +76,11 @@ func (c *cacher) fetch(keys []int) {
 		if v.Kind == '*' {
 			v = v.Kids[len(v.Kids)-1]
 		}
-		c.cache[k] = copied{c.version(v), c.of.begun[k].Load()}
+		c.cache[k] = cacheEntry{c.version(v), c.of.begun[k].Load()}
 	}
 }
 
-func (c *cacher) version(v oracle.Value) int64 {
+func (c *cachingClient) version(v oracle.Value) int64 {
 	if v.Kind == '_' {
 		return -1
 	}
@@ -93,7 +93,7 @@ func (c *cacher) version(v oracle.Value) int64 {
 
 // check takes a copy that was not invalidated by a message before the server's last
 // reply: it is not older than any write that was done before that was asked for.
-func (c *cacher) check(k int) {
+func (c *cachingClient) check(k int) {
 	done := c.of.done[k].Load()
 	c.send("PING\r\n")
 	require.Equal(c.t, "PONG", c.next().Text)
@@ -109,11 +109,11 @@ func (c *cacher) check(k int) {
 }
 
 // work keeps a cache for a while.
-func (c *cacher) work(r *rand.Rand, rounds int) {
+func (c *cachingClient) work(r *rand.Rand, rounds int) {
 	for range rounds {
 		var keys []int
 		for range 1 + r.IntN(4) {
-			if k := r.IntN(stressKeys); c.cache[k] == (copied{}) {
+			if k := r.IntN(stressKeys); c.cache[k] == (cacheEntry{}) {
 				keys = append(keys, k)
 			}
 		}
@@ -122,9 +122,9 @@ func (c *cacher) work(r *rand.Rand, rounds int) {
 	}
 }
 
-// cachers are the ways in which a client can keep a cache, with the number of
+// cachingModes are the ways in which a client can keep a cache, with the number of
 // replies before that of GET.
-var cachers = map[string]struct {
+var cachingModes = map[string]struct {
 	on, read string
 	skip     int
 }{
@@ -193,11 +193,11 @@ func TestCachesAreNeverStale(t *testing.T) {
 			}
 		})
 	}
-	var all []*cacher
-	for name, how := range cachers {
+	var all []*cachingClient
+	for name, how := range cachingModes {
 		p := dial3(t, addr, "")
 		p.do("CLIENT TRACKING ON "+how.on, "+OK\r\n")
-		c := &cacher{p, name, &v, how.read, how.skip, map[int]copied{}, 0}
+		c := &cachingClient{p, name, &v, how.read, how.skip, map[int]cacheEntry{}, 0}
 		all = append(all, c)
 		readers.Go(func() { c.work(rand.New(rand.NewPCG(2, uint64(len(name)))), 300) })
 	}
@@ -225,9 +225,9 @@ func TestCachesAreNeverStale(t *testing.T) {
 	}
 }
 
-// TestReadAndWriteAtOnce has keys read and written in the same moment, over and over:
+// TestConcurrentWriteInvalidatesRead has keys read and written in the same moment, over and over:
 // who got the old value of one is told, without having to ask.
-func TestReadAndWriteAtOnce(t *testing.T) {
+func TestConcurrentWriteInvalidatesRead(t *testing.T) {
 	if runtime.GOMAXPROCS(0) < 2 {
 		t.Skip("nothing happens at once on one processor")
 	}

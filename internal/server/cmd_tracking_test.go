@@ -52,7 +52,7 @@ func (p *peer) ask(line string) string {
 // push is an invalidation of keys as it comes.
 func pushOf(keys ...string) string { return `>["invalidate" ["` + strings.Join(keys, `" "`) + `"]]` }
 
-func TestInfoCountsWhatIsTracked(t *testing.T) {
+func TestInfoTrackingCounters(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		one, two, three, w := dial3(t, addr, ""), dial3(t, addr, ""), dial3(t, addr, ""), dial(t, addr)
 		counts := func(clients, stats string) {
@@ -82,7 +82,7 @@ func TestInfoCountsWhatIsTracked(t *testing.T) {
 	})
 }
 
-func TestPushesInSpiteOfMutedReplies(t *testing.T) {
+func TestReplyOffDeliversInvalidations(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial3(t, addr, ""), dial(t, addr)
 		c.do("CLIENT TRACKING ON", "+OK\r\n")
@@ -126,14 +126,14 @@ func TestRedirect(t *testing.T) {
 	})
 }
 
-func TestRedirectToOneWhoHasLeft(t *testing.T) {
+func TestRedirectToDisconnectedClient(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, to, w := dial3(t, addr, ""), dial3(t, addr, ""), dial(t, addr)
 		id := strings.TrimPrefix(to.ask("CLIENT ID"), ":")
 		c.do("CLIENT TRACKING ON REDIRECT "+id, "+OK\r\n")
 		require.Equal(t, "[nil nil]", c.ask("MGET k l"))
 		to.do("QUIT", "+OK\r\n")
-		require.Empty(t, to.gone())
+		require.Empty(t, to.readUntilClosed())
 		until(t, func() bool { return !strings.Contains(w.ask("CLIENT LIST"), "id="+id+" ") })
 		w.do("SET k v", "+OK\r\n")
 		broken := `>["tracking-redir-broken" :` + id + `]`
@@ -172,7 +172,7 @@ func TestRedirectToResp2(t *testing.T) {
 		require.Equal(t, `["message" "__redis__:invalidate" nil]`, to.read())
 		require.NotContains(t, c.ask("CLIENT TRACKINGINFO"), "broken_redirect")
 		to.do("QUIT", "+OK\r\n")
-		require.Empty(t, to.gone())
+		require.Empty(t, to.readUntilClosed())
 		until(t, func() bool { return !strings.Contains(w.ask("CLIENT LIST"), "id="+id+" ") })
 		c.do("GET a", "$-1\r\n")
 		w.do("SET a 1", "+OK\r\n")
@@ -194,9 +194,9 @@ func TestSwapDBInvalidatesEverything(t *testing.T) {
 	require.Equal(t, "+PONG", c.ask("PING"), "k was forgotten")
 }
 
-// TestNoLoopHearsOfExpiry is a deviation: what a NOLOOP client finds expired has
+// TestNoLoopInvalidatesExpiredKeys is a deviation: what a NOLOOP client finds expired has
 // changed by time, not by the client. Redis does not tell it.
-func TestNoLoopHearsOfExpiry(t *testing.T) {
+func TestNoLoopInvalidatesExpiredKeys(t *testing.T) {
 	_, addr := start(t, Options{Debug: true})
 	c := dial3(t, addr, "NOLOOP")
 	c.do("DEBUG SET-ACTIVE-EXPIRE 0", "+OK\r\n")

@@ -17,9 +17,9 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// filled is a value for a command of a group to find, with one element, so that none is
+// seedCommands is a value for a command of a group to find, with one element, so that none is
 // picked by chance.
-var filled = map[string][]string{
+var seedCommands = map[string][]string{
 	"list": {"RPUSH", "", "1"}, "set": {"SADD", "", "1"}, "sorted-set": {"ZADD", "", "1", "1"}, "hash": {"HSET", "", "f", "1"},
 }
 
@@ -36,12 +36,12 @@ type caller struct {
 // callers are one for each command on data, whose keys have a value.
 func callers(t *testing.T, s *Server, addr string) (all []*caller) {
 	db := 20 // the lines of scripts have smaller ones
-	for name, lines := range linesOnData(t, s.table) {
+	for name, lines := range dataCommands(t, s.table) {
 		info := s.table.Find(name).Meta()
 		c := &caller{peer: dial(t, addr), name: name, line: wireCommand(lines[0].words...), writes: info.Flags.Has(command.Write)}
 		c.do(fmt.Sprint("SELECT ", db), "+OK\r\n")
 		for _, k := range lines[0].keys {
-			words := slices.Clone(filled[info.Group])
+			words := slices.Clone(seedCommands[info.Group])
 			if words == nil {
 				words = []string{"SET", "", "1"}
 			}
@@ -80,7 +80,7 @@ func inUpdate(s *Server, keys []engine.Key, f func()) error {
 func (c *caller) answered() bool {
 	require.NoError(c.t, c.SetReadDeadline(time.Now().Add(time.Millisecond)))
 	_, err := c.r.Peek(1)
-	require.NoError(c.t, c.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(c.t, c.SetReadDeadline(time.Now().Add(testTimeout)))
 	return err == nil
 }
 

@@ -14,9 +14,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// endless is a connection whose client sends the same bytes each time go is
+// repeatingConn is a connection whose client sends the same bytes each time go is
 // signalled, and tells when the server waits for more.
-type endless struct {
+type repeatingConn struct {
 	net.Conn // for what the server does not call
 	input    string
 	rest     string
@@ -26,7 +26,7 @@ type endless struct {
 	last     [64]byte
 }
 
-func (e *endless) Read(p []byte) (int, error) {
+func (e *repeatingConn) Read(p []byte) (int, error) {
 	if e.rest == "" {
 		e.waits <- struct{}{}
 		if _, more := <-e.next; !more {
@@ -39,16 +39,16 @@ func (e *endless) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (e *endless) Write(p []byte) (int, error) {
+func (e *repeatingConn) Write(p []byte) (int, error) {
 	e.replies += len(p)
 	copy(e.last[:], p)
 	return len(p), nil
 }
 
-func (e *endless) Close() error                     { return nil }
-func (e *endless) RemoteAddr() net.Addr             { return nil }
-func (e *endless) SetReadDeadline(time.Time) error  { return nil }
-func (e *endless) SetWriteDeadline(time.Time) error { return nil }
+func (e *repeatingConn) Close() error                     { return nil }
+func (e *repeatingConn) RemoteAddr() net.Addr             { return nil }
+func (e *repeatingConn) SetReadDeadline(time.Time) error  { return nil }
+func (e *repeatingConn) SetWriteDeadline(time.Time) error { return nil }
 
 // TestWireAllocatesNothing counts what commands allocate from the bytes of the
 // command to the bytes of the reply.
@@ -72,27 +72,27 @@ func TestWireAllocatesNothing(t *testing.T) {
 		{"GET key\r\n", "$10\r\nsome value\r\n"},
 	} {
 		requireNoAllocs(t, Options{}, "", c.command, c.reply)
-		requireNoAllocs(t, Options{Hook: bystander{}}, "", c.command, c.reply)
+		requireNoAllocs(t, Options{Hook: noopHook{}}, "", c.command, c.reply)
 	}
 	const on = "HELLO 3\r\nCLIENT TRACKING ON\r\n"
 	requireNoAllocs(t, Options{}, on, wireCommand("GET", "key"), "$10\r\nsome value\r\n")
 	requireNoAllocs(t, Options{}, on, wireCommand("SET", "key", "some value"), "+OK\r\n")
 }
 
-func TestKeysOfAPipelineAreLookedForTogether(t *testing.T) {
+func TestPipelineKeysArePrefetched(t *testing.T) {
 	s := New(engine.New(engine.Options{}), nil, Options{})
-	nc := &endless{rest: wireCommand("GET", "a") + wireCommand("GET", "b") + wireCommand("GET", "c"), next: make(chan struct{}), waits: make(chan struct{})}
+	nc := &repeatingConn{rest: wireCommand("GET", "a") + wireCommand("GET", "b") + wireCommand("GET", "c"), next: make(chan struct{}), waits: make(chan struct{})}
 	s.ServeConn(nc)
 	defer func() { close(nc.next); _ = s.Close() }()
 	<-nc.waits
 	require.Subset(t, s.clients()[0].hashes, []uint64{engine.HashOf([]byte("b")), engine.HashOf([]byte("c"))})
 }
 
-// bystander is a hook that lets everything pass.
-type bystander struct{}
+// noopHook is a hook that lets everything pass.
+type noopHook struct{}
 
-func (bystander) Connect(net.Addr) bool { return true }
-func (bystander) Command(Call) Verdict  { return Verdict{} }
+func (noopHook) Connect(net.Addr) bool { return true }
+func (noopHook) Command(Call) Verdict  { return Verdict{} }
 
 // requireNoAllocs runs the command many times in batches, once some others were run.
 func requireNoAllocs(t *testing.T, o Options, first, command, reply string) {
@@ -100,7 +100,7 @@ func requireNoAllocs(t *testing.T, o Options, first, command, reply string) {
 	const batch = 16
 	e := engine.New(engine.Options{})
 	s := New(e, nil, o)
-	nc := &endless{input: first + wireCommand("SET", "key", "some value") + wireCommand("SET", "number", "7") + wireCommand("HSET", "hash", "field", "value") + wireCommand("ZADD", "zset", "1", "member"),
+	nc := &repeatingConn{input: first + wireCommand("SET", "key", "some value") + wireCommand("SET", "number", "7") + wireCommand("HSET", "hash", "field", "value") + wireCommand("ZADD", "zset", "1", "member"),
 		next: make(chan struct{}), waits: make(chan struct{})}
 	s.ServeConn(nc)
 	<-nc.waits

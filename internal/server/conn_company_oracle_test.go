@@ -14,16 +14,16 @@ import (
 )
 
 var (
-	companyRounds = commandline.Int("company.rounds", 8, "rounds of TestCompanyEqualsOracle")
+	companyRounds = commandline.Int("company.rounds", 8, "rounds of TestInterleavedClientsMatchRedis")
 )
 
-// talk makes up what guests say.
-type talk struct{ *rand.Rand }
+// commandGenerator makes up what guests say.
+type commandGenerator struct{ *rand.Rand }
 
-func (r talk) of(list ...string) string { return list[r.IntN(len(list))] }
+func (r commandGenerator) pick(list ...string) string { return list[r.IntN(len(list))] }
 
 // lines are some of a guest's: one, or a transaction in which time passes.
-func (r talk) lines(queuing bool) []string {
+func (r commandGenerator) lines(queuing bool) []string {
 	reads := []string{"GET {s}", "MGET s1 s2", "EXISTS {s} {l}", "LRANGE {l} 0 -1", "LLEN {l}", "STRLEN {s}", "TYPE {l}"}
 	writes := []string{"SET {s} v", "SET {s} 7", "INCR {s}", "APPEND {s} x", "DEL {s} {l}", "RPUSH {l} a", "LPUSH {l} b c", "LPOP {l}", "EXPIRE {s} 1000",
 		"PERSIST {s}", "MSET s1 1 s2 2", "RENAME s1 s2", "LMOVE l1 l2 LEFT RIGHT", "GETDEL {s}", "SET {s} v NX", "FLUSHDB"}
@@ -34,35 +34,35 @@ func (r talk) lines(queuing bool) []string {
 	if queuing {
 		kinds = [][]string{reads, writes, waits, {"EXEC", "EXEC", "DISCARD"}}
 	}
-	text := r.of(kinds[r.IntN(len(kinds))]...)
+	text := r.pick(kinds[r.IntN(len(kinds))]...)
 	if !queuing && r.IntN(25) == 0 {
-		text = r.of("MULTI\nSET {s} v PX 5\nDEBUG SLEEP 0.01\nGET {s}\nDEL {s}\nEXEC", "MULTI\nRPUSH {l} a\nPEXPIRE {l} 5\nDEBUG SLEEP 0.01\nLLEN {l}\nDEL {l}\nEXEC")
+		text = r.pick("MULTI\nSET {s} v PX 5\nDEBUG SLEEP 0.01\nGET {s}\nDEL {s}\nEXEC", "MULTI\nRPUSH {l} a\nPEXPIRE {l} 5\nDEBUG SLEEP 0.01\nLLEN {l}\nDEL {l}\nEXEC")
 	}
-	return strings.Split(strings.NewReplacer("{s}", r.of("s1", "s2"), "{l}", r.of("l1", "l2")).Replace(text), "\n")
+	return strings.Split(strings.NewReplacer("{s}", r.pick("s1", "s2"), "{l}", r.pick("l1", "l2")).Replace(text), "\n")
 }
 
-// TestCompanyEqualsOracle has some clients do this and that at the same time, wait for each
+// TestInterleavedClientsMatchRedis has some clients do this and that at the same time, wait for each
 // other, be paused and track keys, here and on a real server: each hears the same there,
 // in the same order.
-func TestCompanyEqualsOracle(t *testing.T) {
+func TestInterleavedClientsMatchRedis(t *testing.T) {
 	seed := testenv.Seed(t)
-	oracle, r := oracle.StartRedis(t), talk{rand.New(rand.NewPCG(seed, 0))}
+	oracle, r := oracle.StartRedis(t), commandGenerator{rand.New(rand.NewPCG(seed, 0))}
 	_, subject := start(t, Options{Debug: true})
 	for range *companyRounds {
-		compareCompanies(t, r, newCompany(t, oracle, 3), newCompany(t, subject, 3))
+		compareGroups(t, r, newClientGroup(t, oracle, 3), newClientGroup(t, subject, 3))
 	}
 }
 
-func compareCompanies(t *testing.T, r talk, oracle, subject *company) {
-	defer oracle.leave()
-	defer subject.leave()
+func compareGroups(t *testing.T, r commandGenerator, oracle, subject *clientGroup) {
+	defer oracle.close()
+	defer subject.close()
 	var log []string
 	defer func() {
 		if t.Failed() {
 			t.Log(strings.Join(log, "\n"))
 		}
 	}()
-	same := func(line string, on func(*company) []string) {
+	same := func(line string, on func(*clientGroup) []string) {
 		log = append(log, line)
 		want := on(oracle)
 		require.Equal(t, want, on(subject))
@@ -70,22 +70,22 @@ func compareCompanies(t *testing.T, r talk, oracle, subject *company) {
 	}
 	paused, late := false, false // writes, and somebody's: after the pause they come in any order
 	for range 40 {
-		i := r.IntN(len(oracle.guests))
-		for _, line := range r.lines(oracle.guests[i].queuing) {
-			if oracle.guests[i].waits || late && !harmless.MatchString(line) || strings.HasPrefix(line, "PEXPIRE") && oracle.waiting() {
+		i := r.IntN(len(oracle.clients))
+		for _, line := range r.lines(oracle.clients[i].queuing) {
+			if oracle.clients[i].waits || late && !harmless.MatchString(line) || strings.HasPrefix(line, "PEXPIRE") && oracle.waiting() {
 				continue
 			}
-			same(fmt.Sprint("guest ", i, ": ", line), func(co *company) []string { return co.say(i, line) })
+			same(fmt.Sprint("guest ", i, ": ", line), func(co *clientGroup) []string { return co.send(i, line) })
 			paused = (paused || strings.HasPrefix(line, "CLIENT PAUSE")) && line != "CLIENT UNPAUSE"
-			late = paused && (late || oracle.guests[i].waits)
+			late = paused && (late || oracle.clients[i].waits)
 			if oracle.served && !paused { // and what the real server remembers of the list does not hold
-				same("flush", func(co *company) []string { return co.order("FLUSHDB") })
+				same("flush", func(co *clientGroup) []string { return co.sendAsAdmin("FLUSHDB") })
 			}
 		}
 	}
-	same("unpause", func(co *company) []string { return co.order("CLIENT UNPAUSE") })
-	for i := range oracle.guests {
-		same(fmt.Sprint("unblock ", i), func(co *company) []string { return co.order("CLIENT UNBLOCK " + co.guests[i].id) })
+	same("unpause", func(co *clientGroup) []string { return co.sendAsAdmin("CLIENT UNPAUSE") })
+	for i := range oracle.clients {
+		same(fmt.Sprint("unblock ", i), func(co *clientGroup) []string { return co.sendAsAdmin("CLIENT UNBLOCK " + co.clients[i].id) })
 	}
-	same("numbers", (*company).numbers)
+	same("numbers", (*clientGroup).infoCounters)
 }

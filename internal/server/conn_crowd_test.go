@@ -16,16 +16,16 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// crowdEnv makes the test binary a crowd of idle clients of the server at that address.
-const crowdEnv = "RESIDE_TEST_CROWD"
+// idleClientsEnv makes the test binary a crowd of idle clients of the server at that address.
+const idleClientsEnv = "RESIDE_TEST_CROWD"
 
-// crowdSize is how many clients a crowd has. The system allows 20,000 open files to
+// numIdleClients is how many clients a crowd has. The system allows 20,000 open files to
 // a process, and both ends are files: so the clients are in another process.
-const crowdSize = 10_000
+const numIdleClients = 10_000
 
-// crowd connects, calls PING once from each client, and stays until its input ends.
-func crowd(addr string) error {
-	clients := make([]net.Conn, crowdSize)
+// runIdleClients connects, calls PING once from each client, and stays until its input ends.
+func runIdleClients(addr string) error {
+	clients := make([]net.Conn, numIdleClients)
 	for i := range clients {
 		nc, err := net.Dial("tcp", addr)
 		if err != nil {
@@ -48,11 +48,11 @@ func crowd(addr string) error {
 	return err
 }
 
-// gather lets a crowd connect; leave ends it.
-func gather(t *testing.T, addr string) (leave func()) {
+// startIdleClients lets a crowd connect; leave ends it.
+func startIdleClients(t *testing.T, addr string) (leave func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env, cmd.Stderr = append(os.Environ(), crowdEnv+"="+addr), os.Stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), idleClientsEnv+"="+addr), os.Stderr
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
@@ -68,19 +68,19 @@ func gather(t *testing.T, addr string) (leave func()) {
 	}
 }
 
-// TestIdleCrowd holds 10,000 idle connections to a bounded memory each, and others
+// TestManyIdleConnections holds 10,000 idle connections to a bounded memory each, and others
 // to be served as before.
-func TestIdleCrowd(t *testing.T) {
+func TestManyIdleConnections(t *testing.T) {
 	testenv.SkipShort(t, "connects 10,000 times")
 	each := int64(7_500)
-	s, addr := start(t, Options{MaxClients: 2 * crowdSize})
-	bystand(t, addr)
+	s, addr := start(t, Options{MaxClients: 2 * numIdleClients})
+	startBystander(t, addr)
 	p := dial(t, addr)
 	p.do("PING", "+PONG\r\n")
 	before := heap()
-	leave := gather(t, addr)
-	require.Equal(t, crowdSize+2, s.connected())
-	bytes := (heap() - before) / crowdSize
+	leave := startIdleClients(t, addr)
+	require.Equal(t, numIdleClients+2, s.connected())
+	bytes := (heap() - before) / numIdleClients
 	t.Logf("%d bytes an idle connection", bytes)
 	if !s.clients()[0].sock.CanIdle() { // each has a goroutine
 		each = 16 << 10
@@ -95,10 +95,10 @@ func TestIdleCrowd(t *testing.T) {
 	}
 	require.Less(t, time.Since(began), 5*time.Second)
 	p.send("CLIENT LIST\r\n")
-	require.Greater(t, len(p.bulk()), crowdSize*100)
+	require.Greater(t, len(p.bulk()), numIdleClients*100)
 	leave()
 	until(t, func() bool { return s.connected() == 2 })
 	// What they took is given back, but for the descriptors of goroutines, which Go
 	// keeps to use them again.
-	until(t, func() bool { return (heap()-before)/crowdSize < 1<<10 })
+	until(t, func() bool { return (heap()-before)/numIdleClients < 1<<10 })
 }

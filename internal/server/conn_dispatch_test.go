@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTogetherAsOneByOne sends commands one by one, and to another server all at once: the
+// TestPipelineMatchesSequentialReplies sends commands one by one, and to another server all at once: the
 // replies are the same, wherever the keys stand and whatever has to wait in between.
-func TestTogetherAsOneByOne(t *testing.T) {
+func TestPipelineMatchesSequentialReplies(t *testing.T) {
 	var lines []string
 	for _, line := range []string{
 		"SET a 1", "INCR a", "GET a", "OBJECT ENCODING a", "MSET b 2 c 3 a 4", "MGET a b c", "SET '' empty", "GET ''", "STRLEN ''", "GET a b",

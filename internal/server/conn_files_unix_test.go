@@ -12,9 +12,9 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// TestFewFiles lets the process have too few open files for as many clients as were
+// TestMaxClientsRespectsFileLimit lets the process have too few open files for as many clients as were
 // asked for.
-func TestFewFiles(t *testing.T) {
+func TestMaxClientsRespectsFileLimit(t *testing.T) {
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	few := limit

@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// judge is a hook that decides by the command's line and keeps what it saw.
-type judge struct {
+// verdictHook is a hook that decides by the command's line and keeps what it saw.
+type verdictHook struct {
 	mu       sync.Mutex
 	verdicts map[string]Verdict
 	seen     []Call
@@ -23,9 +23,9 @@ type judge struct {
 	closed   bool // to new clients
 }
 
-func (j *judge) Connect(net.Addr) bool { return !j.closed }
+func (j *verdictHook) Connect(net.Addr) bool { return !j.closed }
 
-func (j *judge) Command(c Call) Verdict {
+func (j *verdictHook) Command(c Call) Verdict {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.seen = append(j.seen, c)
@@ -39,7 +39,7 @@ func (j *judge) Command(c Call) Verdict {
 	return j.verdicts[strings.Join(words, " ")]
 }
 
-func (j *judge) last() Call {
+func (j *verdictHook) last() Call {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.seen[len(j.seen)-1]
@@ -57,7 +57,7 @@ func TestHookAnswersInsteadOfTheCommand(t *testing.T) {
 		{"an error without a code", "PING", "no", "PING", "-no "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, addr := start(t, Options{Hook: &judge{verdicts: map[string]Verdict{c.answered: {Error: c.verdict}}}})
+			_, addr := start(t, Options{Hook: &verdictHook{verdicts: map[string]Verdict{c.answered: {Error: c.verdict}}}})
 			p := dial(t, addr)
 			replies := strings.Split(c.replies, "|")
 			for i, line := range strings.Split(c.lines, "|") {
@@ -67,7 +67,7 @@ func TestHookAnswersInsteadOfTheCommand(t *testing.T) {
 	}
 }
 
-func TestExecWithoutMemorySaysSo(t *testing.T) {
+func TestExecReportsOOM(t *testing.T) {
 	s, addr := start(t, Options{})
 	p := dial(t, addr)
 	p.do("SET before v", "+OK\r\n")
@@ -78,7 +78,7 @@ func TestExecWithoutMemorySaysSo(t *testing.T) {
 	p.do("EXEC", "-EXECABORT Transaction discarded because of: OOM command not allowed when used memory > 'maxmemory'.\r\n")
 }
 
-func TestHookCutsTheConnection(t *testing.T) {
+func TestHookDropsConnection(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		cut         Cut
@@ -94,10 +94,10 @@ func TestHookCutsTheConnection(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			last := c.line[strings.LastIndex(c.line, "\n")+1:]
-			_, addr := start(t, Options{Hook: &judge{verdicts: map[string]Verdict{last: {Cut: c.cut}}}})
+			_, addr := start(t, Options{Hook: &verdictHook{verdicts: map[string]Verdict{last: {Cut: c.cut}}}})
 			p := dial(t, addr)
 			p.send("ECHO earlier\r\n" + c.line + "\r\nSET later 1\r\n")
-			require.Equal(t, "$7\r\nearlier\r\n"+c.reply, p.gone())
+			require.Equal(t, "$7\r\nearlier\r\n"+c.reply, p.readUntilClosed())
 			want := ":0\r\n"
 			if c.runs {
 				want = ":1\r\n"
@@ -108,15 +108,15 @@ func TestHookCutsTheConnection(t *testing.T) {
 }
 
 func TestHookDelaysOnTheEnginesClock(t *testing.T) {
-	clock := &handClock{armed: make(chan time.Duration, 1)}
+	clock := &manualClock{armed: make(chan time.Duration, 1)}
 	e := engine.New(engine.Options{Clock: clock})
-	s := New(e, nil, Options{Hook: &judge{verdicts: map[string]Verdict{"INCR n": {Delay: time.Hour}}}})
+	s := New(e, nil, Options{Hook: &verdictHook{verdicts: map[string]Verdict{"INCR n": {Delay: time.Hour}}}})
 	t.Cleanup(func() { require.NoError(t, s.Close()); e.Close() })
 	client, far := net.Pipe()
 	s.ServeConn(far)
 	_, err := client.Write([]byte("PING\r\nINCR n\r\n"))
 	require.NoError(t, err)
-	require.NoError(t, client.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, client.SetDeadline(time.Now().Add(testTimeout)))
 	require.Equal(t, time.Hour, clock.wait(t))
 	pong := make([]byte, 7)
 	_, err = client.Read(pong)
@@ -129,9 +129,9 @@ func TestHookDelaysOnTheEnginesClock(t *testing.T) {
 }
 
 func TestCloseEndsADelay(t *testing.T) {
-	clock := &handClock{armed: make(chan time.Duration, 1)}
+	clock := &manualClock{armed: make(chan time.Duration, 1)}
 	e := engine.New(engine.Options{Clock: clock})
-	s := New(e, nil, Options{Hook: &judge{verdicts: map[string]Verdict{"SET k v": {Delay: time.Hour}}}})
+	s := New(e, nil, Options{Hook: &verdictHook{verdicts: map[string]Verdict{"SET k v": {Delay: time.Hour}}}})
 	client, far := net.Pipe()
 	s.ServeConn(far)
 	_, err := client.Write([]byte("SET k v\r\n"))
@@ -142,22 +142,22 @@ func TestCloseEndsADelay(t *testing.T) {
 	select {
 	case err := <-closed:
 		require.NoError(t, err)
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		require.Fail(t, "the server does not close")
 	}
 	require.Zero(t, e.Len(0))
 	e.Close()
 }
 
-// handClock is a clock whose one timer goes off by hand.
-type handClock struct {
+// manualClock is a clock whose one timer goes off by hand.
+type manualClock struct {
 	engine.SystemClock
 	mu    sync.Mutex
 	f     func()
 	armed chan time.Duration
 }
 
-func (c *handClock) AfterFunc(d time.Duration, f func()) engine.Timer {
+func (c *manualClock) AfterFunc(d time.Duration, f func()) engine.Timer {
 	c.mu.Lock()
 	c.f = f
 	c.mu.Unlock()
@@ -166,36 +166,36 @@ func (c *handClock) AfterFunc(d time.Duration, f func()) engine.Timer {
 }
 
 // wait returns how long the timer that is set next will run.
-func (c *handClock) wait(t *testing.T) time.Duration {
+func (c *manualClock) wait(t *testing.T) time.Duration {
 	t.Helper()
 	select {
 	case d := <-c.armed:
 		return d
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		require.Fail(t, "no timer is set")
 		return 0
 	}
 }
 
-func (c *handClock) fire() {
+func (c *manualClock) fire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.f()
 }
 
 func TestHookRefusesConnections(t *testing.T) {
-	j := &judge{closed: true}
+	j := &verdictHook{closed: true}
 	_, addr := start(t, Options{Hook: j})
 	nc, err := net.Dial("tcp", addr)
 	if err == nil { // before the server has looked at it
-		require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
+		require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 		_, err = nc.Read(make([]byte, 1))
 	}
 	require.ErrorIs(t, err, syscall.ECONNRESET)
 }
 
-func TestHookSeesWhoSendsWhat(t *testing.T) {
-	j := &judge{}
+func TestHookReceivesClientAndCommand(t *testing.T) {
+	j := &verdictHook{}
 	_, addr := start(t, Options{Hook: j})
 	p := dial(t, addr)
 	p.do("client SetName worker", "+OK\r\n")
@@ -238,47 +238,47 @@ func TestRefusable(t *testing.T) {
 				if line == "" {
 					continue
 				}
-				j := &refusal{err: c.code + " text"}
+				j := &refusableHook{err: c.code + " text"}
 				_, addr := start(t, Options{Hook: j})
 				p := dial(t, addr)
 				p.send(strings.ReplaceAll(line, "/", "\r\n") + "\r\n")
 				require.NoError(t, p.CloseWrite())
-				p.gone()
+				p.readUntilClosed()
 				require.Equal(t, i == 0, j.last, "%s with %s", line, c.code)
 			}
 		}
 	}
 }
 
-// refusal keeps whether the last command is one that Redis would refuse.
-type refusal struct {
+// refusableHook keeps whether the last command is one that Redis would refuse.
+type refusableHook struct {
 	err  string
 	last bool
 }
 
-func (*refusal) Connect(net.Addr) bool { return true }
+func (*refusableHook) Connect(net.Addr) bool { return true }
 
-func (r *refusal) Command(c Call) Verdict {
+func (r *refusableHook) Command(c Call) Verdict {
 	r.last = c.Refusable(r.err)
 	return Verdict{}
 }
 
-// listener hears what scripts call.
-type listener struct {
-	heard []string
+// scriptCallHook hears what scripts call.
+type scriptCallHook struct {
+	calls []string
 }
 
-func (l *listener) Command(Call) Verdict { return Verdict{} }
+func (l *scriptCallHook) Command(Call) Verdict { return Verdict{} }
 
-func (l *listener) Called(c Call, keys [][]byte, line int) {
-	l.heard = append(l.heard, fmt.Sprintf("%s %q of %q in line %d, elements: %d", c.Name, c.Keys(), keys, line, c.Elements([]byte("list"))))
+func (l *scriptCallHook) Called(c Call, keys [][]byte, line int) {
+	l.calls = append(l.calls, fmt.Sprintf("%s %q of %q in line %d, elements: %d", c.Name, c.Keys(), keys, line, c.Elements([]byte("list"))))
 }
 
-func (l *listener) Connect(net.Addr) bool { return true }
+func (l *scriptCallHook) Connect(net.Addr) bool { return true }
 
-// TestHookHearsWhatScriptsCall, in functions and transactions too, but not what a script could not call.
-func TestHookHearsWhatScriptsCall(t *testing.T) {
-	l := new(listener)
+// TestHookReceivesScriptCalls, in functions and transactions too, but not what a script could not call.
+func TestHookReceivesScriptCalls(t *testing.T) {
+	l := new(scriptCallHook)
 	_, addr := start(t, Options{Hook: l})
 	c := dial(t, addr)
 	c.do("RPUSH list a b", ":2\r\n")
@@ -286,10 +286,10 @@ func TestHookHearsWhatScriptsCall(t *testing.T) {
 	require.Equal(t, []string{
 		`set ["a"] of ["a"] in line 1, elements: 2`,
 		`mget ["b" "c"] of ["a"] in line 3, elements: 2`,
-	}, l.heard)
-	l.heard = nil
+	}, l.calls)
+	l.calls = nil
 	c.do("MULTI", "+OK\r\n")
 	c.do(`EVAL "return redis.call('DEL', 'list')" 0`, "+QUEUED\r\n")
 	c.do("EXEC", "*1\r\n:1\r\n")
-	require.Equal(t, []string{`del ["list"] of [] in line 1, elements: 2`}, l.heard)
+	require.Equal(t, []string{`del ["list"] of [] in line 1, elements: 2`}, l.calls)
 }

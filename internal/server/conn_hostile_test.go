@@ -124,13 +124,13 @@ func answer(t *testing.T, addr, input string, piece int) string {
 		rest = rest[n:]
 	}
 	_ = p.CloseWrite()
-	return p.gone()
+	return p.readUntilClosed()
 }
 
 func TestHostileInputEqualsOracle(t *testing.T) {
 	redis := oracle.StartRedis(t)
 	_, reside := start(t, Options{})
-	bystand(t, reside)
+	startBystander(t, reside)
 	compare(t, redis, reside, hostile)
 }
 
@@ -169,8 +169,8 @@ func TestJunkEqualsOracle(t *testing.T) {
 	}
 }
 
-// bystand keeps a client at work until the test ends, to see that nobody harms it.
-func bystand(t *testing.T, addr string) {
+// startBystander keeps a client at work until the test ends, to see that nobody harms it.
+func startBystander(t *testing.T, addr string) {
 	p := dial(t, addr)
 	done, ended := make(chan struct{}), make(chan int)
 	go func() {
@@ -199,11 +199,11 @@ func bystand(t *testing.T, addr string) {
 	})
 }
 
-// TestClaimsCostNothing holds clients that announce much and send little to the
+// TestDeclaredLengthsAllocateNothing holds clients that announce much and send little to the
 // memory of an idle connection.
-func TestClaimsCostNothing(t *testing.T) {
+func TestDeclaredLengthsAllocateNothing(t *testing.T) {
 	s, addr := start(t, Options{})
-	bystand(t, addr)
+	startBystander(t, addr)
 	const clients, each = 200, 64 << 10
 	for name, claim := range map[string]string{
 		"words":  "*1000000000\r\n$4\r\nPING\r\n",
@@ -227,9 +227,9 @@ func TestClaimsCostNothing(t *testing.T) {
 	}
 }
 
-// TestMemoryIsGivenBack looks at a connection that has sent big commands and is
+// TestIdleConnectionReleasesBuffers looks at a connection that has sent big commands and is
 // idle.
-func TestMemoryIsGivenBack(t *testing.T) {
+func TestIdleConnectionReleasesBuffers(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
 	p.do("PING", "+PONG\r\n")
@@ -250,7 +250,7 @@ func TestMemoryIsGivenBack(t *testing.T) {
 // in the middle of what they say.
 func TestConnectStorm(t *testing.T) {
 	s, addr := start(t, Options{MaxClients: 300})
-	bystand(t, addr)
+	startBystander(t, addr)
 	const waves, clients = 10, 400
 	for wave := range waves {
 		rejected := s.stats.rejected.Load()

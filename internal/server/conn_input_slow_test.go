@@ -30,7 +30,7 @@ func dribble(t *testing.T, clients []*peer, text string, between func(sent int))
 // server; it keeps what it got and nothing else, and others notice nothing.
 func TestSlowSenders(t *testing.T) {
 	_, addr := start(t, Options{})
-	bystand(t, addr)
+	startBystander(t, addr)
 	clients := make([]*peer, 300)
 	for i := range clients {
 		clients[i] = dial(t, addr)
@@ -62,7 +62,7 @@ func TestTimeoutOfSlowSenders(t *testing.T) {
 	defer end.Wait()
 	end.Go(func() {
 		stops.send(command[:len(command)-1])
-		require.Empty(t, stops.gone())
+		require.Empty(t, stops.readUntilClosed())
 	})
 	ticker := time.NewTicker(timeout / 10)
 	defer ticker.Stop()
@@ -70,7 +70,7 @@ func TestTimeoutOfSlowSenders(t *testing.T) {
 	dribble(t, []*peer{goes}, command, func(int) { <-ticker.C })
 	require.Greater(t, time.Since(began), 2*timeout)
 	goes.want("$20\r\n" + strings.Repeat("x", 20) + "\r\n")
-	require.Empty(t, goes.gone(), "now it is idle")
+	require.Empty(t, goes.readUntilClosed(), "now it is idle")
 }
 
 // TestSlowSenderWithoutPassword must not be given more room for its patience: what
@@ -80,7 +80,7 @@ func TestSlowSenderWithoutPassword(t *testing.T) {
 	p := dial(t, addr)
 	dribble(t, []*peer{p}, "*1\r\n$16385\r", func(int) {})
 	p.send("\n")
-	require.Equal(t, "-ERR Protocol error: unauthenticated bulk length\r\n", p.gone())
+	require.Equal(t, "-ERR Protocol error: unauthenticated bulk length\r\n", p.readUntilClosed())
 }
 
 // TestLengthsOf2GB lets clients claim payloads that are allowed by their limits and more than
@@ -88,7 +88,7 @@ func TestSlowSenderWithoutPassword(t *testing.T) {
 func TestLengthsOf2GB(t *testing.T) {
 	const size = 2 << 30
 	s, addr := start(t, Options{MaxBulk: size, MaxQuery: 4 * size})
-	bystand(t, addr)
+	startBystander(t, addr)
 	before := heap()
 	const clients = 50
 	peers := make([]*peer, clients)
@@ -110,24 +110,24 @@ func TestLengthsOf2GB(t *testing.T) {
 	require.Less(t, (heap()-before)/clients, int64(64<<10))
 	p := dial(t, addr)
 	p.send("*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$2147483649\r\n")
-	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.gone())
+	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.readUntilClosed())
 }
 
-// TestValuesThatAreAnnouncedTooLong are refused before they come, and their clients are cut
+// TestOversizedBulkIsRejectedEarly are refused before they come, and their clients are cut
 // off as by Redis, though proto-max-bulk-len lets them in: no string is longer than 512 MiB.
-func TestValuesThatAreAnnouncedTooLong(t *testing.T) {
+func TestOversizedBulkIsRejectedEarly(t *testing.T) {
 	const raise = "CONFIG SET proto-max-bulk-len 1gb client-query-buffer-limit 3gb"
 	tooLong := func(words ...string) string {
 		return fmt.Sprintf("*%d\r\n%s$%d\r\nabc", len(words)+1, strings.SplitN(wireCommand(words...), "\r\n", 2)[1], engine.MaxString+1)
 	}
 	s, addr := start(t, Options{})
-	bystand(t, addr)
+	startBystander(t, addr)
 	for _, words := range [][]string{{"SET", "k"}, {"GET"}, {"APPEND", "k"}, {"HSET", "h", "f"}, {"RPUSH", "l", "a"}, {"ECHO"}, {}} {
 		p := dial(t, addr)
 		p.do(raise, "+OK\r\n")
 		before := heap()
 		p.send(tooLong(words...))
-		require.Equal(t, "-ERR Protocol error: invalid bulk length: a string, key or element cannot exceed 512 MiB\r\n", p.gone(), words)
+		require.Equal(t, "-ERR Protocol error: invalid bulk length: a string, key or element cannot exceed 512 MiB\r\n", p.readUntilClosed(), words)
 		require.Less(t, heap()-before, int64(1<<20))
 	}
 	p := dial(t, addr)
@@ -139,5 +139,5 @@ func TestValuesThatAreAnnouncedTooLong(t *testing.T) {
 	redis := dial(t, oracle.StartRedis(t))
 	redis.do("CONFIG SET proto-max-bulk-len 1mb", "+OK\r\n")
 	redis.send(tooLong("SET", "k"))
-	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", redis.gone())
+	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", redis.readUntilClosed())
 }

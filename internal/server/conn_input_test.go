@@ -31,9 +31,9 @@ func TestClientListShowsUnfinishedCommands(t *testing.T) {
 	})
 }
 
-// TestQueryLimitIsOfArguments: client-query-buffer-limit is for what is no whole argument
+// TestQueryLimitAppliesPerArgument: client-query-buffer-limit is for what is no whole argument
 // yet, not for commands.
-func TestQueryLimitIsOfArguments(t *testing.T) {
+func TestQueryLimitAppliesPerArgument(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		p := dial(t, addr)
 		p.do("CONFIG SET client-query-buffer-limit 1mb", "+OK\r\n")
@@ -46,6 +46,6 @@ func TestQueryLimitIsOfArguments(t *testing.T) {
 		p.send(wireCommand("SET", "k", strings.Repeat("v", 1_000_000)))
 		p.want("+OK\r\n")
 		_, _ = p.Write([]byte(wireCommand("SET", "k", strings.Repeat("v", 2_000_000)))) // it may be cut off meanwhile
-		require.Empty(t, p.gone())
+		require.Empty(t, p.readUntilClosed())
 	})
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// blocked waits until so many clients wait in a blocking command.
-func blocked(t *testing.T, s *Server, n int) {
+// awaitBlockedClients waits until so many clients wait in a blocking command.
+func awaitBlockedClients(t *testing.T, s *Server, n int) {
 	t.Helper()
 	until(t, func() bool {
 		waiting := 0
@@ -35,13 +35,13 @@ func TestKillWhileBlocked(t *testing.T) {
 	for range 20 {
 		p := dial(t, addr)
 		p.send("BLPOP k 0\r\n")
-		blocked(t, s, 1)
+		awaitBlockedClients(t, s, 1)
 		var id int64
 		for _, c := range s.clients() {
 			id = max(id, c.id)
 		}
 		admin.do(fmt.Sprintf("CLIENT KILL ID %d", id), ":1\r\n")
-		require.Empty(t, p.gone())
+		require.Empty(t, p.readUntilClosed())
 		admin.do("RPUSH k v", ":1\r\n") // nobody is there to take it
 		admin.do("LPOP k", "$1\r\nv\r\n")
 	}
@@ -120,7 +120,7 @@ func TestShutdownAmidBlockedPops(t *testing.T) {
 		}
 		until(t, func() bool { return s.stats.connections.Load() > 100 })
 		if round%2 == 0 {
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 			require.NoError(t, s.Shutdown(ctx))
 			cancel()
 		} else {

@@ -52,7 +52,7 @@ func TestHardLimitStopsOneReply(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		p := dial(t, addr)
 		p.send(line + "\r\n")
-		require.Empty(t, p.gone())
+		require.Empty(t, p.readUntilClosed())
 		runtime.ReadMemStats(&after)
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(10<<20))
 	}
@@ -143,7 +143,7 @@ func TestQueryLimitCountsCommandsWithoutArguments(t *testing.T) {
 	_, addr := start(t, Options{MaxQuery: 1 << 20})
 	p := dial(t, addr)
 	go func() { _, _ = p.Write([]byte("MULTI\r\n" + strings.Repeat("PING\r\n", 100_000) + "QUIT\r\n")) }()
-	require.Less(t, strings.Count(p.gone(), "QUEUED"), 50_000)
+	require.Less(t, strings.Count(p.readUntilClosed(), "QUEUED"), 50_000)
 }
 
 func TestInfoBesideEndlessScript(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// interrupter is a client of whom a word arrives just as a read is told to end.
-type interrupter struct {
+// racingConn is a client of whom a word arrives just as a read is told to end.
+type racingConn struct {
 	net.Conn
 	mu      sync.Mutex
 	changed sync.Cond
@@ -24,7 +24,7 @@ type interrupter struct {
 	says    []string // P as the time to read ends, nothing when it has
 }
 
-func (c *interrupter) Close() error {
+func (c *racingConn) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
@@ -32,7 +32,7 @@ func (c *interrupter) Close() error {
 	return c.Conn.Close()
 }
 
-func (c *interrupter) SetReadDeadline(t time.Time) error {
+func (c *racingConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.past = t.Equal(past)
@@ -40,7 +40,7 @@ func (c *interrupter) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-func (c *interrupter) Read(p []byte) (int, error) {
+func (c *racingConn) Read(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	word := c.says[0]
@@ -54,14 +54,14 @@ func (c *interrupter) Read(p []byte) (int, error) {
 	return copy(p, word), nil
 }
 
-func TestWordThatComesWhenListeningEnds(t *testing.T) {
+func TestInputDuringReadInterruptIsRetained(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	s := New(e, nil, Options{Timeout: time.Hour})
 	defer func() { require.NoError(t, s.Close()) }()
 	client, server := net.Pipe()
-	require.NoError(t, client.SetDeadline(time.Now().Add(patience)))
-	c := &interrupter{Conn: server, says: []string{"BLPOP k 0.01\r\n", "P", "", "ING\r\n", ""}}
+	require.NoError(t, client.SetDeadline(time.Now().Add(testTimeout)))
+	c := &racingConn{Conn: server, says: []string{"BLPOP k 0.01\r\n", "P", "", "ING\r\n", ""}}
 	c.changed.L = &c.mu
 	s.ServeConn(c)
 	b := make([]byte, len("*-1\r\n+PONG\r\n"))
@@ -81,5 +81,5 @@ func TestHalfClosedClientGetsAllReplies(t *testing.T) {
 	const n = 500
 	p.send(strings.Repeat("GET big\r\n", n))
 	require.NoError(t, p.CloseWrite())
-	require.Equal(t, n*len("$100000\r\n"+value+"\r\n"), len(p.gone()))
+	require.Equal(t, n*len("$100000\r\n"+value+"\r\n"), len(p.readUntilClosed()))
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// stubborn is a hook in whose code the command ECHO waits.
-type stubborn struct{ entered, release chan struct{} }
+// echoBlockingHook is a hook in whose code the command ECHO waits.
+type echoBlockingHook struct{ entered, release chan struct{} }
 
-func (stubborn) Connect(net.Addr) bool { return true }
+func (echoBlockingHook) Connect(net.Addr) bool { return true }
 
-func (h stubborn) Command(c Call) (v Verdict) {
+func (h echoBlockingHook) Command(c Call) (v Verdict) {
 	if c.Name == "echo" {
 		h.entered <- struct{}{}
 		<-h.release
@@ -29,7 +29,7 @@ func (h stubborn) Command(c Call) (v Verdict) {
 }
 
 func TestLoopIsHandedOverBeforeAWait(t *testing.T) {
-	delays := &judge{verdicts: map[string]Verdict{"ECHO late": {Delay: time.Hour}}}
+	delays := &verdictHook{verdicts: map[string]Verdict{"ECHO late": {Delay: time.Hour}}}
 	for _, waits := range []string{"BLPOP nothing 0", "DEBUG SLEEP 1", "CLIENT PAUSE 100000 WRITE\r\nSET k v", "*2\r\n$4\r\nECHO", "ECHO late"} {
 		t.Run(waits, func(t *testing.T) {
 			s, addr := startInOneLoop(t, Options{Hook: delays, Debug: true})
@@ -45,11 +45,11 @@ func TestLoopIsHandedOverBeforeAWait(t *testing.T) {
 	}
 }
 
-// TestWhoReadsDoesNotWaitForWhoWrites serves both in one round, while the disk holds the
+// TestReaderDoesNotWaitForWriterSync serves both in one round, while the disk holds the
 // writer's reply back.
-func TestWhoReadsDoesNotWaitForWhoWrites(t *testing.T) {
-	d, h := newBadDisk(), stubborn{make(chan struct{}), make(chan struct{})}
-	kept, _ := startKept(t, d.options(durable.Always))
+func TestReaderDoesNotWaitForWriterSync(t *testing.T) {
+	d, h := newFaultyDisk(), echoBlockingHook{make(chan struct{}), make(chan struct{})}
+	kept, _ := startDurable(t, d.options(durable.Always))
 	s := New(kept.eng, kept.persist, Options{Hook: h})
 	s.loops.MaxLoops, s.loops.MaxStep = 1, time.Hour
 	addr := serve(t, s)
@@ -65,7 +65,7 @@ func TestWhoReadsDoesNotWaitForWhoWrites(t *testing.T) {
 	reader.send("PING\r\n")
 	h.release <- struct{}{}
 	reader.want("+PONG\r\n")
-	writer.quiet("who writes")
+	writer.requireNoReply("who writes")
 	release()
 	writer.want("+OK\r\n")
 	blocker.want("$1\r\nx\r\n")

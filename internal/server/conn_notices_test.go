@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestQueueOfNoticesKeepsItsMemory, though short batches come between long ones.
-func TestQueueOfNoticesKeepsItsMemory(t *testing.T) {
+// TestPushQueueReusesMemory, though short batches come between long ones.
+func TestPushQueueReusesMemory(t *testing.T) {
 	var n pushQueue
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		for _, count := range []int64{100, 100, 1, 1} {
@@ -19,9 +19,9 @@ func TestQueueOfNoticesKeepsItsMemory(t *testing.T) {
 	}))
 }
 
-// TestClassesChooseNotifications: each letter of notify-keyspace-events lets the same messages through as on a real
+// TestNotificationClassesMatchRedis: each letter of notify-keyspace-events lets the same messages through as on a real
 // server, in the channels of keys and in those of events.
-func TestClassesChooseNotifications(t *testing.T) {
+func TestNotificationClassesMatchRedis(t *testing.T) {
 	var heard [][]string // by server
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial(t, addr), dial(t, addr)

@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// heard reports whether the client has been sent something. It does not wait for that.
-func (p *peer) heard() (is bool) {
+// hasInput reports whether the client has been sent something. It does not wait for that.
+func (p *peer) hasInput() (is bool) {
 	raw, err := p.SyscallConn()
 	require.NoError(p.t, err)
 	require.NoError(p.t, raw.Read(func(fd uintptr) bool {
@@ -26,12 +26,12 @@ func (p *peer) heard() (is bool) {
 	return is || p.r.Buffered() > 0
 }
 
-// busy is a hook that holds ECHO up.
-type busy struct{ entered, release chan struct{} }
+// blockingHook is a hook that holds ECHO up.
+type blockingHook struct{ entered, release chan struct{} }
 
-func (busy) Connect(net.Addr) bool { return true }
+func (blockingHook) Connect(net.Addr) bool { return true }
 
-func (b busy) Command(c Call) (v Verdict) {
+func (b blockingHook) Command(c Call) (v Verdict) {
 	if c.Name == "echo" {
 		b.entered <- struct{}{}
 		<-b.release
@@ -39,11 +39,11 @@ func (b busy) Command(c Call) (v Verdict) {
 	return v
 }
 
-// TestNobodyHearsOfAChangeTooLate: when a client has the reply to a command, everybody has
+// TestInvalidationsPrecedeWriteReply: when a client has the reply to a command, everybody has
 // been told whose copies that has made stale, on whatever loop he is and whatever he does.
-func TestNobodyHearsOfAChangeTooLate(t *testing.T) {
+func TestInvalidationsPrecedeWriteReply(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
-	hook := busy{make(chan struct{}), make(chan struct{})}
+	hook := blockingHook{make(chan struct{}), make(chan struct{})}
 	s, addr := start(t, Options{Hook: hook})
 	w := dial(t, addr)
 	var readers []*peer
@@ -55,7 +55,7 @@ func TestNobodyHearsOfAChangeTooLate(t *testing.T) {
 	told := func(what string) {
 		t.Helper()
 		for i, r := range readers {
-			require.True(t, r.heard(), "reader %d has not heard of %s", i, what)
+			require.True(t, r.hasInput(), "reader %d has not heard of %s", i, what)
 			require.Equal(t, pushOf("k"), r.read())
 		}
 	}
@@ -81,7 +81,7 @@ func TestNobodyHearsOfAChangeTooLate(t *testing.T) {
 	close(hook.release)
 	for _, r := range readers {
 		r.want("$4\r\n1000\r\n$5\r\nlater\r\n")
-		require.True(t, r.heard(), "the old value came after the news of the change")
+		require.True(t, r.hasInput(), "the old value came after the news of the change")
 		require.Equal(t, pushOf("k"), r.read())
 	}
 	reads(`"v"`)

@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// badDisk is a place for a log and snapshots in memory that can be slow, and can fail.
-type badDisk struct {
+// faultyDisk is a place for a log and snapshots in memory that can be slow, and can fail.
+type faultyDisk struct {
 	persist.MemoryLog
 	snaps persist.MemorySnapshots
 
@@ -24,10 +24,10 @@ type badDisk struct {
 	err     error         // of all calls
 }
 
-func newBadDisk() *badDisk { return &badDisk{entered: make(chan string, 16)} }
+func newFaultyDisk() *faultyDisk { return &faultyDisk{entered: make(chan string, 16)} }
 
 // hold makes the calls of the log wait until release.
-func (d *badDisk) hold() (release func()) {
+func (d *faultyDisk) hold() (release func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	held := make(chan struct{})
@@ -41,14 +41,14 @@ func (d *badDisk) hold() (release func()) {
 }
 
 // fail makes every call fail; nil mends the disk.
-func (d *badDisk) fail(err error) {
+func (d *faultyDisk) fail(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.err = err
 }
 
 // touch waits, or fails, as the disk does.
-func (d *badDisk) touch(call string) error {
+func (d *faultyDisk) touch(call string) error {
 	d.mu.Lock()
 	held := d.held
 	d.mu.Unlock()
@@ -61,24 +61,24 @@ func (d *badDisk) touch(call string) error {
 	return d.err
 }
 
-func (d *badDisk) Append(records []persist.Record) error {
+func (d *faultyDisk) Append(records []persist.Record) error {
 	if err := d.touch("append"); err != nil {
 		return err
 	}
 	return d.MemoryLog.Append(records)
 }
 
-func (d *badDisk) Sync() error {
+func (d *faultyDisk) Sync() error {
 	if err := d.touch("sync"); err != nil {
 		return err
 	}
 	return d.MemoryLog.Sync()
 }
 
-// badSnapshots fail as the disk does.
-type badSnapshots struct{ *badDisk }
+// faultySnapshots fail as the disk does.
+type faultySnapshots struct{ *faultyDisk }
 
-func (s badSnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s faultySnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.mu.Lock()
 	err := s.err
 	s.mu.Unlock()
@@ -88,25 +88,25 @@ func (s badSnapshots) Create(ctx context.Context, about persist.Snapshot) (persi
 	return s.snaps.Create(ctx, about)
 }
 
-func (s badSnapshots) Open(ctx context.Context) (persist.SnapshotReader, error) {
+func (s faultySnapshots) Open(ctx context.Context) (persist.SnapshotReader, error) {
 	return s.snaps.Open(ctx)
 }
 
 // options keep a store on the disk.
-func (d *badDisk) options(p durable.Policy) durable.Options {
-	return durable.Options{Snapshots: badSnapshots{d}, Log: d, Policy: p}
+func (d *faultyDisk) options(p durable.Policy) durable.Options {
+	return durable.Options{Snapshots: faultySnapshots{d}, Log: d, Policy: p}
 }
 
-// borrowed is a log that another goes on using.
-type borrowed struct{ persist.Log }
+// nopCloseLog is a log that another goes on using.
+type nopCloseLog struct{ persist.Log }
 
-func (borrowed) Close() error { return nil }
+func (nopCloseLog) Close() error { return nil }
 
 // reopened is the content that the disk has.
-func (d *badDisk) reopened(t testing.TB) *engine.Engine {
+func (d *faultyDisk) reopened(t testing.TB) *engine.Engine {
 	t.Helper()
 	e := engine.New(engine.Options{})
-	k, err := durable.Open(t.Context(), e, durable.Options{Snapshots: &d.snaps, Log: borrowed{&d.MemoryLog}, LogOff: true})
+	k, err := durable.Open(t.Context(), e, durable.Options{Snapshots: &d.snaps, Log: nopCloseLog{&d.MemoryLog}, LogOff: true})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		e.Close()
@@ -115,10 +115,10 @@ func (d *badDisk) reopened(t testing.TB) *engine.Engine {
 	return e
 }
 
-// plain makes connections that no event loop can serve.
-type plain struct{ net.Listener }
+// opaqueListener makes connections that no event loop can serve.
+type opaqueListener struct{ net.Listener }
 
-func (l plain) Accept() (net.Conn, error) {
+func (l opaqueListener) Accept() (net.Conn, error) {
 	nc, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
@@ -128,19 +128,19 @@ func (l plain) Accept() (net.Conn, error) {
 
 // eachPath runs a test on a server whose connections an event loop serves, where there is
 // one, and on one whose connections have a goroutine each.
-func eachPath(t *testing.T, p durable.Policy, room int, test func(t *testing.T, s *Server, addr string, d *badDisk)) {
+func eachPath(t *testing.T, p durable.Policy, room int, test func(t *testing.T, s *Server, addr string, d *faultyDisk)) {
 	for _, name := range []string{"loop", "goroutine"} {
 		t.Run(name, func(t *testing.T) {
-			d := newBadDisk()
+			d := newFaultyDisk()
 			o := d.options(p)
 			o.MaxBuffered = room
-			s, addr := startKept(t, o)
+			s, addr := startDurable(t, o)
 			if name == "goroutine" { // by another door
 				l, err := net.Listen("tcp", "127.0.0.1:0")
 				require.NoError(t, err)
 				addr = l.Addr().String()
 				served := make(chan error, 1)
-				go func() { served <- s.Serve(plain{l}) }()
+				go func() { served <- s.Serve(opaqueListener{l}) }()
 				t.Cleanup(func() {
 					_ = l.Close()
 					require.Error(t, <-served)

@@ -15,7 +15,7 @@ import (
 
 // stutter makes the disk's calls wait for some milliseconds now and then, until end: long
 // enough for a loop to be taken from whoever waits.
-func (d *badDisk) stutter() (end func()) {
+func (d *faultyDisk) stutter() (end func()) {
 	over, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -46,11 +46,11 @@ func (d *badDisk) stutter() (end func()) {
 	}
 }
 
-// TestCrowdOnADiskThatStutters has many clients write in pipelines of all lengths, of which
+// TestManyWritersOnStallingDisk has many clients write in pipelines of all lengths, of which
 // some hang up and some are cut off while they wait: everybody else gets all replies, in
 // order, and what was acknowledged is on disk.
-func TestCrowdOnADiskThatStutters(t *testing.T) {
-	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
+func TestManyWritersOnStallingDisk(t *testing.T) {
+	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		end := d.stutter()
 		var crowd sync.WaitGroup
 		for i := range 24 {
@@ -80,7 +80,7 @@ func TestCrowdOnADiskThatStutters(t *testing.T) {
 					}
 					c.want(want.String())
 					if i%6 == 2 && round == 10 {
-						require.Empty(t, c.gone())
+						require.Empty(t, c.readUntilClosed())
 						return
 					}
 				}
@@ -97,9 +97,9 @@ func TestCrowdOnADiskThatStutters(t *testing.T) {
 	})
 }
 
-// TestWhoOwesMayBeCutOff ends clients while their replies wait for the disk.
-func TestWhoOwesMayBeCutOff(t *testing.T) {
-	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
+// TestDisconnectWhileReplyAwaitsSync ends clients while their replies wait for the disk.
+func TestDisconnectWhileReplyAwaitsSync(t *testing.T) {
+	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		release := d.hold()
 		defer release()
 		cut, hangs, stays := dial(t, addr), dial(t, addr), dial(t, addr)
@@ -107,12 +107,12 @@ func TestWhoOwesMayBeCutOff(t *testing.T) {
 			c.send("SET k v\r\n")
 		}
 		<-d.entered
-		s.served(t, "set", 3)
+		s.awaitCalls(t, "set", 3)
 		require.NoError(t, hangs.Close())
 		killer := dial(t, addr)
 		killer.send("CLIENT KILL ADDR " + cut.LocalAddr().String() + "\r\n") // looks at all keys, so its reply waits, too
-		require.Empty(t, cut.gone())
-		stays.quiet("who waits")
+		require.Empty(t, cut.readUntilClosed())
+		stays.requireNoReply("who waits")
 		release()
 		killer.want(":1\r\n")
 		stays.want("+OK\r\n")

@@ -37,12 +37,12 @@ func (p *peer) bulk() string {
 	return string(b[:n])
 }
 
-// TestSlowReaderIsCutOff sets a limit while the server runs, as on a real one.
-func TestSlowReaderIsCutOff(t *testing.T) {
+// TestSlowReaderIsDisconnected sets a limit while the server runs, as on a real one.
+func TestSlowReaderIsDisconnected(t *testing.T) {
 	_, reside := start(t, Options{})
 	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": reside} {
 		t.Run(name, func(t *testing.T) {
-			bystand(t, addr)
+			startBystander(t, addr)
 			p := dial(t, addr)
 			p.do("SET big "+big, "+OK\r\n")
 			p.do(`CONFIG SET client-output-buffer-limit "normal 20mb 0 0"`, "+OK\r\n")
@@ -53,7 +53,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 				p.send("CLIENT LIST\r\n")
 				return !strings.Contains(p.bulk(), "name=slow")
 			})
-			require.Less(t, len(slow.gone()), 10_000*bigReply/2)
+			require.Less(t, len(slow.readUntilClosed()), 10_000*bigReply/2)
 			// One that reads has as many replies without being cut off.
 			reads := dial(t, addr)
 			for range 500 {
@@ -67,7 +67,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 // than may wait for it.
 func TestSlowReaderMemory(t *testing.T) {
 	s, addr := start(t, Options{})
-	bystand(t, addr)
+	startBystander(t, addr)
 	p := dial(t, addr)
 	p.do("SET big "+big, "+OK\r\n")
 	before := heap()
@@ -81,9 +81,9 @@ func TestSlowReaderMemory(t *testing.T) {
 	require.Equal(t, int64(commands*bigReply), n)
 }
 
-// TestSoftLimitLetsRecover is over the limit for a moment only.
-func TestSoftLimitLetsRecover(t *testing.T) {
-	s, addr := start(t, Options{OutputSoft: 100_000, OutputTime: patience})
+// TestSoftLimitAllowsBriefExcess is over the limit for a moment only.
+func TestSoftLimitAllowsBriefExcess(t *testing.T) {
+	s, addr := start(t, Options{OutputSoft: 100_000, OutputTime: testTimeout})
 	p := dial(t, addr)
 	require.NoError(t, p.SetReadBuffer(64<<10)) // or the system may take all replies
 	p.do("SET big "+big, "+OK\r\n")
@@ -135,14 +135,14 @@ func TestLongPipeline(t *testing.T) {
 	p.do("GET n", "$5\r\n25000\r\n")
 }
 
-// TestNoArgumentIsLongerThanALength raises the limit beyond what lengths in memory can
+// TestBulkLengthOverflowIsRejected raises the limit beyond what lengths in memory can
 // say: longer arguments are refused, none is cut.
-func TestNoArgumentIsLongerThanALength(t *testing.T) {
+func TestBulkLengthOverflowIsRejected(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
 	p.do("CONFIG SET proto-max-bulk-len 8gb client-query-buffer-limit 20gb", "+OK\r\n")
 	p.send("*2\r\n$4\r\nECHO\r\n$4294967296\r\n")
-	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.gone())
+	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.readUntilClosed())
 }
 
 func TestLimitsChangeAtRunTime(t *testing.T) {
@@ -155,20 +155,20 @@ func TestLimitsChangeAtRunTime(t *testing.T) {
 			admin.do("CONFIG SET proto-max-bulk-len 1mb client-query-buffer-limit 2mb", "+OK\r\n")
 			old.do(wireCommand("STRLEN", strings.Repeat("x", 1<<20)), ":0\r\n")
 			old.send("*2\r\n$4\r\nECHO\r\n$1048577\r\n")
-			require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", old.gone())
+			require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", old.readUntilClosed())
 
 			admin.do("CONFIG SET proto-max-bulk-len 100mb", "+OK\r\n")
 			whole := dial(t, addr)
 			_, _ = io.WriteString(whole, wireCommand("STRLEN", strings.Repeat("x", 3<<20)))
-			require.Empty(t, whole.gone())
+			require.Empty(t, whole.readUntilClosed())
 
 			admin.do("CONFIG SET maxclients 2", "+OK\r\n")
 			second := dial(t, addr)
 			second.do("PING", "+PONG\r\n")
-			require.Equal(t, "-ERR max number of clients reached\r\n", dial(t, addr).gone())
+			require.Equal(t, "-ERR max number of clients reached\r\n", dial(t, addr).readUntilClosed())
 
 			admin.do("CONFIG SET timeout 1", "+OK\r\n")
-			require.Empty(t, second.gone(), "it was idle before")
+			require.Empty(t, second.readUntilClosed(), "it was idle before")
 			blocked := dial(t, addr)
 			blocked.send("BLPOP k 1.2\r\n")
 			blocked.want("*-1\r\n")

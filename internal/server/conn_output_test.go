@@ -14,17 +14,17 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// quiet finds that nothing has come.
-func (p *peer) quiet(why string) {
+// requireNoReply finds that nothing has come.
+func (p *peer) requireNoReply(why string) {
 	p.t.Helper()
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(2*time.Millisecond)))
 	b, err := p.r.Peek(1)
 	require.ErrorIs(p.t, err, os.ErrDeadlineExceeded, "%s got %q", why, b)
-	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(testTimeout)))
 }
 
-// elsewhere is a key of which no change waits for the disk.
-func elsewhere(t testing.TB, e *engine.Engine) string {
+// durableKey is a key of which no change waits for the disk.
+func durableKey(t testing.TB, e *engine.Engine) string {
 	t.Helper()
 	for i := range 1000 {
 		name := "elsewhere" + strconv.Itoa(i)
@@ -36,10 +36,10 @@ func elsewhere(t testing.TB, e *engine.Engine) string {
 	return ""
 }
 
-// TestNothingLeavesBeforeItIsDurable writes to a disk that is slow. Whoever writes, reads
+// TestRepliesWaitForDurability writes to a disk that is slow. Whoever writes, reads
 // what was written, is told of it or is served by it waits; others do not.
-func TestNothingLeavesBeforeItIsDurable(t *testing.T) {
-	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
+func TestRepliesWaitForDurability(t *testing.T) {
+	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		writer, reader, blocked, pusher := dial(t, addr), dial(t, addr), dial(t, addr), dial(t, addr)
 		multi, watcher, stale := dial(t, addr), dial3(t, addr, "NOLOOP"), dial(t, addr)
 		writer.do("SET k old", "+OK\r\n")
@@ -57,21 +57,21 @@ func TestNothingLeavesBeforeItIsDurable(t *testing.T) {
 		pusher.send("RPUSH l v\r\n")
 		multi.send("EXEC\r\n")
 		stale.send("EXEC\r\n")
-		s.served(t, "get", 3)
-		s.served(t, "rpush", 1)
-		s.served(t, "exec", 2)
+		s.awaitCalls(t, "get", 3)
+		s.awaitCalls(t, "rpush", 1)
+		s.awaitCalls(t, "exec", 2)
 
-		other, free := dial(t, addr), elsewhere(t, s.eng)
+		other, free := dial(t, addr), durableKey(t, s.eng)
 		for range 200 {
 			other.do("GET "+free+"\r\nPING", "$-1\r\n+PONG\r\n")
 		}
-		writer.quiet("who writes")
-		reader.quiet("who reads")
-		pusher.quiet("who serves another")
-		blocked.quiet("who was served")
-		multi.quiet("a transaction")
-		watcher.quiet("who is told")
-		stale.quiet("a transaction that does not run")
+		writer.requireNoReply("who writes")
+		reader.requireNoReply("who reads")
+		pusher.requireNoReply("who serves another")
+		blocked.requireNoReply("who was served")
+		multi.requireNoReply("a transaction")
+		watcher.requireNoReply("who is told")
+		stale.requireNoReply("a transaction that does not run")
 
 		release()
 		writer.want("+OK\r\n+PONG\r\n")
@@ -84,17 +84,17 @@ func TestNothingLeavesBeforeItIsDurable(t *testing.T) {
 	})
 }
 
-// served waits until a command was called so often.
-func (s *Server) served(t testing.TB, name string, calls int64) {
+// awaitCalls waits until a command was called so often.
+func (s *Server) awaitCalls(t testing.TB, name string, calls int64) {
 	t.Helper()
 	at := s.table.Find(name).ID
 	until(t, func() bool { return s.stats.commands[at].calls.Load() >= calls })
 }
 
-// TestWritersWaitForRoom fills the buffer before a log that takes nothing: writers wait,
+// TestFullLogBufferBlocksWriters fills the buffer before a log that takes nothing: writers wait,
 // readers do not.
-func TestWritersWaitForRoom(t *testing.T) {
-	eachPath(t, durable.Never, 64, func(t *testing.T, _ *Server, addr string, d *badDisk) {
+func TestFullLogBufferBlocksWriters(t *testing.T) {
+	eachPath(t, durable.Never, 64, func(t *testing.T, _ *Server, addr string, d *faultyDisk) {
 		writer, reader, multi := dial(t, addr), dial(t, addr), dial(t, addr)
 		writer.do("SET k v", "+OK\r\n")
 		multi.do("MULTI\r\nSET m v", "+OK\r\n+QUEUED\r\n")
@@ -106,12 +106,12 @@ func TestWritersWaitForRoom(t *testing.T) {
 		for range 200 {
 			reader.do("GET k", "$1\r\nv\r\n")
 		}
-		writer.quiet("who writes")
+		writer.requireNoReply("who writes")
 		multi.send("EXEC\r\n")
 		for range 20 {
 			reader.do("GET k", "$1\r\nv\r\n")
 		}
-		multi.quiet("a transaction that writes")
+		multi.requireNoReply("a transaction that writes")
 		release()
 		writer.want("+OK\r\n+OK\r\n+OK\r\n")
 		multi.want("*1\r\n+OK\r\n")
@@ -122,14 +122,14 @@ var errDisk = errors.New("input/output error")
 
 // What is answered to a command that was not run, and to one that was.
 const (
-	misconf = "-MISCONF Errors writing to the AOF file: input/output error\r\n"
-	unsure  = "-ERR the command was run, but it is not known whether its changes will last: input/output error\r\n"
+	misconf        = "-MISCONF Errors writing to the AOF file: input/output error\r\n"
+	unknownOutcome = "-ERR the command was run, but it is not known whether its changes will last: input/output error\r\n"
 )
 
 // TestFailingDisk has the disk fail under a write, stay broken for a while, and be well
 // again.
 func TestFailingDisk(t *testing.T) {
-	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
+	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		writer, reader, pipeline, tracker := dial(t, addr), dial(t, addr), dial(t, addr), dial3(t, addr, "BCAST")
 		writer.do("SET k old", "+OK\r\n")
 		require.Equal(t, pushOf("k"), tracker.read())
@@ -137,7 +137,7 @@ func TestFailingDisk(t *testing.T) {
 		d.fail(errDisk)
 
 		pipeline.send("GET k\r\nSET k new\r\nSET other v\r\nGET k\r\n")
-		pipeline.want(strings.Repeat(unsure, 4)) // each, as it cannot be told what the replies show
+		pipeline.want(strings.Repeat(unknownOutcome, 4)) // each, as it cannot be told what the replies show
 		writer.do("SET k newer", misconf)
 		writer.do("PING", misconf)
 		writer.do("DEL k\r\nGET k", misconf+"$3\r\nnew\r\n")
@@ -161,16 +161,16 @@ func TestFailingDisk(t *testing.T) {
 	})
 }
 
-// TestFailedWriteAndWhatWaits pipelines a write that fails and a command that waits: that one
+// TestBlockingCommandAfterFailedWrite pipelines a write that fails and a command that waits: that one
 // is served when the disk is well.
-func TestFailedWriteAndWhatWaits(t *testing.T) {
+func TestBlockingCommandAfterFailedWrite(t *testing.T) {
 	for next, reply := range map[string]string{"BLPOP l 0": "*2\r\n$1\r\nl\r\n$1\r\nv\r\n", "WAITAOF 1 0 0": "*2\r\n:1\r\n:0\r\n"} {
-		eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
+		eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 			d.fail(errDisk)
 			c := dial(t, addr)
 			// Not PING: that is refused until the disk error is cleared, which may happen just after WAITAOF returns.
 			c.send("SET k v\r\n" + next + "\r\nECHO next\r\n")
-			c.want(unsure)
+			c.want(unknownOutcome)
 			d.fail(nil)
 			until(t, func() bool { return s.eng.DiskError() == nil })
 			dial(t, addr).do("RPUSH l v", ":1\r\n")
@@ -179,9 +179,9 @@ func TestFailedWriteAndWhatWaits(t *testing.T) {
 	}
 }
 
-// TestWaitaofEndsInTime waits for a disk that is slower than the client likes.
-func TestWaitaofEndsInTime(t *testing.T) {
-	eachPath(t, durable.Never, 0, func(t *testing.T, _ *Server, addr string, d *badDisk) {
+// TestWaitaofTimesOut waits for a disk that is slower than the client likes.
+func TestWaitaofTimesOut(t *testing.T) {
+	eachPath(t, durable.Never, 0, func(t *testing.T, _ *Server, addr string, d *faultyDisk) {
 		c, gone := dial(t, addr), dial(t, addr)
 		release := d.hold()
 		defer release()
@@ -189,9 +189,9 @@ func TestWaitaofEndsInTime(t *testing.T) {
 		c.do("WAITAOF 1 0 5\r\nPING", "*2\r\n:0\r\n:0\r\n+PONG\r\n")
 		gone.do("SET j v", "+OK\r\n")
 		gone.send("WAITAOF 1 0 0\r\n")
-		gone.quiet("who waits")
+		gone.requireNoReply("who waits")
 		require.NoError(t, gone.CloseWrite())
-		require.Empty(t, gone.gone())
+		require.Empty(t, gone.readUntilClosed())
 		c.send("WAITAOF 1 0 0\r\nPING\r\n")
 		release()
 		c.want("*2\r\n:1\r\n:0\r\n+PONG\r\n")
@@ -201,7 +201,7 @@ func TestWaitaofEndsInTime(t *testing.T) {
 // TestWaitaofOutlastsAFailingDisk waits until the disk is well, as Redis does, or until the
 // client's time is over.
 func TestWaitaofOutlastsAFailingDisk(t *testing.T) {
-	eachPath(t, durable.Never, 0, func(t *testing.T, s *Server, addr string, d *badDisk) {
+	eachPath(t, durable.Never, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		waits, hurries := dial(t, addr), dial(t, addr)
 		release := d.hold()
 		waits.do("SET k v", "+OK\r\n")
@@ -211,7 +211,7 @@ func TestWaitaofOutlastsAFailingDisk(t *testing.T) {
 		waits.send("WAITAOF 1 0 0\r\n")
 		until(t, func() bool { return s.eng.DiskError() != nil })
 		hurries.do("WAITAOF 1 0 5", "*2\r\n:0\r\n:0\r\n")
-		waits.quiet("who waits")
+		waits.requireNoReply("who waits")
 		d.fail(nil)
 		waits.want("*2\r\n:1\r\n:0\r\n")
 	})

@@ -82,7 +82,7 @@ func TestPanicEndsOnlyItsConnection(t *testing.T) {
 			other, p := dial(t, addr), dial(t, addr)
 			other.do("SET secret 1", "+OK\r\n")
 			p.send(tt.send + "\r\n")
-			require.Equal(t, tt.before+panicReply, p.gone())
+			require.Equal(t, tt.before+panicReply, p.readUntilClosed())
 
 			other.do("GET secret", "$1\r\n1\r\n")
 			other.do("EVAL \"return redis.call('incr', 'secret')\" 0\r\nFLUSHALL", ":2\r\n+OK\r\n")
@@ -113,7 +113,7 @@ func TestPanicInWriteClosesStore(t *testing.T) {
 				until(t, s.eng.HasWaiters)
 			}
 			p.send(send + "\r\n")
-			require.Equal(t, panicReply, p.gone())
+			require.Equal(t, panicReply, p.readUntilClosed())
 
 			if name != "fast path" {
 				blocked.want(refusal)
@@ -141,13 +141,13 @@ func (p *peer) query(line string) string {
 	return reply
 }
 
-// trappedClock panics once, when a command of a primary reads it.
-type trappedClock struct {
+// panickingClock panics once, when a command of a primary reads it.
+type panickingClock struct {
 	engine.SystemClock
 	sprung atomic.Bool
 }
 
-func (c *trappedClock) Now() time.Time {
+func (c *panickingClock) Now() time.Time {
 	if bytes.Contains(debug.Stack(), []byte("internal/command/replay.")) && !c.sprung.Swap(true) {
 		panic("bug")
 	}
@@ -159,7 +159,7 @@ func TestReplicaReconnectsAfterPanic(t *testing.T) {
 	_, primaryAddr := start(t, Options{})
 	primary := dial(t, primaryAddr)
 	primary.do("CONFIG SET repl-diskless-sync-delay 0\r\nSET k v", "+OK\r\n+OK\r\n")
-	e := engine.New(engine.Options{Clock: new(trappedClock), Log: storelog.New(slog.New(slog.DiscardHandler), -1)})
+	e := engine.New(engine.Options{Clock: new(panickingClock), Log: storelog.New(slog.New(slog.DiscardHandler), -1)})
 	t.Cleanup(e.Close)
 	s := New(e, nil, Options{ReplicaOf: primaryAddr})
 	require.NoError(t, s.Start(new(net.Dialer).DialContext))
@@ -190,7 +190,7 @@ func TestPanicWhileAccepting(t *testing.T) {
 	e := engine.New(engine.Options{Log: storelog.New(slog.New(slog.DiscardHandler), -1)})
 	t.Cleanup(e.Close)
 	s, addr := startOn(t, e, nil, Options{Hook: new(connectPanics)})
-	require.Empty(t, dial(t, addr).gone())
+	require.Empty(t, dial(t, addr).readUntilClosed())
 	dial(t, addr)
 	until(t, func() bool { return s.connected() == 1 })
 	require.EqualValues(t, 1, e.Panics())

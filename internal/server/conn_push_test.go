@@ -38,12 +38,12 @@ func TestPushesAreBounded(t *testing.T) {
 		require.Less(t, writes, 10_000)
 	}
 	require.Greater(t, writes, 200)
-	require.Less(t, len(slow.gone()), 8<<20)
+	require.Less(t, len(slow.readUntilClosed()), 8<<20)
 }
 
-// TestPushesLeaveBetweenReplies has many pushes come while the client gets replies
+// TestPushesDoNotSplitReplies has many pushes come while the client gets replies
 // that are long.
-func TestPushesLeaveBetweenReplies(t *testing.T) {
+func TestPushesDoNotSplitReplies(t *testing.T) {
 	_, addr := start(t, Options{})
 	c, w := dial3(t, addr, "BCAST"), dial(t, addr)
 	w.do("SET big "+big, "+OK\r\n")
@@ -76,9 +76,9 @@ func TestPushesLeaveBetweenReplies(t *testing.T) {
 	require.NotZero(t, replies)
 }
 
-// TestServedHearOfTheirChange: who was served gets the reply and then the news of what that has
+// TestUnblockedClientReceivesInvalidation: who was served gets the reply and then the news of what that has
 // changed, without having to ask, however late his server's goroutine comes to tell of it.
-func TestServedHearOfTheirChange(t *testing.T) {
+func TestUnblockedClientReceivesInvalidation(t *testing.T) {
 	s, addr := start(t, Options{})
 	c, w := dial3(t, addr, "BCAST"), dial(t, addr)
 	for range 1000 {

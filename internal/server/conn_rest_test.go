@@ -19,10 +19,10 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// held is a server in whose hook a client's ECHO waits until release.
-func held(t *testing.T, o Options) (s *Server, p *peer, release func()) {
+// startBlocked is a server in whose hook a client's ECHO waits until release.
+func startBlocked(t *testing.T, o Options) (s *Server, p *peer, release func()) {
 	t.Helper()
-	h := stubborn{make(chan struct{}), make(chan struct{})}
+	h := echoBlockingHook{make(chan struct{}), make(chan struct{})}
 	o.Hook = h
 	s, addr := start(t, o)
 	p = dial(t, addr)
@@ -31,7 +31,7 @@ func held(t *testing.T, o Options) (s *Server, p *peer, release func()) {
 	return s, p, func() { close(h.release) }
 }
 
-func TestProbesOfAConnection(t *testing.T) {
+func TestConnectionUsesKeepAlive(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	s := New(e, nil, Options{})
@@ -51,7 +51,7 @@ func TestProbesOfAConnection(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-func TestConnectionThatIsToFinishBeforeItBegins(t *testing.T) {
+func TestShutdownBeforeConnectionStarts(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	s := New(e, nil, Options{})
@@ -70,16 +70,16 @@ func TestConnectionThatIsToFinishBeforeItBegins(t *testing.T) {
 	select {
 	case err = <-ended:
 		require.NoError(t, err)
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		require.NoError(t, s.Close())
 		require.Fail(t, "it rests for ever", <-ended)
 	}
-	require.Empty(t, p.gone())
+	require.Empty(t, p.readUntilClosed())
 }
 
-// TestUrgentDataHidesNothing sends a byte out of band, at which a read ends early.
-func TestUrgentDataHidesNothing(t *testing.T) {
-	_, p, release := held(t, Options{})
+// TestUrgentDataDoesNotStallReads sends a byte out of band, at which a read ends early.
+func TestUrgentDataDoesNotStallReads(t *testing.T) {
+	_, p, release := startBlocked(t, Options{})
 	p.send("PING\r\n")
 	raw, err := p.SyscallConn()
 	require.NoError(t, err)
@@ -96,7 +96,7 @@ func TestUrgentDataHidesNothing(t *testing.T) {
 func TestPacketsAreAllRead(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
-	h := stubborn{make(chan struct{}), make(chan struct{})}
+	h := echoBlockingHook{make(chan struct{}), make(chan struct{})}
 	s := New(e, nil, Options{Hook: h})
 	defer func() { require.NoError(t, s.Close()) }()
 	l, err := net.Listen("unixpacket", filepath.Join(t.TempDir(), "s"))
@@ -105,7 +105,7 @@ func TestPacketsAreAllRead(t *testing.T) {
 	nc, err := net.Dial("unixpacket", l.Addr().String())
 	require.NoError(t, err)
 	defer func() { _ = nc.Close() }()
-	require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 	for _, packet := range []string{"ECHO x\r\n", "PING\r\n", "PING\r\n"} {
 		_, err = nc.Write([]byte(packet))
 		require.NoError(t, err)
@@ -120,7 +120,7 @@ func TestPacketsAreAllRead(t *testing.T) {
 	}
 }
 
-func TestClosedConnectionsAreGarbage(t *testing.T) {
+func TestClosedConnectionsAreCollected(t *testing.T) {
 	s, addr := startInOneLoop(t, Options{})
 	other := dial(t, addr)
 	other.do("PING", "+PONG\r\n")
@@ -135,10 +135,10 @@ func TestClosedConnectionsAreGarbage(t *testing.T) {
 	})
 }
 
-// TestSilenceBeginsBehindACommand lets a command take longer than a client may be
+// TestIdleTimeoutStartsAfterCommand lets a command take longer than a client may be
 // silent.
-func TestSilenceBeginsBehindACommand(t *testing.T) {
-	s, p, release := held(t, Options{Timeout: 100 * time.Millisecond})
+func TestIdleTimeoutStartsAfterCommand(t *testing.T) {
+	s, p, release := startBlocked(t, Options{Timeout: 100 * time.Millisecond})
 	line := s.clients()[0].sock
 	until(t, func() bool {
 		_, err := line.TryRead(nil)
@@ -146,15 +146,15 @@ func TestSilenceBeginsBehindACommand(t *testing.T) {
 	})
 	release()
 	p.do("PING", "$1\r\nx\r\n+PONG\r\n")
-	require.Empty(t, p.gone(), "now it is silent")
+	require.Empty(t, p.readUntilClosed(), "now it is silent")
 }
 
-// TestLimitOfATransactionThatStreams has all its commands wait to be read.
-func TestLimitOfATransactionThatStreams(t *testing.T) {
+// TestQueryLimitOfPipelinedTransaction has all its commands wait to be read.
+func TestQueryLimitOfPipelinedTransaction(t *testing.T) {
 	const limit, each, commands = 100_000, 1000, 250
-	_, p, release := held(t, Options{MaxQuery: limit})
+	_, p, release := startBlocked(t, Options{MaxQuery: limit})
 	p.send("MULTI\r\n" + strings.Repeat(set(strings.Repeat("x", each)), commands) + "EXEC\r\n")
 	release()
 	const buffered = 64 << 10 // what was read before the limit was known may be queued
-	require.Less(t, strings.Count(p.gone(), "QUEUED"), (limit+buffered)/each)
+	require.Less(t, strings.Count(p.readUntilClosed(), "QUEUED"), (limit+buffered)/each)
 }

@@ -21,7 +21,7 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 	redis, err := oracle.Dial(oracle.StartRedis(t), 2)
 	require.NoError(t, err)
 	defer redis.Close()
-	_, addr := startKept(t, durable.Options{LogOff: true})
+	_, addr := startDurable(t, durable.Options{LogOff: true})
 	own, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer own.Close()
@@ -69,9 +69,9 @@ func TestInfoHasRedisFields(t *testing.T) {
 	require.Equal(t, stats(redis), stats(reside))
 }
 
-// TestInfoTellsWhatMaxMemoryIsHeldAgainst: used_memory is that, and gone when the keys are;
+// TestInfoUsedMemoryMatchesAccounting: used_memory is that, and gone when the keys are;
 // of the machine all memory is told.
-func TestInfoTellsWhatMaxMemoryIsHeldAgainst(t *testing.T) {
+func TestInfoUsedMemoryMatchesAccounting(t *testing.T) {
 	s, addr := start(t, Options{})
 	p := dial(t, addr)
 	field := func(name string) int64 {
@@ -100,8 +100,8 @@ func TestInfoTellsWhatMaxMemoryIsHeldAgainst(t *testing.T) {
 	}
 }
 
-// TestInfoCountsWhatIsFreedLater, as Redis does: values of many parts, and flushed keys.
-func TestInfoCountsWhatIsFreedLater(t *testing.T) {
+// TestInfoCountsLazyFreedObjects, as Redis does: values of many parts, and flushed keys.
+func TestInfoCountsLazyFreedObjects(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		p := dial(t, addr)
 		freed := func(want string) {

@@ -21,8 +21,8 @@ import (
 // TestMain holds every test to leave no goroutine behind. It is a crowd of clients
 // where one is asked for.
 func TestMain(m *testing.M) {
-	if addr := os.Getenv(crowdEnv); addr != "" {
-		if err := crowd(addr); err != nil {
+	if addr := os.Getenv(idleClientsEnv); addr != "" {
+		if err := runIdleClients(addr); err != nil {
 			panic(err)
 		}
 		return
@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// patience ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
-const patience = 2 * time.Minute
+// testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
+const testTimeout = 2 * time.Minute
 
 // start serves an empty engine on a free port until the test ends.
 func start(t testing.TB, o Options) (s *Server, addr string) {
@@ -84,7 +84,7 @@ func dial(t testing.TB, addr string) *peer {
 	t.Helper()
 	nc, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
-	require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 	t.Cleanup(func() { _ = nc.Close() })
 	return &peer{nc.(*net.TCPConn), t, bufio.NewReader(nc)}
 }
@@ -110,9 +110,9 @@ func (p *peer) want(reply string) {
 	require.Equal(p.t, reply, string(b))
 }
 
-// gone reads until the server has closed the connection and returns what came.
+// readUntilClosed reads until the server has closed the connection and returns what came.
 // The server may cut it off with bytes of ours unread, which resets it.
-func (p *peer) gone() string {
+func (p *peer) readUntilClosed() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.r)
 	require.NotErrorIs(p.t, err, os.ErrDeadlineExceeded, "the server keeps the connection; it said %.200q", b)
@@ -122,7 +122,7 @@ func (p *peer) gone() string {
 // until polls a condition.
 func until(t testing.TB, cond func() bool) {
 	t.Helper()
-	end := time.After(patience)
+	end := time.After(testTimeout)
 	for !cond() {
 		select {
 		case <-end:

@@ -18,8 +18,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TestKilledScriptsAreWhole: one that is killed has written nothing, at whatever moment that happens.
-func TestKilledScriptsAreWhole(t *testing.T) {
+// TestKilledScriptsAreAtomic: one that is killed has written nothing, at whatever moment that happens.
+func TestKilledScriptsAreAtomic(t *testing.T) {
 	s, addr := start(t, Options{})
 	c := dial(t, addr)
 	var over atomic.Bool
@@ -48,8 +48,8 @@ func TestKilledScriptsAreWhole(t *testing.T) {
 	require.Positive(t, done)
 }
 
-// TestKillPassesThoseWhoWait for the key of a script that loops: they go on when it has ended.
-func TestKillPassesThoseWhoWait(t *testing.T) {
+// TestScriptKillUnblocksWaiters for the key of a script that loops: they go on when it has ended.
+func TestScriptKillUnblocksWaiters(t *testing.T) {
 	s, addr := start(t, Options{})
 	looping, waiting, killer := dial(t, addr), dial(t, addr), dial(t, addr)
 	killer.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
@@ -62,9 +62,9 @@ func TestKillPassesThoseWhoWait(t *testing.T) {
 	waiting.want(":1\r\n")
 }
 
-// TestThoseWhoWaitHearBusy: who has asked for the key of a script before that took long is told so
+// TestWaitersReceiveBusyError: who has asked for the key of a script before that took long is told so
 // when it does, as by Redis, and nothing of what he asked for is done.
-func TestThoseWhoWaitHearBusy(t *testing.T) {
+func TestWaitersReceiveBusyError(t *testing.T) {
 	const busy = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.\r\n"
 	for name, c := range map[string]struct{ before, asks, hears string }{
 		"incr":     {"", "INCR k", "-" + busy},
@@ -99,9 +99,9 @@ func TestThoseWhoWaitHearBusy(t *testing.T) {
 	}
 }
 
-// TestSlowScriptGoesOn: it takes more keys when others hear BUSY already, and waits for a transaction of
+// TestBusyScriptLocksMoreKeys: it takes more keys when others hear BUSY already, and waits for a transaction of
 // the program's that has one of them.
-func TestSlowScriptGoesOn(t *testing.T) {
+func TestBusyScriptLocksMoreKeys(t *testing.T) {
 	s, addr := start(t, Options{})
 	slow, other := dial(t, addr), dial(t, addr)
 	other.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")
@@ -127,9 +127,9 @@ func (s *Server) runsScripts() bool {
 	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.script.RunsScript() })
 }
 
-// TestSlowScriptsInCompany: scripts that are just slow enough move amounts between keys that they have not
+// TestConcurrentSlowScriptsAreAtomic: scripts that are just slow enough move amounts between keys that they have not
 // declared, beside readers. Each is done as a whole, or refused as a whole.
-func TestSlowScriptsInCompany(t *testing.T) {
+func TestConcurrentSlowScriptsAreAtomic(t *testing.T) {
 	_, addr := start(t, Options{})
 	admin := dial(t, addr)
 	admin.do("CONFIG SET busy-reply-threshold 1", "+OK\r\n")

@@ -92,7 +92,7 @@ func fcallDefs() []command.Command {
 // fcallArgs holds the name of a function, with its keys and arguments.
 type fcallArgs struct {
 	evalArgs
-	bad error // error in the other arguments; reported only if the function exists
+	argErr error // error in the other arguments; reported only if the function exists
 }
 
 func (a *fcallArgs) walk(w *arg.Walker)   { a.walkFor(w, scriptKeys) }
@@ -100,7 +100,7 @@ func (a *fcallArgs) walkRO(w *arg.Walker) { a.walkFor(w, scriptKeysRO) }
 
 func (a *fcallArgs) walkFor(w *arg.Walker, f arg.KeyFlags) {
 	w.Bytes("function", &a.script)
-	w.Defer(&a.bad, func() {
+	w.Defer(&a.argErr, func() {
 		w.AnyKeys(&a.keys, f, errKeysBad, errKeysNegative, errKeysMany)
 		w.AnyList("arg", &a.args)
 	})
@@ -117,8 +117,8 @@ func (c *conn) callFunction(a fcallArgs, readOnly bool) (r reply.None, err error
 		if f == nil {
 			return r, errNoFunction
 		}
-		if a.bad != nil {
-			return r, a.bad
+		if a.argErr != nil {
+			return r, a.argErr
 		}
 		if err = c.runScript(scripting.Job{Function: f, ReadOnly: readOnly, Keys: a.keys, Args: a.args}); err != scripting.ErrReplaced {
 			return r, err

@@ -34,7 +34,7 @@ return 1`,
 			tx.Commit()
 			s := New(e, nil, Options{})
 			defer func() { _ = s.Close() }()
-			c := &endless{input: strings.Repeat(wireCommand("EVAL", source, "1", "key", "token"), 16), next: make(chan struct{}), waits: make(chan struct{})}
+			c := &repeatingConn{input: strings.Repeat(wireCommand("EVAL", source, "1", "key", "token"), 16), next: make(chan struct{}), waits: make(chan struct{})}
 			s.ServeConn(c)
 			<-c.waits
 			b.ReportAllocs()

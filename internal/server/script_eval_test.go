@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestScriptThatLoops: others hear that it runs, until somebody kills it.
-func TestScriptThatLoops(t *testing.T) {
+// TestEndlessScriptIsBusyUntilKilled: others hear that it runs, until somebody kills it.
+func TestEndlessScriptIsBusyUntilKilled(t *testing.T) {
 	_, addr := start(t, Options{})
 	a, b := dial(t, addr), dial(t, addr)
 	b.do("CONFIG SET busy-reply-threshold 20", "+OK\r\n")
@@ -47,9 +47,9 @@ func TestScriptThatHasWrittenIsNotKilled(t *testing.T) {
 	}
 }
 
-// TestScriptsOfAReplicaAndAFullStore: what they may not do fails when they call for it, or at once if
+// TestScriptWritesOnReplicaAndOOM: what they may not do fails when they call for it, or at once if
 // they have said beforehand that they may.
-func TestScriptsOfAReplicaAndAFullStore(t *testing.T) {
+func TestScriptWritesOnReplicaAndOOM(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial(t, addr)
 	c.do("SET k v", "+OK\r\n")
@@ -88,9 +88,9 @@ func TestTimeOfScripts(t *testing.T) {
 	require.Greater(t, len(seen), 5)
 }
 
-// TestScriptInATransactionOfAFullStore: what the transaction has added makes nobody look for room while it
+// TestScriptInTransactionOverMaxMemory: what the transaction has added makes nobody look for room while it
 // has keys, but what was full before it began is.
-func TestScriptInATransactionOfAFullStore(t *testing.T) {
+func TestScriptInTransactionOverMaxMemory(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial(t, addr)
 	c.do("CONFIG SET maxmemory-policy allkeys-random maxmemory 20000", "+OK\r\n")
@@ -108,9 +108,9 @@ func TestScriptInATransactionOfAFullStore(t *testing.T) {
 	require.Contains(t, c.read(), "-OOM command not allowed when used memory > 'maxmemory'.")
 }
 
-// TestScriptThatHasWrittenGoesOnInAFullStore: a job that it has taken from one list would be lost if the other
+// TestScriptIgnoresOOMAfterFirstWrite: a job that it has taken from one list would be lost if the other
 // refused it.
-func TestScriptThatHasWrittenGoesOnInAFullStore(t *testing.T) {
+func TestScriptIgnoresOOMAfterFirstWrite(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c := dial(t, addr)
 		c.do("RPUSH ready job", ":1\r\n")

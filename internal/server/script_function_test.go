@@ -13,8 +13,8 @@ import (
 const loops = "FUNCTION LOAD \"#!lua name=lib\\nredis.register_function('loop', function() while true do end end)\\n" +
 	"redis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}\""
 
-// TestFunctionThatLoops: others hear that it runs, and what it is, until somebody kills it.
-func TestFunctionThatLoops(t *testing.T) {
+// TestEndlessFunctionIsBusyUntilKilled: others hear that it runs, and what it is, until somebody kills it.
+func TestEndlessFunctionIsBusyUntilKilled(t *testing.T) {
 	_, addr := start(t, Options{})
 	a, b := dial(t, addr), dial(t, addr)
 	b.do("CONFIG SET busy-reply-threshold 20", "+OK\r\n")
@@ -39,9 +39,9 @@ func TestFunctionThatLoops(t *testing.T) {
 	require.Contains(t, a.read(), "Script killed")
 }
 
-// TestFunctionsAtOnce are called while their library is replaced: each call runs the one or the other,
+// TestFcallDuringLibraryReplace are called while their library is replaced: each call runs the one or the other,
 // and never finds none.
-func TestFunctionsAtOnce(t *testing.T) {
+func TestFcallDuringLibraryReplace(t *testing.T) {
 	_, addr := start(t, Options{})
 	load := func(n string) string {
 		return "FUNCTION LOAD REPLACE \"#!lua name=lib\\nredis.register_function('f', function(keys) return redis.call('INCRBY', keys[1], " + n + ") end)\""
@@ -69,8 +69,8 @@ func TestFunctionsAtOnce(t *testing.T) {
 	c.do("FCALL f 1 k", ":1\r\n")
 }
 
-// TestRestoreIsWholeOrNothing, with redis-server's replies: libraries that collide with others change nothing.
-func TestRestoreIsWholeOrNothing(t *testing.T) {
+// TestFunctionRestoreIsAtomic, with redis-server's replies: libraries that collide with others change nothing.
+func TestFunctionRestoreIsAtomic(t *testing.T) {
 	_, own := start(t, Options{})
 	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": own} {
 		t.Run(name, func(t *testing.T) {

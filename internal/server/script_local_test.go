@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/lua"
 )
 
-// TestScriptsOfTheProgramMayCallEverything that scripts of clients may, though there is no connection.
-func TestScriptsOfTheProgramMayCallEverything(t *testing.T) {
+// TestLocalScriptsCanCallEveryCommand that scripts of clients may, though there is no connection.
+func TestLocalScriptsCanCallEveryCommand(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	s, err := lua.Compile([]byte("return redis.call(unpack(ARGV))"))

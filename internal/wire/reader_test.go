@@ -39,13 +39,13 @@ func appendCommand(dst []byte, args [][]byte) []byte {
 	return w.Buf
 }
 
-// pieces delivers a stream in pieces of sizes that a seed chooses.
-type pieces struct {
+// chunkedReader delivers a stream in pieces of sizes that a seed chooses.
+type chunkedReader struct {
 	rest []byte
 	seed uint64
 }
 
-func (p *pieces) Read(b []byte) (int, error) {
+func (p *chunkedReader) Read(b []byte) (int, error) {
 	if len(p.rest) == 0 {
 		return 0, io.EOF
 	}
@@ -68,7 +68,7 @@ func FuzzReader(f *testing.F) {
 		limits := Limits{Bulk: 1 << 20, Query: 2 << 20, Auth: auth}
 		whole, err := read(bytes.NewReader(input), limits)
 		require.Error(t, err)
-		again, errAgain := read(&pieces{input, seed}, limits)
+		again, errAgain := read(&chunkedReader{input, seed}, limits)
 		require.Equal(t, whole, again, "in pieces")
 		require.Equal(t, err.Error(), errAgain.Error())
 
@@ -99,9 +99,9 @@ func TestReaderGrows(t *testing.T) {
 	}
 }
 
-// TestReaderGivesBack looks at the buffer behind a big command.
+// TestReaderReleasesLargeBuffer looks at the buffer behind a big command.
 // slow delivers a stream in short pieces, and counts what its reader copies meanwhile.
-type slow struct {
+type copyCountingReader struct {
 	rest   []byte
 	r      *Reader
 	at     *byte // where the command began before the last read
@@ -110,7 +110,7 @@ type slow struct {
 	most   int // memory in use for each byte that has come
 }
 
-func (s *slow) Read(b []byte) (int, error) {
+func (s *copyCountingReader) Read(b []byte) (int, error) {
 	if at := &s.r.buf[s.r.start]; at != s.at {
 		s.at = at
 		s.copied += s.r.w - s.r.start
@@ -126,7 +126,7 @@ func (s *slow) Read(b []byte) (int, error) {
 // bytes may be in the way.
 func TestReaderCopiesLittle(t *testing.T) {
 	const size = 2 << 20
-	src := &slow{rest: appendCommand([]byte("PING\r\n"), [][]byte{[]byte("ECHO"), make([]byte, size)})}
+	src := &copyCountingReader{rest: appendCommand([]byte("PING\r\n"), [][]byte{[]byte("ECHO"), make([]byte, size)})}
 	src.r = NewReader(src)
 	for range 2 {
 		_, err := src.r.Next()
@@ -136,7 +136,7 @@ func TestReaderCopiesLittle(t *testing.T) {
 	require.LessOrEqual(t, src.most, 4, "the length that is announced takes no memory")
 }
 
-func TestReaderGivesBack(t *testing.T) {
+func TestReaderReleasesLargeBuffer(t *testing.T) {
 	big := appendCommand(nil, [][]byte{[]byte("ECHO"), make([]byte, 1<<20)})
 	for _, behind := range []string{"", "\r\n", "PING\r\n", "*1\r\n$4\r\nPI"} {
 		r := NewReader(io.MultiReader(bytes.NewReader(append(slices.Clone(big), behind...)), strings.NewReader("PING\r\n*1\r\n$4\r\nPING\r\n")))
@@ -157,7 +157,7 @@ func TestReaderQueryLimit(t *testing.T) {
 	require.Equal(t, ErrQueryLimit, err)
 }
 
-func TestReaderMore(t *testing.T) {
+func TestReaderReadAhead(t *testing.T) {
 	r := NewReader(iotest.OneByteReader(strings.NewReader("PING\r\nECHO a\r\n")))
 	_, err := r.Next()
 	require.NoError(t, err)
@@ -220,13 +220,13 @@ func TestSmallCommandsAfterLargeCommand(t *testing.T) {
 	}
 }
 
-// endless yields any number of bytes.
-type endless struct{}
+// endlessReader yields any number of bytes.
+type endlessReader struct{}
 
-func (endless) Read(p []byte) (int, error) { return len(p), nil }
+func (endlessReader) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestBufferStopsGrowingAtQueryLimit(t *testing.T) {
-	r := NewReader(endless{})
+	r := NewReader(endlessReader{})
 	r.Limits.Query = 1 << 20
 	var err error
 	for err == nil {

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// in is a text as bytes of an encoding.
-func in(t *testing.T, e encoding.Encoding, text string) string {
+// encode is a text as bytes of an encoding.
+func encode(t *testing.T, e encoding.Encoding, text string) string {
 	t.Helper()
 	b, err := e.NewEncoder().String(text)
 	require.NoError(t, err)
@@ -27,15 +27,15 @@ func in(t *testing.T, e encoding.Encoding, text string) string {
 
 const text = "the first line\nZürich, 東京, 🙂\n"
 
-// TestTextIsUTF8 reads a text in all forms that tell what they are.
-func TestTextIsUTF8(t *testing.T) {
+// TestTextConvertsToUTF8 reads a text in all forms that tell what they are.
+func TestTextConvertsToUTF8(t *testing.T) {
 	for name, b := range map[string]string{
 		"plain":                   text,
 		"with a mark":             "\uFEFF" + text,
-		"UTF-16":                  in(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), text),
-		"UTF-16BE":                in(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text),
-		"UTF-16 without a mark":   in(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text),
-		"UTF-16BE without a mark": in(t, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), text),
+		"UTF-16":                  encode(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), text),
+		"UTF-16BE":                encode(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text),
+		"UTF-16 without a mark":   encode(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text),
+		"UTF-16BE without a mark": encode(t, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), text),
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, r := range []io.Reader{strings.NewReader(b), iotest.OneByteReader(strings.NewReader(b))} {
@@ -49,12 +49,12 @@ func TestTextIsUTF8(t *testing.T) {
 	}
 }
 
-// TestOtherEncodingsAreNamed with the line, and with what the word would be in them.
-func TestOtherEncodingsAreNamed(t *testing.T) {
+// TestTextErrorSuggestsEncodings with the line, and with what the word would be in them.
+func TestTextErrorSuggestsEncodings(t *testing.T) {
 	for want, b := range map[string]string{
-		`line 3: "Z\xfcrich" is not UTF-8, but would be "Zürich" in Latin-1 (windows-1252), `: in(t, charmap.ISO8859_1, "a\n\nin Zürich."),
-		`"Москва" in windows-1251`: in(t, charmap.Windows1251, "Москва"),
-		`"東京" in GBK`:              in(t, simplifiedchinese.GBK, "東京"),
+		`line 3: "Z\xfcrich" is not UTF-8, but would be "Zürich" in Latin-1 (windows-1252), `: encode(t, charmap.ISO8859_1, "a\n\nin Zürich."),
+		`"Москва" in windows-1251`: encode(t, charmap.Windows1251, "Москва"),
+		`"東京" in GBK`:              encode(t, simplifiedchinese.GBK, "東京"),
 	} {
 		f, err := Open("-", strings.NewReader(b))
 		require.NoError(t, err)
@@ -63,8 +63,8 @@ func TestOtherEncodingsAreNamed(t *testing.T) {
 	}
 }
 
-// TestLongTexts are longer than all buffers, with the fault at the end.
-func TestLongTexts(t *testing.T) {
+// TestTextReportsLineOfLateError are longer than all buffers, with the fault at the end.
+func TestTextReportsLineOfLateError(t *testing.T) {
 	long := strings.Repeat("äöü\n", 100_000)
 	f, err := Open("-", strings.NewReader(long+"\xfc"))
 	require.NoError(t, err)
@@ -73,8 +73,8 @@ func TestLongTexts(t *testing.T) {
 	require.ErrorContains(t, err, `line 100001: "\xfc" is not UTF-8`)
 }
 
-// TestPackedFiles are unpacked, whatever their names are.
-func TestPackedFiles(t *testing.T) {
+// TestOpenDetectsCompression are unpacked, whatever their names are.
+func TestOpenDetectsCompression(t *testing.T) {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
 	_, err := io.WriteString(w, text)

@@ -18,9 +18,9 @@ func effectsOf(position int64, size int) []byte {
 	return b
 }
 
-// TestTheBacklogHasWhatItSays: random records, read from random positions, are what was
+// TestBacklogViewsMatchRecords: random records, read from random positions, are what was
 // added, and views stay what they were.
-func TestTheBacklogHasWhatItSays(t *testing.T) {
+func TestBacklogViewsMatchRecords(t *testing.T) {
 	const keep, most = 200 << 10, 600 << 10
 	seed := testenv.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -67,9 +67,9 @@ func requireView(t *testing.T, v view, sizes map[int64]int) {
 	}
 }
 
-// TestTheBacklogIsKept: so many bytes of what was read, more of what was not, and always
+// TestBacklogRetention: so many bytes of what was read, more of what was not, and always
 // the last record.
-func TestTheBacklogIsKept(t *testing.T) {
+func TestBacklogRetention(t *testing.T) {
 	var l backlog
 	l.begin(0)
 	for range 100 {

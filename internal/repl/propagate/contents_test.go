@@ -24,8 +24,8 @@ type content struct {
 // counts are what streams remember from 7.0 on.
 var counts = regexp.MustCompile(` (max-deleted-entry-id|entries-added|entries-read)=\S+`)
 
-// of is what a replica of a version can have of it.
-func (c content) of(v propagate.Version) content {
+// forVersion is what a replica of a version can have of it.
+func (c content) forVersion(v propagate.Version) content {
 	if v < propagate.Redis74 {
 		c.fields = ""
 	}
@@ -39,7 +39,7 @@ func contents(t testing.TB, addr string, v propagate.Version) (all content) {
 	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
 	defer c.Close()
-	a := asker{t, c}
+	a := inspector{t, c}
 	all.keys = oracle.Contents(t, c)
 	all.streams = a.each("stream", a.stream)
 	if v >= propagate.Redis74 {
@@ -48,23 +48,23 @@ func contents(t testing.TB, addr string, v propagate.Version) (all content) {
 	return all
 }
 
-type asker struct {
+type inspector struct {
 	t testing.TB
 	c *oracle.Client
 }
 
-func (a asker) ask(words ...string) oracle.Value {
+func (a inspector) do(words ...string) oracle.Value {
 	v, err := a.c.Do(words...)
 	require.NoError(a.t, err)
 	return v
 }
 
 // each is what is to be said of the keys of a type, in the databases that tests use.
-func (a asker) each(kind string, say func(key string) string) string {
+func (a inspector) each(kind string, say func(key string) string) string {
 	var all strings.Builder
 	for db := range 3 {
-		a.ask("SELECT", strconv.Itoa(db))
-		keys := a.ask("SCAN", "0", "COUNT", "100000", "TYPE", kind).Kids[1].Kids
+		a.do("SELECT", strconv.Itoa(db))
+		keys := a.do("SCAN", "0", "COUNT", "100000", "TYPE", kind).Kids[1].Kids
 		slices.SortFunc(keys, func(a, b oracle.Value) int { return strings.Compare(a.Text, b.Text) })
 		for _, k := range keys {
 			all.WriteString("\n" + strconv.Itoa(db) + " " + strconv.Quote(k.Text) + say(k.Text))
@@ -74,15 +74,15 @@ func (a asker) each(kind string, say func(key string) string) string {
 }
 
 // fields are those of a hash that have deadlines.
-func (a asker) fields(key string) string {
+func (a inspector) fields(key string) string {
 	words := []string{"HPEXPIRETIME", key, "FIELDS", ""}
-	for _, f := range a.ask("HKEYS", key).Kids {
+	for _, f := range a.do("HKEYS", key).Kids {
 		words = append(words, f.Text)
 	}
 	words[3] = strconv.Itoa(len(words) - 4)
 	slices.Sort(words[4:])
 	var all strings.Builder
-	for i, at := range a.ask(words...).Kids {
+	for i, at := range a.do(words...).Kids {
 		if at.Text != "-1" {
 			all.WriteString(" " + strconv.Quote(words[4+i]) + " at " + at.Text)
 		}
@@ -91,24 +91,24 @@ func (a asker) fields(key string) string {
 }
 
 // stream is all of one but its entries.
-func (a asker) stream(key string) string {
+func (a inspector) stream(key string) string {
 	var all strings.Builder
-	all.WriteString(some(a.ask("XINFO", "STREAM", key), "length", "last-generated-id", "max-deleted-entry-id", "entries-added", "groups"))
-	for _, g := range a.ask("XINFO", "GROUPS", key).Kids {
-		all.WriteString(some(g, "name", "last-delivered-id", "entries-read", "pending", "consumers"))
+	all.WriteString(formatFields(a.do("XINFO", "STREAM", key), "length", "last-generated-id", "max-deleted-entry-id", "entries-added", "groups"))
+	for _, g := range a.do("XINFO", "GROUPS", key).Kids {
+		all.WriteString(formatFields(g, "name", "last-delivered-id", "entries-read", "pending", "consumers"))
 		name := g.Kids[1].Text
-		for _, one := range a.ask("XINFO", "CONSUMERS", key, name).Kids {
-			all.WriteString(some(one, "name", "pending"))
+		for _, one := range a.do("XINFO", "CONSUMERS", key, name).Kids {
+			all.WriteString(formatFields(one, "name", "pending"))
 		}
-		for _, p := range a.ask("XPENDING", key, name, "-", "+", "1000").Kids {
+		for _, p := range a.do("XPENDING", key, name, "-", "+", "1000").Kids {
 			all.WriteString(" " + p.Kids[0].Text + p.Kids[1].Text + " " + p.Kids[3].String())
 		}
 	}
 	return all.String()
 }
 
-// some of the values of a map.
-func some(v oracle.Value, names ...string) string {
+// formatFields of the values of a map.
+func formatFields(v oracle.Value, names ...string) string {
 	all := map[string]string{}
 	for i := 0; i+1 < len(v.Kids); i += 2 {
 		if slices.Contains(names, v.Kids[i].Text) {

@@ -14,7 +14,7 @@ import (
 // TestLargeKeys are several commands, when they are made and when they are copied.
 func TestLargeKeys(t *testing.T) {
 	testenv.SkipShort(t, "has very large inputs")
-	replicas := followers(t)
+	replicas := startReplicas(t)
 	s := newSource(t, testenv.Long(replicas, replicas[:1]))
 	c, err := oracle.Dial(s.addr, 2)
 	require.NoError(t, err)
@@ -25,10 +25,10 @@ func TestLargeKeys(t *testing.T) {
 		require.NotEqual(t, byte('-'), v.Kind, "%s: %s", words[0], v)
 	}
 	var elements []string
-	for i := range propagate.MostWords + 1000 {
+	for i := range propagate.MaxArgs + 1000 {
 		elements = append(elements, strconv.Itoa(i))
 	}
-	pairs := elements[:propagate.MostWords+1000]
+	pairs := elements[:propagate.MaxArgs+1000]
 	do(append([]string{"RPUSH", "list"}, elements...)...)
 	do(append([]string{"SADD", "set"}, elements...)...)
 	do(append([]string{"ZADD", "zset"}, pairs...)...)
@@ -47,9 +47,9 @@ func TestLargeKeys(t *testing.T) {
 	s.compare(t)
 }
 
-// TestDeadlinesOfFields of one hash that is copied, in no order.
-func TestDeadlinesOfFields(t *testing.T) {
-	s := newSource(t, newest(followers(t)))
+// TestHashFieldTTLsPropagate of one hash that is copied, in no order.
+func TestHashFieldTTLsPropagate(t *testing.T) {
+	s := newSource(t, newest(startReplicas(t)))
 	c, err := oracle.Dial(s.addr, 2)
 	require.NoError(t, err)
 	defer c.Close()

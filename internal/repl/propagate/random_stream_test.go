@@ -5,7 +5,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-func (a *author) stream(tx *engine.Tx, k engine.Key) error {
+func (a *txGenerator) stream(tx *engine.Tx, k engine.Key) error {
 	e, _ := tx.LookupNoEffects(k)
 	if e == nil {
 		return tx.StreamAdd(k, stream.ID{Ms: 1, Seq: 1}, a.word(), a.word())
@@ -18,11 +18,11 @@ func (a *author) stream(tx *engine.Tx, k engine.Key) error {
 		last.Seq++
 		return tx.StreamAdd(k, last, a.word(), a.word(), a.word(), a.word())
 	case 4:
-		_, err := tx.StreamDelete(k, a.live(s), a.id())
+		_, err := tx.StreamDelete(k, a.existingID(s), a.id())
 		return err
 	case 5:
 		if a.IntN(2) == 0 {
-			return tx.StreamTrim(k, a.live(s))
+			return tx.StreamTrim(k, a.existingID(s))
 		}
 	case 6:
 		last.Ms += 2
@@ -33,8 +33,8 @@ func (a *author) stream(tx *engine.Tx, k engine.Key) error {
 	return nil
 }
 
-// live is an entry that is there, if there is one.
-func (a *author) live(s *stream.Stream) stream.ID {
+// existingID is an entry that is there, if there is one.
+func (a *txGenerator) existingID(s *stream.Stream) stream.ID {
 	var all []stream.ID
 	s.Pieces(func(piece []byte) {
 		stream.EachEntry(piece, func(e *stream.Entry) { all = append(all, e.ID) })
@@ -45,10 +45,10 @@ func (a *author) live(s *stream.Stream) stream.ID {
 	return all[a.IntN(len(all))]
 }
 
-func (a *author) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err error) {
+func (a *txGenerator) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err error) {
 	group, consumer := []byte{'g', byte('0' + a.IntN(2))}, []byte{'c', byte('0' + a.IntN(3))}
 	if s.Group(group) == nil {
-		if err := tx.StreamGroup(k, group, a.live(s), -1); err != nil {
+		if err := tx.StreamGroup(k, group, a.existingID(s), -1); err != nil {
 			return err
 		}
 	}
@@ -57,7 +57,7 @@ func (a *author) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err error
 			return err
 		}
 	}
-	id := a.live(s)
+	id := a.existingID(s)
 	_, there := s.Find(id)
 	switch what := a.IntN(14); {
 	case what == 0:
@@ -67,18 +67,18 @@ func (a *author) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err error
 	case what == 2:
 		err = tx.StreamGroup(k, group, id, int64(a.IntN(2)))
 	case what < 5:
-		_, err = tx.StreamAcknowledge(k, group, id, a.live(s))
+		_, err = tx.StreamAcknowledge(k, group, id, a.existingID(s))
 	case there && what < 10:
 		err = tx.StreamDeliver(k, group, consumer, stream.Pending{ID: id, Time: tx.Now() - 5, Count: int64(a.IntN(3))},
-			stream.Pending{ID: a.live(s), Time: tx.Now() - 5, Count: int64(a.IntN(3))})
+			stream.Pending{ID: a.existingID(s), Time: tx.Now() - 5, Count: int64(a.IntN(3))})
 	default:
-		err = a.give(tx, k, s, group, consumer)
+		err = a.deliverNew(tx, k, s, group, consumer)
 	}
 	return err
 }
 
-// give is XREADGROUP for up to two new entries.
-func (a *author) give(tx *engine.Tx, k engine.Key, s *stream.Stream, group, consumer []byte) error {
+// deliverNew is XREADGROUP for up to two new entries.
+func (a *txGenerator) deliverNew(tx *engine.Tx, k engine.Key, s *stream.Stream, group, consumer []byte) error {
 	given, most := engine.Delivery{Read: int64(a.IntN(2)), Time: tx.Now()}, 1+a.IntN(2)
 	first, _ := s.Group(group).Last.Next()
 	s.Range(first, stream.Max, func(e *stream.Entry) bool {

@@ -19,11 +19,11 @@ import (
 // TestRandomHistories tells replicas of random transactions, which use every mutator there is.
 // They have the same content after each of them.
 func TestRandomHistories(t *testing.T) {
-	replicas := followers(t)
+	replicas := startReplicas(t)
 	count := map[effect.Op]int{}
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			a := author{Rand: rand.New(rand.NewPCG(seed, 77)), newer: seed%4 == 0}
+			a := txGenerator{Rand: rand.New(rand.NewPCG(seed, 77)), newer: seed%4 == 0}
 			s := newSource(t, replicas)
 			if a.newer {
 				s.replicas = newest(replicas)
@@ -42,20 +42,20 @@ func TestRandomHistories(t *testing.T) {
 	}
 	t.Log(count)
 	for op := range propagate.Ops {
-		if op := effect.Op(op); propagate.Says(op) {
+		if op := effect.Op(op); propagate.HasEncoder(op) {
 			require.NotZero(t, count[op], "no %s", op)
 		}
 	}
 }
 
-// author makes random changes of a store with few keys in three databases, so that they meet.
-type author struct {
+// txGenerator makes random changes of a store with few keys in three databases, so that they meet.
+type txGenerator struct {
 	*rand.Rand
 	eng   *engine.Engine
 	newer bool // uses what some replicas cannot have
 }
 
-func (a *author) transaction(t testing.TB) {
+func (a *txGenerator) transaction(t testing.TB) {
 	tx := a.eng.Begin(nil, true, true)
 	for range 1 + a.IntN(3) {
 		require.NoError(t, a.change(tx))
@@ -68,7 +68,7 @@ func (a *author) transaction(t testing.TB) {
 }
 
 // word is one of few, and sometimes one of any bytes.
-func (a *author) word() []byte {
+func (a *txGenerator) word() []byte {
 	switch a.IntN(12) {
 	case 0:
 		return nil
@@ -80,23 +80,23 @@ func (a *author) word() []byte {
 	return fmt.Appendf(nil, "%d", a.IntN(12))
 }
 
-func (a *author) words(most int) (all [][]byte) {
+func (a *txGenerator) words(most int) (all [][]byte) {
 	for range 1 + a.IntN(most) {
 		all = append(all, a.word())
 	}
 	return all
 }
 
-func (a *author) key(kind engine.Kind) engine.Key {
+func (a *txGenerator) key(kind engine.Kind) engine.Key {
 	return engine.KeyOf(fmt.Appendf(nil, "%d:%d", kind, a.IntN(3))).In(a.IntN(3))
 }
 
 // deadline is none, or one in a far future.
-func (a *author) deadline(tx *engine.Tx) int64 {
+func (a *txGenerator) deadline(tx *engine.Tx) int64 {
 	return []int64{0, tx.Now() + 100_000_000 + a.Int64N(1000)}[a.IntN(2)]
 }
 
-func (a *author) change(tx *engine.Tx) error {
+func (a *txGenerator) change(tx *engine.Tx) error {
 	kind := engine.Kind(min(1+a.IntN(8), 6)) // streams take the longest to grow
 	k := a.key(kind)
 	if a.IntN(8) == 0 {
@@ -117,7 +117,7 @@ func (a *author) change(tx *engine.Tx) error {
 	return a.stream(tx, k)
 }
 
-func (a *author) keyspace(tx *engine.Tx, k engine.Key, kind engine.Kind) (err error) {
+func (a *txGenerator) keyspace(tx *engine.Tx, k engine.Key, kind engine.Kind) (err error) {
 	switch a.IntN(9) {
 	case 0:
 		_, err = tx.Delete(k)
@@ -148,7 +148,7 @@ func (a *author) keyspace(tx *engine.Tx, k engine.Key, kind engine.Kind) (err er
 }
 
 // copy makes a key anew of the elements of another one.
-func (a *author) copy(tx *engine.Tx, from, to engine.Key, kind engine.Kind) error {
+func (a *txGenerator) copy(tx *engine.Tx, from, to engine.Key, kind engine.Kind) error {
 	e, err := tx.LookupNoEffects(from)
 	if err != nil || e == nil || kind == engine.String {
 		return err
@@ -166,7 +166,7 @@ func (a *author) copy(tx *engine.Tx, from, to engine.Key, kind engine.Kind) erro
 	return tx.Replace(to, kind, obj, a.deadline(tx))
 }
 
-func (a *author) str(tx *engine.Tx, k engine.Key) (err error) {
+func (a *txGenerator) str(tx *engine.Tx, k engine.Key) (err error) {
 	if a.IntN(2) == 0 {
 		return tx.PutString(k, a.word(), a.deadline(tx))
 	}
@@ -175,7 +175,7 @@ func (a *author) str(tx *engine.Tx, k engine.Key) (err error) {
 }
 
 // insert is LINSERT with the element at an index as the pivot.
-func (a *author) insert(tx *engine.Tx, k engine.Key, i int) error {
+func (a *txGenerator) insert(tx *engine.Tx, k engine.Key, i int) error {
 	e, _ := tx.LookupNoEffects(k)
 	pivot, first := bytes.Clone(e.List().Index(i)), 0
 	for !bytes.Equal(e.List().Index(first), pivot) {
@@ -185,7 +185,7 @@ func (a *author) insert(tx *engine.Tx, k engine.Key, i int) error {
 	return err
 }
 
-func (a *author) list(tx *engine.Tx, k engine.Key) (err error) {
+func (a *txGenerator) list(tx *engine.Tx, k engine.Key) (err error) {
 	n := 0
 	if e, _ := tx.LookupNoEffects(k); e != nil {
 		n = e.List().Len()
@@ -207,7 +207,7 @@ func (a *author) list(tx *engine.Tx, k engine.Key) (err error) {
 	return err
 }
 
-func (a *author) set(tx *engine.Tx, k engine.Key) (err error) {
+func (a *txGenerator) set(tx *engine.Tx, k engine.Key) (err error) {
 	if a.IntN(3) > 0 {
 		_, err = tx.SetAdd(k, a.words(5)...)
 	} else {
@@ -216,11 +216,11 @@ func (a *author) set(tx *engine.Tx, k engine.Key) (err error) {
 	return err
 }
 
-func (a *author) score() float64 {
+func (a *txGenerator) score() float64 {
 	return []float64{0, 1, -1.5, math.Inf(1), math.Inf(-1), 1e300, 0.1, math.Pi, math.SmallestNonzeroFloat64, 1 << 53, a.NormFloat64()}[a.IntN(11)]
 }
 
-func (a *author) zset(tx *engine.Tx, k engine.Key) error {
+func (a *txGenerator) zset(tx *engine.Tx, k engine.Key) error {
 	n := 0
 	if e, _ := tx.LookupNoEffects(k); e != nil {
 		n = e.ZSet().Len()
@@ -240,7 +240,7 @@ func (a *author) zset(tx *engine.Tx, k engine.Key) error {
 	return tx.ZSetRemoveRange(k, first, first+a.IntN(n-first))
 }
 
-func (a *author) hash(tx *engine.Tx, k engine.Key) (err error) {
+func (a *txGenerator) hash(tx *engine.Tx, k engine.Key) (err error) {
 	pairs := [][]byte{a.word(), a.word(), []byte("last"), a.word()}
 	switch a.IntN(5) {
 	case 0, 1:
@@ -259,4 +259,6 @@ func (a *author) hash(tx *engine.Tx, k engine.Key) (err error) {
 	return err
 }
 
-func (a *author) id() stream.ID { return stream.ID{Ms: uint64(a.IntN(60)), Seq: uint64(a.IntN(3))} }
+func (a *txGenerator) id() stream.ID {
+	return stream.ID{Ms: uint64(a.IntN(60)), Seq: uint64(a.IntN(3))}
+}

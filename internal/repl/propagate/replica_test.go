@@ -19,8 +19,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// patience is how long a test waits for a replica.
-const patience = 20 * time.Second
+// testTimeout is how long a test waits for a replica.
+const testTimeout = 20 * time.Second
 
 // replica is a real server that follows this test, which is its primary.
 type replica struct {
@@ -37,8 +37,8 @@ type replica struct {
 	acked  chan int64
 }
 
-// follow starts a server and takes it as a replica, which begins with nothing.
-func follow(t testing.TB, name string, v propagate.Version) *replica {
+// startReplica starts a server and takes it as a replica, which begins with nothing.
+func startReplica(t testing.TB, name string, v propagate.Version) *replica {
 	r := &replica{name: name, w: propagate.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 64)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -51,15 +51,15 @@ func follow(t testing.TB, name string, v propagate.Version) *replica {
 	} else {
 		r.addr = oracle.StartOther(t, name, args...)
 	}
-	require.NoError(t, l.(*net.TCPListener).SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, l.(*net.TCPListener).SetDeadline(time.Now().Add(testTimeout)))
 	r.conn, err = l.Accept()
 	require.NoError(t, err)
 	in := bufio.NewReader(r.conn)
-	require.NoError(t, r.greet(in))
+	require.NoError(t, r.handshake(in))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		r.listen(in)
+		r.readAcks(in)
 	}()
 	t.Cleanup(func() {
 		_ = r.conn.Close()
@@ -71,8 +71,8 @@ func follow(t testing.TB, name string, v propagate.Version) *replica {
 	return r
 }
 
-// greet answers until the replica has its first content, an empty dump file.
-func (r *replica) greet(in *bufio.Reader) error {
+// handshake answers until the replica has its first content, an empty dump file.
+func (r *replica) handshake(in *bufio.Reader) error {
 	for {
 		v, err := oracle.ReadValue(in)
 		if err != nil {
@@ -93,8 +93,8 @@ func (r *replica) greet(in *bufio.Reader) error {
 	}
 }
 
-// listen hears how far the replica is.
-func (r *replica) listen(in *bufio.Reader) {
+// readAcks hears how far the replica is.
+func (r *replica) readAcks(in *bufio.Reader) {
 	defer close(r.acked)
 	for {
 		v, err := oracle.ReadValue(in)
@@ -113,8 +113,8 @@ func (r *replica) send(b []byte) error {
 	return err
 }
 
-// take tells the replica of a record.
-func (r *replica) take(t testing.TB, rec engine.Record) {
+// propagate tells the replica of a record.
+func (r *replica) propagate(t testing.TB, rec engine.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b, err := r.w.Append(r.buf[:0], rec.Effects)
@@ -131,28 +131,28 @@ func (r *replica) take(t testing.TB, rec engine.Record) {
 	}
 }
 
-// settle waits until the replica has done all that it was told.
-func (r *replica) settle(t testing.TB) {
+// awaitAck waits until the replica has done all that it was told.
+func (r *replica) awaitAck(t testing.TB) {
 	r.mu.Lock()
 	want := r.sent
 	err := r.send([]byte("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n"))
 	r.mu.Unlock()
 	require.NoError(t, err)
-	late := time.After(patience)
+	late := time.After(testTimeout)
 	for {
 		select {
 		case n, ok := <-r.acked:
-			require.True(t, ok, "%s has gone: %s", r.name, r.lastWords())
+			require.True(t, ok, "%s has gone: %s", r.name, r.logTail())
 			if n >= want {
 				return
 			}
 		case <-late:
-			require.Fail(t, "the replica is late", "%s: %s", r.name, r.lastWords())
+			require.Fail(t, "the replica is late", "%s: %s", r.name, r.logTail())
 		}
 	}
 }
 
-func (r *replica) lastWords() string {
+func (r *replica) logTail() string {
 	log, _ := os.ReadFile(r.log)
 	return string(log[max(0, len(log)-2000):])
 }

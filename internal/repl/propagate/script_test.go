@@ -12,7 +12,7 @@ import (
 // TestScripts runs every script of commands, and those about EVAL and FCALL. After each case real
 // servers that follow have the same content, unless there was something that they cannot have.
 func TestScripts(t *testing.T) {
-	replicas := followers(t)
+	replicas := startReplicas(t)
 	for _, pattern := range []string{"../../command/testdata/*.script", "../../server/testdata/eval*.script", "../../server/testdata/function*.script"} {
 		paths, err := filepath.Glob(pattern)
 		require.NoError(t, err)

@@ -33,15 +33,15 @@ type source struct {
 	skipped int // comparisons with a replica that could not be told all
 }
 
-// followers are replicas of all versions that are installed, and some that are told less than they
+// startReplicas are replicas of all versions that are installed, and some that are told less than they
 // know.
-func followers(t testing.TB) (all []*replica) {
+func startReplicas(t testing.TB) (all []*replica) {
 	for _, o := range []struct {
 		name string
 		v    propagate.Version
 	}{{"redis", 700}, {"redis", 602}, {"redis", 600}, {"redis-6.0", 600}, {"redis-8.0", 800}, {"redis-8.0", 704}, {"valkey-8.1", 702}} {
 		if o.name == "redis" || oracle.Other(t, o.name) != "" {
-			all = append(all, follow(t, o.name, o.v))
+			all = append(all, startReplica(t, o.name, o.v))
 		}
 	}
 	return all
@@ -61,7 +61,7 @@ func newSource(t testing.TB, replicas []*replica) *source {
 	for _, r := range replicas {
 		r.clear(t)
 	}
-	s.eng.Attach(s.eng.Tap(func(rec engine.Record) { s.tell(t, rec) }))
+	s.eng.Attach(s.eng.Tap(func(rec engine.Record) { s.propagate(t, rec) }))
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(l) }()
 	t.Cleanup(func() {
@@ -72,7 +72,7 @@ func newSource(t testing.TB, replicas []*replica) *source {
 	return s
 }
 
-func (s *source) tell(t testing.TB, rec engine.Record) {
+func (s *source) propagate(t testing.TB, rec engine.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	in := effect.NewReader(rec.Effects)
@@ -80,7 +80,7 @@ func (s *source) tell(t testing.TB, rec engine.Record) {
 		s.count[ef.Op]++
 	}
 	for _, r := range s.replicas {
-		r.take(t, rec)
+		r.propagate(t, rec)
 	}
 }
 
@@ -95,12 +95,12 @@ func (s *source) compare(t testing.TB) {
 			continue
 		}
 		v := r.w.Version
-		r.settle(t)
-		expected, got := want.of(v), contents(t, r.addr, v).of(v)
-		for end := time.Now().Add(patience / 10); got != expected && time.Now().Before(end); {
+		r.awaitAck(t)
+		expected, got := want.forVersion(v), contents(t, r.addr, v).forVersion(v)
+		for end := time.Now().Add(testTimeout / 10); got != expected && time.Now().Before(end); {
 			want = contents(t, s.addr, propagate.Redis74) // a key's time may have come
-			r.settle(t)
-			expected, got = want.of(v), contents(t, r.addr, v).of(v)
+			r.awaitAck(t)
+			expected, got = want.forVersion(v), contents(t, r.addr, v).forVersion(v)
 		}
 		require.Equal(t, expected, got, "%s as %s", r.name, v)
 	}

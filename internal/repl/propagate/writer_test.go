@@ -30,8 +30,8 @@ func (r record) and(op effect.Op, db int, key string, ints []int64, blobs ...str
 
 func numbers(all ...int64) []int64 { return all }
 
-// spoken reads commands, a line each.
-func spoken(t testing.TB, b []byte) string {
+// formatCommands reads commands, a line each.
+func formatCommands(t testing.TB, b []byte) string {
 	var lines []string
 	for _, words := range commands(t, b) {
 		lines = append(lines, strings.Join(words, " "))
@@ -55,7 +55,7 @@ func commands(t testing.TB, b []byte) (all [][]string) {
 	}
 }
 
-func TestWords(t *testing.T) {
+func TestAppendEncodesCommands(t *testing.T) {
 	put := record(nil).and(effect.StringPut, 0, "k", numbers(0, 0), "v")
 	until := record(nil).and(effect.StringPut, 0, "k", numbers(5000, 0), "v")
 	given := record(nil).and(effect.StreamGive, 0, "s", numbers(2, 0, 7, 99, 1, 0, 2, 0), "g", "c")
@@ -86,10 +86,10 @@ func TestWords(t *testing.T) {
 			w := Writer{Version: c.v}
 			b, err := w.Append(nil, record(nil).and(effect.Delete, 0, "before", nil))
 			require.NoError(t, err)
-			require.Equal(t, "SELECT 0\nUNLINK before", spoken(t, b))
+			require.Equal(t, "SELECT 0\nUNLINK before", formatCommands(t, b))
 			b, err = w.Append(b[:0], c.rec)
 			require.NoError(t, err)
-			require.Equal(t, strings.ReplaceAll(c.want, "|", "\n"), spoken(t, b))
+			require.Equal(t, strings.ReplaceAll(c.want, "|", "\n"), formatCommands(t, b))
 		})
 	}
 }
@@ -100,7 +100,7 @@ func TestSelect(t *testing.T) {
 	say := func(db int) string {
 		b, err := w.Append(nil, record(nil).and(effect.Delete, db, "k", nil))
 		require.NoError(t, err)
-		return spoken(t, b)
+		return formatCommands(t, b)
 	}
 	require.Equal(t, "SELECT 0\nUNLINK k", say(0))
 	require.Equal(t, "UNLINK k", say(0))
@@ -109,8 +109,8 @@ func TestSelect(t *testing.T) {
 	require.Equal(t, "SELECT 7\nUNLINK k", say(7))
 }
 
-// TestVersions are named by the errors of what a replica cannot have.
-func TestVersions(t *testing.T) {
+// TestAppendRejectsOlderVersion are named by the errors of what a replica cannot have.
+func TestAppendRejectsOlderVersion(t *testing.T) {
 	due := string(binary.BigEndian.AppendUint64(nil, 77))
 	for _, c := range []struct {
 		v     Version
@@ -134,12 +134,12 @@ func TestVersions(t *testing.T) {
 		require.Equal(t, b, after, "nothing is appended")
 		b, err = w.Append(nil, record(nil).and(effect.Delete, 2, "k", nil))
 		require.NoError(t, err)
-		require.Equal(t, "UNLINK k", spoken(t, b), "the replica has not been told of another database")
+		require.Equal(t, "UNLINK k", formatCommands(t, b), "the replica has not been told of another database")
 	}
 }
 
-// TestEveryEffect that records have can be said.
-func TestEveryEffect(t *testing.T) {
+// TestEveryEffectHasEncoder that records have can be said.
+func TestEveryEffectHasEncoder(t *testing.T) {
 	for op := range effect.Op(255) {
 		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark && op != effect.HashUpdate
 		require.Equal(t, known, encoderFor(op) != nil, op.String())
@@ -165,8 +165,8 @@ func TestMalformed(t *testing.T) {
 	}
 }
 
-// TestPieces: what has many elements, or long ones, is several commands, and one transaction.
-func TestPieces(t *testing.T) {
+// TestAppendSplitsLargeEffects: what has many elements, or long ones, is several commands, and one transaction.
+func TestAppendSplitsLargeEffects(t *testing.T) {
 	testenv.SkipShort(t, "has very large inputs")
 	short, long := make([]string, 300_000), slices.Repeat([]string{strings.Repeat("x", 25<<20)}, 6)
 	for i := range short {
@@ -181,7 +181,7 @@ func TestPieces(t *testing.T) {
 		"fields":         {record(nil).and(effect.HashPut, 0, "k", nil, short...), 5},
 		"scores":         {record(nil).and(effect.ZSetPut, 0, "k", ids[:len(short)], short...), 5},
 		"long elements":  {record(nil).and(effect.ListPush, 0, "k", numbers(1), long...), 2},
-		"a whole hash":   {record(nil).and(effect.Replace, 0, "k", numbers(effect.Hash, 0, 0), whole(short)...), 6},
+		"a whole hash":   {record(nil).and(effect.Replace, 0, "k", numbers(effect.Hash, 0, 0), withoutFieldTTLs(short)...), 6},
 		"a read":         {record(nil).and(effect.StreamGive, 0, "k", slices.Concat(numbers(1, 0, 7, 99), ids), "g", "c"), 6},
 		"acknowledgment": {record(nil).and(effect.StreamAcknowledge, 0, "k", ids, "g"), 5},
 	} {
@@ -199,8 +199,8 @@ func TestPieces(t *testing.T) {
 	}
 }
 
-// whole makes fields without deadlines of words.
-func whole(words []string) []string {
+// withoutFieldTTLs makes fields without deadlines of words.
+func withoutFieldTTLs(words []string) []string {
 	all := slices.Clone(words)
 	for i := 2; i < len(all); i += 3 {
 		all[i] = ""

@@ -16,15 +16,15 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-func spoken(lines string) (b []byte) {
+func encodeCommands(lines string) (b []byte) {
 	for l := range strings.SplitSeq(lines, ";") {
 		b = propagate.AppendCommand(b, strings.Fields(l)...)
 	}
 	return b
 }
 
-// following is a copier at the beginning of a stream.
-func following(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *follower {
+// newTestFollower is a copier at the beginning of a stream.
+func newTestFollower(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *follower {
 	e := engine.New(engine.Options{Stripes: 4})
 	r, tx := repl.Of(e, nil), e.Begin(nil, true, false)
 	c := newFollower(r.Follow(ctx, tx, "", part), Options{})
@@ -39,8 +39,8 @@ func following(ctx context.Context, t testing.TB, part repl.Part, from io.Reader
 // what was done.
 func FuzzStream(f *testing.F) {
 	for _, seed := range [][]byte{
-		spoken("SELECT 1;SET a 1;PING;MULTI;RPUSH b x;LMOVE b a LEFT LEFT;EXEC"), spoken("MSET a 1 b 2;COPY a b DB 2;MOVE a 1;SWAPDB 0 1"),
-		spoken("EVAL redis.call('INCR',KEYS[1]) 1 a;REPLCONF GETACK *;FUNCTION FLUSH;MOVE"), []byte("\n*2000000000\r\n$2000000000\r\nx"),
+		encodeCommands("SELECT 1;SET a 1;PING;MULTI;RPUSH b x;LMOVE b a LEFT LEFT;EXEC"), encodeCommands("MSET a 1 b 2;COPY a b DB 2;MOVE a 1;SWAPDB 0 1"),
+		encodeCommands("EVAL redis.call('INCR',KEYS[1]) 1 a;REPLCONF GETACK *;FUNCTION FLUSH;MOVE"), []byte("\n*2000000000\r\n$2000000000\r\nx"),
 		[]byte("*1\r\n$-2\r\n"), []byte("*1\r\n$9223372036854775807\r\nx"),
 	} {
 		f.Add(seed, false)
@@ -51,7 +51,7 @@ func FuzzStream(f *testing.F) {
 		if some {
 			part = repl.Part{Databases: []int{0}, Patterns: []string{"a"}}
 		}
-		c, done := following(t.Context(), t, part, iotest.OneByteReader(bytes.NewReader(text))), 0
+		c, done := newTestFollower(t.Context(), t, part, iotest.OneByteReader(bytes.NewReader(text))), 0
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // for scripts
 		defer cancel()
 		for _, err := c.step(ctx); err == nil; _, err = c.step(ctx) {
@@ -64,7 +64,7 @@ func FuzzStream(f *testing.F) {
 }
 
 func TestSetAllocatesNothing(t *testing.T) {
-	c := following(t.Context(), t, repl.Part{}, bytes.NewReader(bytes.Repeat(spoken("SET key value"), 2000)))
+	c := newTestFollower(t.Context(), t, repl.Part{}, bytes.NewReader(bytes.Repeat(encodeCommands("SET key value"), 2000)))
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
 		if _, err := c.step(t.Context()); err != nil {
 			t.Fatal(err)

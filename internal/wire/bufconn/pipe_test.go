@@ -108,8 +108,8 @@ func TestWritesAreNotMixed(t *testing.T) {
 	}
 }
 
-// TestReplacedDeadlineRings has a timer ring in the moment in which it is replaced.
-func TestReplacedDeadlineRings(t *testing.T) {
+// TestStaleDeadlineTimerIsIgnored has a timer ring in the moment in which it is replaced.
+func TestStaleDeadlineTimerIsIgnored(t *testing.T) {
 	_, server := New(Options{})
 	require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Hour)))
 	rings := server.in.reader.generation
@@ -170,7 +170,7 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-func TestCloseLeavesTheRest(t *testing.T) {
+func TestBufferedDataIsReadableAfterClose(t *testing.T) {
 	client, server := New(Options{})
 	_, err := server.Write([]byte("+OK\r\n"))
 	require.NoError(t, err)
@@ -226,7 +226,7 @@ func TestCloseFreesWriter(t *testing.T) {
 	})
 }
 
-func TestErrorsSayWhere(t *testing.T) {
+func TestErrorsIncludeAddresses(t *testing.T) {
 	client, server := New(Options{Client: &net.UnixAddr{Name: "client"}, Server: &net.UnixAddr{Name: "server"}})
 	require.Equal(t, "server", client.RemoteAddr().String())
 	require.Equal(t, "client", server.RemoteAddr().String())
@@ -237,8 +237,8 @@ func TestErrorsSayWhere(t *testing.T) {
 	require.Equal(t, server.LocalAddr(), client.RemoteAddr())
 }
 
-// TestBytesArrive sends random bytes in random pieces both ways at a time.
-func TestBytesArrive(t *testing.T) {
+// TestBidirectionalTransfer sends random bytes in random pieces both ways at a time.
+func TestBidirectionalTransfer(t *testing.T) {
 	for _, window := range []int{0, 1, 100, 5000} {
 		client, server := New(Options{Window: window})
 		var wg sync.WaitGroup

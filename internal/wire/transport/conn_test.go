@@ -60,8 +60,8 @@ func TestWriteNeverWaits(t *testing.T) {
 	})
 }
 
-// TestWhoIsLateIsCutOff: more bytes wait than are wanted, for too long.
-func TestWhoIsLateIsCutOff(t *testing.T) {
+// TestSoftLimitClosesSlowConn: more bytes wait than are wanted, for too long.
+func TestSoftLimitClosesSlowConn(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		_, err := c.Write(make([]byte, 30<<20))
 		require.NoError(t, err)
@@ -77,13 +77,13 @@ func TestWhoIsLateIsCutOff(t *testing.T) {
 	})
 }
 
-// TestWhoRecoversIsNotCutOff: no timer is left of a moment in which too much has waited.
-func TestWhoRecoversIsNotCutOff(t *testing.T) {
+// TestSoftLimitTimerStopsAfterDrain: no timer is left of a moment in which too much has waited.
+func TestSoftLimitTimerStopsAfterDrain(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		const size = 30 << 20
 		_, err := c.Write(make([]byte, size))
 		require.NoError(t, err)
-		c.EnforceSoftLimit(1000, patience)
+		c.EnforceSoftLimit(1000, testTimeout)
 		_, err = io.CopyN(io.Discard, client, size)
 		require.NoError(t, err)
 		until(t, func() bool {
@@ -94,8 +94,8 @@ func TestWhoRecoversIsNotCutOff(t *testing.T) {
 	})
 }
 
-// TestRefusal tells a client why it is not served.
-func TestRefusal(t *testing.T) {
+// TestRejectSendsMessage tells a client why it is not served.
+func TestRejectSendsMessage(t *testing.T) {
 	client, nc := connect(t)
 	new(Loops).Adopt(nc).Reject("too many")
 	b, err := io.ReadAll(client)

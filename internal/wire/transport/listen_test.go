@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// troubled is a listener that fails before each connection.
-type troubled struct {
+// flakyListener is a listener that fails before each connection.
+type flakyListener struct {
 	net.Listener
 	errs []error
 	next bool // to accept
 }
 
-func (l *troubled) Accept() (net.Conn, error) {
+func (l *flakyListener) Accept() (net.Conn, error) {
 	l.next = !l.next
 	if l.next && len(l.errs) > 0 {
 		err := l.errs[0]
@@ -42,10 +42,10 @@ func accept(l net.Listener, over <-chan struct{}) (ended <-chan error) {
 	return result
 }
 
-func TestAcceptOutlivesTrouble(t *testing.T) {
+func TestAcceptRetriesTemporaryErrors(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	ended := accept(&troubled{Listener: l, errs: acceptErrors}, nil)
+	ended := accept(&flakyListener{Listener: l, errs: acceptErrors}, nil)
 	for range acceptErrors {
 		nc, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
@@ -62,24 +62,24 @@ func TestAcceptOutlivesTrouble(t *testing.T) {
 // TestAcceptEndsWithItsListener, whatever kind that is.
 func TestAcceptEndsWithItsListener(t *testing.T) {
 	for _, end := range []error{syscall.EBADF, syscall.EINVAL, errors.New("a listener of another kind is closed")} {
-		require.ErrorIs(t, <-accept(&troubled{errs: []error{end}}, nil), end)
+		require.ErrorIs(t, <-accept(&flakyListener{errs: []error{end}}, nil), end)
 	}
 }
 
-// TestAcceptDoesNotRestWhenItIsOver: the trouble would last.
-func TestAcceptDoesNotRestWhenItIsOver(t *testing.T) {
+// TestAcceptStopsRetryingWhenDone: the trouble would last.
+func TestAcceptStopsRetryingWhenDone(t *testing.T) {
 	over := make(chan struct{})
 	close(over)
 	trouble := make([]error, 1000)
 	for i := range trouble {
 		trouble[i] = syscall.EMFILE
 	}
-	require.ErrorIs(t, <-accept(&troubled{errs: trouble}, over), syscall.EMFILE)
+	require.ErrorIs(t, <-accept(&flakyListener{errs: trouble}, over), syscall.EMFILE)
 }
 
-// TestAddressIsFree closes listeners and opens others at the same address, while the
+// TestCloseListenerReleasesAddress closes listeners and opens others at the same address, while the
 // process starts programs, which have its open files for a moment.
-func TestAddressIsFree(t *testing.T) {
+func TestCloseListenerReleasesAddress(t *testing.T) {
 	const programs = 20
 	started := make(chan error, programs)
 	go func() {

@@ -56,7 +56,7 @@ func TestSocketDeadlines(t *testing.T) {
 	require.False(t, s.setIdle(), "it has hung up, and no news of that will come")
 }
 
-func TestSocketDoesNotRestWithNews(t *testing.T) {
+func TestSocketWithInputIsNotIdle(t *testing.T) {
 	s, client := pair(t)
 	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	_, err := client.Write([]byte("ab"))
@@ -72,7 +72,7 @@ func TestSocketDoesNotRestWithNews(t *testing.T) {
 	require.Equal(t, 1, n)
 }
 
-func TestSocketWritesAsRoomComes(t *testing.T) {
+func TestSocketWriteWaitsForBufferSpace(t *testing.T) {
 	s, client := pair(t)
 	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	const size = 32 << 20
@@ -108,9 +108,9 @@ func TestSocketIsClosedOnce(t *testing.T) {
 	require.Empty(t, woken)
 }
 
-// TestSocketIsToldOfAnothersEnd gives a socket the news of one that had its
+// TestSocketIgnoresStaleHangup gives a socket the news of one that had its
 // descriptor before.
-func TestSocketIsToldOfAnothersEnd(t *testing.T) {
+func TestSocketIgnoresStaleHangup(t *testing.T) {
 	s, client := pair(t)
 	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
 	require.True(t, s.wake(syscall.EPOLLIN|syscall.EPOLLRDHUP|syscall.EPOLLHUP))
@@ -182,8 +182,8 @@ func ask(t *testing.T, client net.Conn, word string) {
 	require.Equal(t, word, string(b[:n]))
 }
 
-// TestLoopGoesOnWithoutWhoWaits: he hands it over, or has it taken from him.
-func TestLoopGoesOnWithoutWhoWaits(t *testing.T) {
+// TestLoopContinuesWhileHandlerBlocks: he hands it over, or has it taken from him.
+func TestLoopContinuesWhileHandlerBlocks(t *testing.T) {
 	for name, c := range map[string]struct {
 		longest time.Duration
 		before  func(*Conn)
@@ -237,9 +237,9 @@ func occupy(t *testing.T, g *Loops) (release func()) {
 	}
 }
 
-// TestServedAgainBehindTheOthers: who asks for it is served again when all who are ready
+// TestRequeuedConnRunsAfterReadyConns: who asks for it is served again when all who are ready
 // have been served.
-func TestServedAgainBehindTheOthers(t *testing.T) {
+func TestRequeuedConnRunsAfterReadyConns(t *testing.T) {
 	const clients = 5
 	g := Loops{MaxLoops: 1, MaxStep: time.Hour}
 	release := occupy(t, &g)
@@ -263,8 +263,8 @@ func TestServedAgainBehindTheOthers(t *testing.T) {
 	require.Equal(t, []int{0, 1, 2, 3, 4, 1, 3, 0, 2, 4}, order)
 }
 
-// TestWhoWaitsInHisTurnHoldsUpNobody: those whose turn comes behind his are served meanwhile.
-func TestWhoWaitsInHisTurnHoldsUpNobody(t *testing.T) {
+// TestBlockedRequeuedConnDelaysNoOthers: those whose turn comes behind his are served meanwhile.
+func TestBlockedRequeuedConnDelaysNoOthers(t *testing.T) {
 	for _, turn := range []Turn{Soon, Last} {
 		g := Loops{MaxLoops: 1, MaxStep: time.Hour}
 		release, others := occupy(t, &g), make(chan struct{}, 2)

@@ -12,13 +12,13 @@ import (
 // TestMain holds every test to leave no goroutine behind.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
-const patience = 2 * time.Minute
+// testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
+const testTimeout = 2 * time.Minute
 
 // until polls a condition.
 func until(t testing.TB, cond func() bool) {
 	t.Helper()
-	end := time.After(patience)
+	end := time.After(testTimeout)
 	for !cond() {
 		select {
 		case <-end:
@@ -36,7 +36,7 @@ func connect(t *testing.T) (client *net.TCPConn, server net.Conn) {
 	defer func() { _ = l.Close() }()
 	nc, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
-	require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 	t.Cleanup(func() { _ = nc.Close() })
 	server, err = l.Accept()
 	require.NoError(t, err)

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFewFiles lets the process have few open files.
-func TestFewFiles(t *testing.T) {
+// TestMaxConnsRespectsFileLimit lets the process have few open files.
+func TestMaxConnsRespectsFileLimit(t *testing.T) {
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	few := limit
