@@ -28,7 +28,7 @@ func background(f func() error) <-chan error {
 	return done
 }
 
-func briefly(t *testing.T) context.Context {
+func shortContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	t.Cleanup(cancel)
 	return ctx
@@ -58,7 +58,7 @@ func TestWait(t *testing.T) {
 	p.Must("INCR n")
 	_, err = psync.Wait(t.Context(), p.store, 1)
 	require.NoError(t, err)
-	n, err = psync.Wait(briefly(t), p.store, 2)
+	n, err = psync.Wait(shortContext(t), p.store, 2)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.Equal(t, 1, n)
 

@@ -18,7 +18,7 @@ import (
 
 const secret = "hunter2"
 
-func TestLoggersHearOfBothEnds(t *testing.T) {
+func TestPrimaryAndReplicaLogLinkEvents(t *testing.T) {
 	t.Parallel()
 	var above, below oracle.Heard
 	p := serve(t, store.New(store.Options{Logger: above.Logger(), SlowTransaction: 1}), resp.Options{})
@@ -39,8 +39,8 @@ func TestLoggersHearOfBothEnds(t *testing.T) {
 	require.NotContains(t, above.String()+below.String(), secret)
 }
 
-// TestLoggerHearsOnceWhyThereIsNoLink, and nothing of what the server says.
-func TestLoggerHearsOnceWhyThereIsNoLink(t *testing.T) {
+// TestLinkFailureIsLoggedOnce, and nothing of what the server says.
+func TestLinkFailureIsLoggedOnce(t *testing.T) {
 	for reply, want := range map[string]string{
 		"-ERR unknown command " + secret: "down.*error reply from the server: ERR",
 		"-LOADING " + secret:             "down.*error reply from the server: LOADING",
@@ -53,7 +53,7 @@ func TestLoggerHearsOnceWhyThereIsNoLink(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
 			require.Error(t, psync.Follow(ctx, s, psync.Options{Address: "pipe", Password: secret + " and more",
-				Dial: func(context.Context, string, string) (net.Conn, error) { return answering(reply), nil }}))
+				Dial: func(context.Context, string, string) (net.Conn, error) { return fixedReplyConn(reply), nil }}))
 			require.NoError(t, s.Close())
 			require.Regexp(t, "^.*"+want+".*\n$", h.String())
 			require.NotContains(t, h.String(), secret)
@@ -61,8 +61,8 @@ func TestLoggerHearsOnceWhyThereIsNoLink(t *testing.T) {
 	}
 }
 
-// answering is a connection to a server that has one reply to everything.
-func answering(reply string) net.Conn {
+// fixedReplyConn is a connection to a server that has one reply to everything.
+func fixedReplyConn(reply string) net.Conn {
 	near, far := net.Pipe()
 	go func() {
 		for b := make([]byte, 1024); ; {

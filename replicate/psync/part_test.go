@@ -43,8 +43,8 @@ func mustAll(p *oracle.Node, lines string) {
 
 const bothSides = "MSET in:a 1 in:b 2 in:c 3 out:a 4; SADD in:s 1 2; SADD out:s 3; RPUSH in:l 1 2 3; RPUSH out:l 4 5; SELECT 2; SET in:far 1; SELECT 0"
 
-// TestPart follows what leaves it, and what has nothing to do with it, without a further sync.
-func TestPart(t *testing.T) {
+// TestPartialReplicaNeedsNoResync follows what leaves it, and what has nothing to do with it, without a further sync.
+func TestPartialReplicaNeedsNoResync(t *testing.T) {
 	t.Parallel()
 	for _, p := range []*oracle.Node{redis(t), inMemory(t).Node} {
 		mustAll(p, bothSides)
@@ -61,8 +61,8 @@ func TestPart(t *testing.T) {
 	}
 }
 
-// TestPartThatIsFilledFromOutside takes a full sync, and names the command and the key meanwhile.
-func TestPartThatIsFilledFromOutside(t *testing.T) {
+// TestPartialReplicaResyncsOnOutsideSource takes a full sync, and names the command and the key meanwhile.
+func TestPartialReplicaResyncsOnOutsideSource(t *testing.T) {
 	t.Parallel()
 	p := redis(t, "--repl-diskless-sync", "no")
 	for lines, want := range map[string]string{
@@ -88,8 +88,8 @@ func TestPartThatIsFilledFromOutside(t *testing.T) {
 	}
 }
 
-// TestPartStandsInForNobody, and does not call missing what it has left out; after a restart neither.
-func TestPartStandsInForNobody(t *testing.T) {
+// TestPartialReplicaCannotReplacePrimary, and does not call missing what it has left out; after a restart neither.
+func TestPartialReplicaCannotReplacePrimary(t *testing.T) {
 	t.Parallel()
 	p, dir := inMemory(t), t.TempDir()
 	p.Must("DEBUG POPULATE 2000 in") // so that reads need no lock

@@ -86,7 +86,7 @@ func TestInfoAndRoleAsRedis(t *testing.T) {
 	require.Equal(t, shapes(redis(t), redis(t)), shapes(inMemory(t).Node, inMemory(t).Node))
 }
 
-func TestWaitCountsWhoHasIt(t *testing.T) {
+func TestWaitCountsAcknowledgingReplicas(t *testing.T) {
 	t.Parallel()
 	p, far := inMemory(t), redis(t)
 	kept := onDisk(t, t.TempDir(), p.Addr, store.Durability{})
@@ -122,7 +122,7 @@ func TestTooFewReplicas(t *testing.T) {
 	require.Equal(t, "0", p.Info("min_slaves_good_slaves"))
 }
 
-func TestExpiryEvictionAndMessagesGoDownAChain(t *testing.T) {
+func TestChainPropagatesExpiryEvictionAndMessages(t *testing.T) {
 	t.Parallel()
 	p, last := inMemory(t), redis(t)
 	middle := replicaOf(t, p.Node)
@@ -149,8 +149,8 @@ func TestExpiryEvictionAndMessagesGoDownAChain(t *testing.T) {
 	requireSame(t, p.Node, middle.Node, last)
 }
 
-// TestWhatNeedsANewerRedis ends the link to an older one, with the reason, unless it is left out.
-func TestWhatNeedsANewerRedis(t *testing.T) {
+// TestNewerFeatureDropsOlderReplica ends the link to an older one, with the reason, unless it is left out.
+func TestNewerFeatureDropsOlderReplica(t *testing.T) {
 	t.Parallel()
 	p, old := inMemory(t), redis(t)
 	own := replicaOf(t, p.Node)
@@ -194,8 +194,8 @@ func TestRedisCliTakesABackup(t *testing.T) {
 	require.Equal(t, "0", p.Info("repl_backlog_active"), "writes do not pay for a backup")
 }
 
-// bare is a replica that says something and reads only what the test does.
-func bare(t *testing.T, addr, says string) *bufio.Reader {
+// dialRawReplica is a replica that says something and reads only what the test does.
+func dialRawReplica(t *testing.T, addr, says string) *bufio.Reader {
 	c, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
@@ -213,15 +213,15 @@ func lineOf(t *testing.T, in *bufio.Reader, prefix string) (line string) {
 	return line
 }
 
-// TestReplicasShareACut, as their offsets show while the stream goes on.
-func TestReplicasShareACut(t *testing.T) {
+// TestReplicasShareSnapshot, as their offsets show while the stream goes on.
+func TestReplicasShareSnapshot(t *testing.T) {
 	t.Parallel()
 	p := inMemory(t)
 	replicaOf(t, p.Node)
 	p.Must("CONFIG SET repl-diskless-sync-delay 2")
 	var all []*bufio.Reader
 	for range 3 {
-		all = append(all, bare(t, p.Addr, "PSYNC ? -1\r\n"))
+		all = append(all, dialRawReplica(t, p.Addr, "PSYNC ? -1\r\n"))
 		for range 20 {
 			p.Must("INCR n")
 		}
@@ -238,13 +238,13 @@ func TestReplicasShareACut(t *testing.T) {
 	require.Equal(t, "REDIS0009", string(head))
 }
 
-// TestReplicasThatStall hold no writer up, and cost the output limit together. It runs alone, as it weighs the heap.
-func TestReplicasThatStall(t *testing.T) {
+// TestStalledReplicasShareOutputLimit hold no writer up, and cost the output limit together. It runs alone, as it weighs the heap.
+func TestStalledReplicasShareOutputLimit(t *testing.T) {
 	const limit = 16 << 20
 	p := inMemory(t)
 	p.Must("CONFIG SET client-output-buffer-limit", "replica 16mb 0 0")
 	for i := range 3 {
-		bare(t, p.Addr, "PSYNC ? -1\r\n")
+		dialRawReplica(t, p.Addr, "PSYNC ? -1\r\n")
 		p.Await(fmt.Sprint("slave", i), "online")
 	}
 	value, before, most := strings.Repeat("v", 256<<10), heap(), 0
@@ -259,7 +259,7 @@ func TestReplicasThatStall(t *testing.T) {
 	require.Less(t, p.Number("mem_replication_backlog"), 2<<20)
 
 	p.Must("CONFIG SET client-output-buffer-limit", "replica 0 1mb 0")
-	bare(t, p.Addr, "SYNC\r\n")
+	dialRawReplica(t, p.Addr, "SYNC\r\n")
 	p.Await("slave0", "online")
 	for range 100 {
 		p.Must("SET k", value)
@@ -287,7 +287,7 @@ func TestBacklogEndsWithoutReplicas(t *testing.T) {
 	require.Equal(t, "2 full, 0 partial", syncs(p.Node))
 }
 
-func TestRestoreFillsReplicasAnew(t *testing.T) {
+func TestRestoreForcesFullSync(t *testing.T) {
 	t.Parallel()
 	p := onDisk(t, t.TempDir(), "", store.Durability{})
 	p.Must("SET k old")

@@ -25,8 +25,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// copied is a store that follows a server, and a client of each.
-type copied struct {
+// liveCopy is a store that follows a server, and a client of each.
+type liveCopy struct {
 	store       *store.Store
 	server, own *oracle.Client
 	end         context.CancelFunc
@@ -37,8 +37,8 @@ type copied struct {
 	conns   []net.Conn
 }
 
-func follow(t *testing.T, addr string, o psync.Options) *copied {
-	c := &copied{store: store.New(store.Options{Follower: true}), ended: make(chan error, 1)}
+func follow(t *testing.T, addr string, o psync.Options) *liveCopy {
+	c := &liveCopy{store: store.New(store.Options{Follower: true}), ended: make(chan error, 1)}
 	srv := resp.NewServer(c.store, resp.Options{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -81,7 +81,7 @@ func dial(t testing.TB, addr string) *oracle.Client {
 	return c
 }
 
-func (c *copied) last() psync.Status {
+func (c *liveCopy) last() psync.Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.changes) == 0 {
@@ -91,7 +91,7 @@ func (c *copied) last() psync.Status {
 }
 
 // loads is how often the whole content was taken.
-func (c *copied) loads() (n int) {
+func (c *liveCopy) loads() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, s := range c.changes {
@@ -102,8 +102,8 @@ func (c *copied) loads() (n int) {
 	return n
 }
 
-// cut ends the connection, as a network does.
-func (c *copied) cut() {
+// disconnect ends the connection, as a network does.
+func (c *liveCopy) disconnect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_ = c.conns[len(c.conns)-1].Close()
@@ -116,7 +116,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 }
 
 // wait waits until the copy has all that the server has.
-func (c *copied) wait(t *testing.T) {
+func (c *liveCopy) wait(t *testing.T) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); do(t, c.server, "WAIT", "1", "100").Text != "1"; {
 		select {
@@ -129,7 +129,7 @@ func (c *copied) wait(t *testing.T) {
 }
 
 // requireSame waits for what the server has, and for keys that are about to expire.
-func (c *copied) requireSame(t *testing.T, what string) {
+func (c *liveCopy) requireSame(t *testing.T, what string) {
 	t.Helper()
 	c.wait(t)
 	both := func() (server, own string) {
@@ -155,18 +155,20 @@ func info(t *testing.T, c *oracle.Client, name string) string {
 	return ""
 }
 
-// soon makes a server begin to send its content when somebody asks for it.
-var soon = []string{"--repl-diskless-sync-delay", "0"}
+// noSyncDelay makes a server begin to send its content when somebody asks for it.
+var noSyncDelay = []string{"--repl-diskless-sync-delay", "0"}
 
 func start(t testing.TB, args ...string) string {
-	return oracle.StartRedis(t, append(args, soon...)...)
+	return oracle.StartRedis(t, append(args, noSyncDelay...)...)
 }
 
 // servers are those that the tests follow.
 func servers() map[string]func(t testing.TB, args ...string) string {
 	all := map[string]func(t testing.TB, args ...string) string{"redis-server": start}
 	for _, name := range oracle.Others() {
-		all[name] = func(t testing.TB, args ...string) string { return oracle.StartOther(t, name, append(args, soon...)...) }
+		all[name] = func(t testing.TB, args ...string) string {
+			return oracle.StartOther(t, name, append(args, noSyncDelay...)...)
+		}
 	}
 	return all
 }
@@ -175,9 +177,9 @@ func servers() map[string]func(t testing.TB, args ...string) string {
 // for ever.
 var noContent = regexp.MustCompile(`(pubsub|server|connection|random)[^/]*$`)
 
-// elsewhere is what a server does otherwise: Redis 6.0 chooses from a small set for ever, too, and takes
+// skippedScripts is what a server does otherwise: Redis 6.0 chooses from a small set for ever, too, and takes
 // deadlines behind the end of time; Valkey has another HSETEX.
-var elsewhere = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 string.script": true, "valkey-9.1 hash_8.0.script": true}
+var skippedScripts = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 string.script": true, "valkey-9.1 hash_8.0.script": true}
 
 // TestCopyOfEveryCommand runs what the scripts of all commands run on a server, and finds the copy equal
 // behind each script: what was there before, and what has come since.
@@ -195,7 +197,7 @@ func TestCopyOfEveryCommand(t *testing.T) {
 			c := follow(t, addr, psync.Options{})
 			c.wait(t)
 			for _, path := range paths {
-				if noContent.MatchString(path) || elsewhere[name+" "+filepath.Base(path)] {
+				if noContent.MatchString(path) || skippedScripts[name+" "+filepath.Base(path)] {
 					continue
 				}
 				f, err := oracle.Parse(path)
@@ -236,9 +238,9 @@ func run(t *testing.T, addr string, c oracle.Case) {
 	}
 }
 
-// TestCutsAreMended: the copy goes on where it was, and if the server has lost what came since, it takes all
+// TestReconnectResumesOrResyncs: the copy goes on where it was, and if the server has lost what came since, it takes all
 // anew.
-func TestCutsAreMended(t *testing.T) {
+func TestReconnectResumesOrResyncs(t *testing.T) {
 	c := follow(t, start(t, "--repl-backlog-size", "1mb"), psync.Options{})
 	c.wait(t)
 	for i := range 20 {
@@ -248,7 +250,7 @@ func TestCutsAreMended(t *testing.T) {
 			do(t, c.server, "INCR", "n")
 			do(t, c.server, "EXEC")
 		}
-		c.cut()
+		c.disconnect()
 	}
 	c.requireSame(t, "after cuts")
 	require.Equal(t, "1", info(t, c.server, "sync_full"))
@@ -268,8 +270,8 @@ func TestCutsAreMended(t *testing.T) {
 	require.Equal(t, "2", info(t, c.server, "sync_full"))
 }
 
-// TestStreamsAreTrimmedAsThere, though the server passes on a line that no client could send.
-func TestStreamsAreTrimmedAsThere(t *testing.T) {
+// TestStreamTrimMatchesPrimary, though the server passes on a line that no client could send.
+func TestStreamTrimMatchesPrimary(t *testing.T) {
 	p := redis(t, "--stream-node-max-entries", "2", "--repl-diskless-sync", "no")
 	r := replicaOf(t, p)
 	for range 9 {
@@ -288,8 +290,8 @@ func TestKeysOfAMovingSlotAreFollowed(t *testing.T) {
 	requireSame(t, p, r.Node)
 }
 
-// TestMessagesAreHeard by who subscribes to the copy, behind what the same transaction has changed.
-func TestMessagesAreHeard(t *testing.T) {
+// TestReplicaDeliversMessages by who subscribes to the copy, behind what the same transaction has changed.
+func TestReplicaDeliversMessages(t *testing.T) {
 	c := follow(t, start(t), psync.Options{})
 	c.wait(t)
 	do(t, c.own, "SUBSCRIBE", "channel")
@@ -315,7 +317,7 @@ func TestCopyOnDisk(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- psync.Follow(ctx, s, psync.Options{Address: addr}) }()
-	c := &copied{server: server, ended: ended}
+	c := &liveCopy{server: server, ended: ended}
 	c.wait(t)
 	do(t, server, "SET", "since", "2")
 	c.wait(t)
@@ -333,8 +335,8 @@ func TestCopyOnDisk(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestHowFollowingEnds, and with what error.
-func TestHowFollowingEnds(t *testing.T) {
+// TestFollowErrors, and with what error.
+func TestFollowErrors(t *testing.T) {
 	addr := start(t, "--requirepass", "secret")
 	refused := psync.Follow(t.Context(), newFollower(t), psync.Options{Address: addr, Password: "wrong"})
 	require.ErrorIs(t, refused, psync.ErrRefused)

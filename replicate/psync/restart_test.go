@@ -52,8 +52,8 @@ func TestCleanRestartNeedsNoFullSync(t *testing.T) {
 	}
 }
 
-// TestKilledPrimaryGoesOn under a new id, though the last that it sent has changed nothing.
-func TestKilledPrimaryGoesOn(t *testing.T) {
+// TestKilledPrimaryAllowsPartialSync under a new id, though the last that it sent has changed nothing.
+func TestKilledPrimaryAllowsPartialSync(t *testing.T) {
 	t.Parallel()
 	dir, r := t.TempDir(), redis(t)
 	p := onDisk(t, dir, "", store.Durability{})

@@ -30,10 +30,10 @@ func replaying(dials *int, texts ...string) func(context.Context, string, string
 }
 
 func TestFullSyncsBackOff(t *testing.T) {
-	good := content("REDIS0009", "\x00\x01k\x011")
+	good := fullSyncReply("REDIS0009", "\x00\x01k\x011")
 	for name, text := range map[string]string{
 		"truncated snapshot": good[:len(good)-45],
-		"corrupt snapshot":   content("REDIS0009", "\x63\x01m"),
+		"corrupt snapshot":   fullSyncReply("REDIS0009", "\x63\x01m"),
 		"cut after the sync": good,
 		"unknown command":    good + commands("NEWCOMMAND k"),
 	} {
@@ -53,7 +53,7 @@ func TestFullSyncsBackOff(t *testing.T) {
 func TestModuleCommandEndsTheLinkAfterAResync(t *testing.T) {
 	t.Parallel()
 	s, dials := newFollower(t), 0
-	dial := replaying(&dials, content("REDIS0009", "")+commands("JSON.SET k $ 1"), content("REDIS0009", "\x07\x01m\x01\x00"))
+	dial := replaying(&dials, fullSyncReply("REDIS0009", "")+commands("JSON.SET k $ 1"), fullSyncReply("REDIS0009", "\x07\x01m\x01\x00"))
 	err := psync.Follow(t.Context(), s, psync.Options{Address: "primary", Dial: dial})
 	var command *psync.CommandError
 	require.ErrorAs(t, err, &command)

@@ -92,8 +92,8 @@ func TestFailoverToAReplicaThatLags(t *testing.T) {
 	requireSame(t, r.Node, p.Node)
 }
 
-// TestWhoWaitsTakesNothingFromAReplica, be it a client or the program.
-func TestWhoWaitsTakesNothingFromAReplica(t *testing.T) {
+// TestBlockedPopFailsOnDemotion, be it a client or the program.
+func TestBlockedPopFailsOnDemotion(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
 	client, popped := oracle.NodeAt(t, r.Addr), make(chan error)
@@ -140,8 +140,8 @@ func TestWritableReplica(t *testing.T) {
 	require.Equal(t, "2", r.Must("DBSIZE"))
 }
 
-// TestFromOneKindOfPrimaryToTheOther: a follower of a store follows a server, and then the store again.
-func TestFromOneKindOfPrimaryToTheOther(t *testing.T) {
+// TestSwitchBetweenReplicateAndPsync: a follower of a store follows a server, and then the store again.
+func TestSwitchBetweenReplicateAndPsync(t *testing.T) {
 	t.Parallel()
 	near, far := inMemory(t), inMemory(t)
 	near.Must("SET from store")

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-func other(t *testing.T, name string) *oracle.Node {
-	return oracle.NodeAt(t, oracle.StartOther(t, name, soon...))
+func startOther(t *testing.T, name string) *oracle.Node {
+	return oracle.NodeAt(t, oracle.StartOther(t, name, noSyncDelay...))
 }
 
 // TestCommandsOfNewerServers are applied without a further sync, by a replica and by a partial copy.
@@ -29,7 +29,7 @@ func TestCommandsOfNewerServers(t *testing.T) {
 	for name, lines := range map[string]string{"redis-8.0": fields, "valkey-8.1": conditional, "valkey-9.1": conditional + several + fields + valkeyFields} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := other(t, name)
+			p := startOther(t, name)
 			r := replicaOf(t, p)
 			part, _ := partOf(t.Context(), t, newFollower(t), p)
 			for line := range strings.SplitSeq(lines+"PING", ";") {
@@ -49,7 +49,7 @@ func TestCommandsOfNewerServers(t *testing.T) {
 func TestFirstSyncFromValkeyWithFieldTTL(t *testing.T) {
 	t.Parallel()
 	const time = "HPEXPIRETIME in:h FIELDS 1 f"
-	p := other(t, "valkey-9.1")
+	p := startOther(t, "valkey-9.1")
 	p.Must("HSETEX in:h EX 1000 FIELDS 1 f v")
 	require.Equal(t, p.Ask(time), replicaOf(t, p).Ask(time))
 	require.Equal(t, 1, p.Number("sync_full"))
@@ -65,7 +65,7 @@ func TestFirstSyncFromValkeyWithFieldTTL(t *testing.T) {
 func TestSnapshotDuringSlotImport(t *testing.T) {
 	t.Parallel()
 	n := serve(t, newFollower(t), resp.Options{})
-	require.Error(t, played(t, n.store, content("VALKEY080", "\xf3\x03job\x01\x05\x09"+"\x00\x01k\x011"), nil))
+	require.Error(t, followRecording(t, n.store, fullSyncReply("VALKEY080", "\xf3\x03job\x01\x05\x09"+"\x00\x01k\x011"), nil))
 	require.Equal(t, "1", n.Must("GET k"))
 }
 
@@ -74,7 +74,7 @@ func TestFollowsAClusterThatIsResharded(t *testing.T) {
 	for _, name := range []string{"valkey-8.1", "valkey-9.1"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := oracle.StartCluster(t, name, 2, 1, soon...)
+			c := oracle.StartCluster(t, name, 2, 1, noSyncDelay...)
 			from, to := oracle.NodeAt(t, c.Addrs[0]), oracle.NodeAt(t, c.Addrs[1])
 			source, target := replicaOf(t, from), replicaOf(t, to)
 			part, _ := partOf(t.Context(), t, newFollower(t), from) // which CLUSTER SETSLOT must not wait for

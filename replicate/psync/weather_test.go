@@ -29,8 +29,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// played follows a server that says its text, and hangs up when hold is closed. It returns the first error of the link.
-func played(t *testing.T, s *store.Store, text string, hold <-chan struct{}) (first error) {
+// followRecording follows a server that says its text, and hangs up when hold is closed. It returns the first error of the link.
+func followRecording(t *testing.T, s *store.Store, text string, hold <-chan struct{}) (first error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	err := psync.Follow(ctx, s, psync.Options{Address: "played", Changed: func(st psync.Status) {
@@ -62,8 +62,8 @@ func (r recording) Read(b []byte) (int, error) {
 	return r.text.Read(b)
 }
 
-// content is the answer to PSYNC with a dump file of these keys.
-func content(head, keys string) string {
+// fullSyncReply is the answer to PSYNC with a dump file of these keys.
+func fullSyncReply(head, keys string) string {
 	mark := strings.Repeat("a", 40)
 	return "+FULLRESYNC " + mark + " 100\r\n\n$EOF:" + mark + "\r\n" + head + keys + "\xff" + strings.Repeat("\x00", 8) + mark
 }
@@ -75,13 +75,13 @@ func commands(lines ...string) (text string) {
 	return text
 }
 
-// TestCutAtEveryByte leaves the store behind a whole transaction, at the offset of that.
-func TestCutAtEveryByte(t *testing.T) {
+// TestStreamTruncatedAtEveryByte leaves the store behind a whole transaction, at the offset of that.
+func TestStreamTruncatedAtEveryByte(t *testing.T) {
 	t.Parallel()
-	steps := []string{content("REDIS0009", "\x00\x01k\x011"), commands("APPEND k 2"), commands("MULTI", "APPEND k 3", "APPEND k 4", "EXEC"), commands("PING")}
+	steps := []string{fullSyncReply("REDIS0009", "\x00\x01k\x011"), commands("APPEND k 2"), commands("MULTI", "APPEND k 3", "APPEND k 4", "EXEC"), commands("PING")}
 	n, text := serve(t, newFollower(t), resp.Options{}), strings.Join(steps, "")
 	for end := range len(text) + 1 {
-		require.Error(t, played(t, n.store, text[:end], nil))
+		require.Error(t, followRecording(t, n.store, text[:end], nil))
 		want, offset, at := "", 0, 0
 		for i, step := range steps {
 			if at += len(step); at <= end {
@@ -93,10 +93,10 @@ func TestCutAtEveryByte(t *testing.T) {
 	}
 }
 
-// TestWhatCannotBeFollowed is named by the error and by INFO, and leaves the content as it was.
-func TestWhatCannotBeFollowed(t *testing.T) {
+// TestUnsupportedStreamIsReported is named by the error and by INFO, and leaves the content as it was.
+func TestUnsupportedStreamIsReported(t *testing.T) {
 	t.Parallel()
-	n, good := serve(t, newFollower(t), resp.Options{}), content("REDIS0009", "\x00\x01k\x011")
+	n, good := serve(t, newFollower(t), resp.Options{}), fullSyncReply("REDIS0009", "\x00\x01k\x011")
 	for _, c := range []struct {
 		text, says string
 		is         error
@@ -106,12 +106,12 @@ func TestWhatCannotBeFollowed(t *testing.T) {
 		{good + commands("SELECT 99"), "SELECT", store.ErrDB},
 		{good + "*1\r\n$99999999999999\r\n", "length", psync.ErrProtocol},
 		{good + "*1\r\n$1\r\nsecret\r\n", "longer", psync.ErrProtocol},
-		{content("REDIS0099", ""), "version 99", persist.ErrVersion},
-		{content("REDIS0009", "\x07\x01m\x01\x00"), "module", rdb.ErrUnsupported},
-		{content("REDIS0009", "\x63\x01m"), "unknown value type", persist.ErrCorrupt},
+		{fullSyncReply("REDIS0099", ""), "version 99", persist.ErrVersion},
+		{fullSyncReply("REDIS0009", "\x07\x01m\x01\x00"), "module", rdb.ErrUnsupported},
+		{fullSyncReply("REDIS0009", "\x63\x01m"), "unknown value type", persist.ErrCorrupt},
 		{"HTTP/1.1 400 Bad Request\r\n", "HTTP", psync.ErrProtocol},
 	} {
-		err := played(t, n.store, c.text, nil)
+		err := followRecording(t, n.store, c.text, nil)
 		require.ErrorContains(t, err, c.says)
 		require.NotContains(t, err.Error(), "secret")
 		if c.is != nil {
@@ -124,14 +124,14 @@ func TestWhatCannotBeFollowed(t *testing.T) {
 	}
 }
 
-// TestDuringAFirstSync the old content is served, and is nothing that sentinel would choose.
-func TestDuringAFirstSync(t *testing.T) {
+// TestOldDataIsServedDuringFullSync the old content is served, and is nothing that sentinel would choose.
+func TestOldDataIsServedDuringFullSync(t *testing.T) {
 	t.Parallel()
 	n, hold, ended := serve(t, newFollower(t), resp.Options{}), make(chan struct{}), make(chan error)
-	require.Error(t, played(t, n.store, content("REDIS0009", "\x00\x01k\x011"), nil))
+	require.Error(t, followRecording(t, n.store, fullSyncReply("REDIS0009", "\x00\x01k\x011"), nil))
 	require.Equal(t, "100", n.Info("slave_repl_offset"))
-	text := content("REDIS0009", "\x00\x01k\x012")
-	go func() { ended <- played(t, n.store, text[:len(text)-45], hold) }()
+	text := fullSyncReply("REDIS0009", "\x00\x01k\x012")
+	go func() { ended <- followRecording(t, n.store, text[:len(text)-45], hold) }()
 	n.Await("master_sync_in_progress", "1")
 	require.Equal(t, "0 down 1", n.Info("slave_repl_offset")+" "+n.Info("master_link_status")+" "+n.Must("GET k"))
 	close(hold)
@@ -167,8 +167,8 @@ func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
 	runtime.KeepAlive(s)
 }
 
-// TestLinkThatStalls, as a connection does whose other end is gone, is given up by both ends.
-func TestLinkThatStalls(t *testing.T) {
+// TestStalledLinkTimesOut, as a connection does whose other end is gone, is given up by both ends.
+func TestStalledLinkTimesOut(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
 	p.Must("CONFIG SET repl-timeout 2 repl-ping-replica-period 1")
@@ -223,7 +223,7 @@ func TestOverTLS(t *testing.T) {
 	wary.Await("master_link_error", "certificate")
 }
 
-func TestItselfAndACircle(t *testing.T) {
+func TestReplicationCycleIsRejected(t *testing.T) {
 	t.Parallel()
 	a := inMemory(t)
 	a.Must("SET k v")

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestAStore that follows, in memory and on disk, does what is asked.
-func TestAStore(t *testing.T) {
+// TestStoreConforms that follows, in memory and on disk, does what is asked.
+func TestStoreConforms(t *testing.T) {
 	for name, open := range map[string]func(t *testing.T) (*store.Store, error){
 		"in memory": func(*testing.T) (*store.Store, error) { return store.New(store.Options{Follower: true}), nil },
 		"on disk": func(t *testing.T) (*store.Store, error) {
@@ -34,17 +34,17 @@ func TestAStore(t *testing.T) {
 	}
 }
 
-// TestAShelf that keeps what it is told does what is asked.
-func TestAShelf(t *testing.T) {
+// TestMemFollowerConforms that keeps what it is told does what is asked.
+func TestMemFollowerConforms(t *testing.T) {
 	TestFollower(t, func(*testing.T) Subject {
-		s := new(shelf)
+		s := new(memFollower)
 		return Subject{s, s.digest}
 	})
 }
 
-// TestWhatIsWrongIsFound: each way of not doing what is asked fails the cases that are
+// TestSuiteDetectsFaults: each way of not doing what is asked fails the cases that are
 // about it.
-func TestWhatIsWrongIsFound(t *testing.T) {
+func TestSuiteDetectsFaults(t *testing.T) {
 	m, err := newFixtures(t.Context())
 	require.NoError(t, err)
 	for fault, promises := range map[string][]string{
@@ -68,15 +68,15 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 			for _, promise := range promises {
 				i := slices.IndexFunc(cases(), func(c followerCase) bool { return c.name == promise })
 				require.GreaterOrEqual(t, i, 0, promise)
-				s := &shelf{fault: fault}
+				s := &memFollower{fault: fault}
 				require.Error(t, cases()[i].check(&trial{t.Context(), Subject{s, s.digest}, m}), promise)
 			}
 		})
 	}
 }
 
-// shelf is a follower that keeps chunks and records, with a fault or without.
-type shelf struct {
+// memFollower is a follower that keeps chunks and records, with a fault or without.
+type memFollower struct {
 	fault   string
 	mu      sync.Mutex
 	history string
@@ -85,17 +85,17 @@ type shelf struct {
 	records []persist.Record
 }
 
-func (s *shelf) has(fault string) bool { return s.fault == fault }
+func (s *memFollower) has(fault string) bool { return s.fault == fault }
 
-func (s *shelf) digest(ctx context.Context) (string, error) {
+func (s *memFollower) digest(ctx context.Context) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return DigestOf(ctx, s.about, s.chunks, s.records)
 }
 
-func (s *shelf) position() int64 { return s.about.Position + int64(len(s.records)) }
+func (s *memFollower) position() int64 { return s.about.Position + int64(len(s.records)) }
 
-func (s *shelf) State(context.Context) (replicate.State, error) {
+func (s *memFollower) State(context.Context) (replicate.State, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := replicate.State{History: s.history, Position: s.position()}
@@ -108,7 +108,7 @@ func (s *shelf) State(context.Context) (replicate.State, error) {
 	return at, nil
 }
 
-func (s *shelf) Continue(_ context.Context, at replicate.State) error {
+func (s *memFollower) Continue(_ context.Context, at replicate.State) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.has("takes any name") && (s.history == "" || at.Position != s.position()) {
@@ -120,7 +120,7 @@ func (s *shelf) Continue(_ context.Context, at replicate.State) error {
 	return nil
 }
 
-func (s *shelf) Append(ctx context.Context, records []persist.Record) error {
+func (s *memFollower) Append(ctx context.Context, records []persist.Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil && !s.has("ignores contexts") {
@@ -145,24 +145,24 @@ func (s *shelf) Append(ctx context.Context, records []persist.Record) error {
 	return nil
 }
 
-func (s *shelf) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s *memFollower) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if ctx.Err() != nil && !s.has("ignores contexts") {
 		return nil, ctx.Err()
 	}
 	if s.has("needs keys") && about.Keys == 0 {
 		return nil, errors.New("there are no keys")
 	}
-	return &shelfWriter{ctx: ctx, shelf: s, about: about}, nil
+	return &memSnapshotWriter{ctx: ctx, memFollower: s, about: about}, nil
 }
 
-type shelfWriter struct {
-	*shelf
+type memSnapshotWriter struct {
+	*memFollower
 	ctx    context.Context
 	about  persist.Snapshot
 	chunks []persist.Chunk
 }
 
-func (w *shelfWriter) Write(c persist.Chunk) error {
+func (w *memSnapshotWriter) Write(c persist.Chunk) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.has("keeps borrowed chunks") {
@@ -170,20 +170,20 @@ func (w *shelfWriter) Write(c persist.Chunk) error {
 	}
 	w.chunks = append(w.chunks, c)
 	if w.has("shows chunks") {
-		w.shelf.chunks = w.chunks
+		w.memFollower.chunks = w.chunks
 	}
 	return nil
 }
 
-func (w *shelfWriter) Commit() error {
+func (w *memSnapshotWriter) Commit() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ctx.Err() != nil && !w.has("ignores contexts") {
 		return w.ctx.Err()
 	}
-	w.history, w.shelf.about = w.about.History, w.about
-	if !w.has("keeps old chunks") || w.shelf.chunks == nil {
-		w.shelf.chunks = w.chunks
+	w.history, w.memFollower.about = w.about.History, w.about
+	if !w.has("keeps old chunks") || w.memFollower.chunks == nil {
+		w.memFollower.chunks = w.chunks
 	}
 	if !w.has("keeps old records") {
 		w.records = nil
@@ -191,7 +191,7 @@ func (w *shelfWriter) Commit() error {
 	return nil
 }
 
-func (w *shelfWriter) Abort() error {
+func (w *memSnapshotWriter) Abort() error {
 	if w.has("commits what is aborted") {
 		return w.Commit()
 	}

@@ -145,7 +145,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestNeitherCompilesTheOther(t *testing.T) {
+func TestAdaptersHaveIndependentDependencies(t *testing.T) {
 	for pkg, other := range map[string]string{"./prommetrics": "opentelemetry", "./otelmetrics": "prometheus"} {
 		out, err := exec.Command("go", "list", "-deps", pkg).Output()
 		require.NoError(t, err)

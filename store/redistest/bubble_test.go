@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// forEver is a peer whose deadline is not in the way of virtual days.
-func forEver(t testing.TB, s *Server) *peer {
+// dialNoDeadline is a peer whose deadline is not in the way of virtual days.
+func dialNoDeadline(t testing.TB, s *Server) *peer {
 	p := dial(t, s)
 	require.NoError(t, p.SetDeadline(time.Time{}))
 	return p
@@ -25,7 +25,7 @@ func forEver(t testing.TB, s *Server) *peer {
 func TestVirtualTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{})
-		p, other := forEver(t, s), forEver(t, s)
+		p, other := dialNoDeadline(t, s), dialNoDeadline(t, s)
 		took := func(want time.Duration, f func()) {
 			t.Helper()
 			began := time.Now()
@@ -55,10 +55,10 @@ func TestVirtualTimeouts(t *testing.T) {
 	})
 }
 
-func TestGoneAtTheDeadline(t *testing.T) {
+func TestKeysExpireExactlyOnTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{}).Fork(t)
-		p := forEver(t, s)
+		p := dialNoDeadline(t, s)
 		p.do("SET first v PX 990", "+OK\r\n") // after which the background work rests
 		p.do("SET k v EX 1", "+OK\r\n")
 		p.do("SET typed v EX 1", "+OK\r\n")
@@ -76,7 +76,7 @@ func TestGoneAtTheDeadline(t *testing.T) {
 	})
 }
 
-func TestAddrInABubbleSaysWhyNot(t *testing.T) {
+func TestAddrFailsInBubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{TB: t}
 		require.Contains(t, r.run(func() { New(r, Options{}).Addr() }), "Dialer: fake.Dial")
@@ -102,9 +102,9 @@ func TestLocalhostInBubbles(t *testing.T) {
 	}
 }
 
-// TestDayTakesNoTime lets a day pass with keys that expire, one each minute, and with
+// TestVirtualDayIsFast lets a day pass with keys that expire, one each minute, and with
 // a client that is blocked and one that looks on. What ticks shows here.
-func TestDayTakesNoTime(t *testing.T) {
+func TestVirtualDayIsFast(t *testing.T) {
 	const day = 24 * time.Hour
 	most := 120 * time.Millisecond // with something that ticks each second it takes 200
 	if raceEnabled || invariants.Enabled {
@@ -122,7 +122,7 @@ func TestDayTakesNoTime(t *testing.T) {
 
 func passDay(t *testing.T, day time.Duration) {
 	s := New(t, Options{})
-	p, blocked := forEver(t, s), forEver(t, s)
+	p, blocked := dialNoDeadline(t, s), dialNoDeadline(t, s)
 	const keys = 24 * 60
 	for i := range keys {
 		p.do(fmt.Sprintf("SET k%d v EX %d", i, (i+1)*60), "+OK\r\n")

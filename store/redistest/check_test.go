@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestEndClosesWhatIsOpen leaves clients, waits and a port to the end of the test.
-func TestEndClosesWhatIsOpen(t *testing.T) {
+// TestCleanupClosesClientsAndListener leaves clients, waits and a port to the end of the test.
+func TestCleanupClosesClientsAndListener(t *testing.T) {
 	rec := &recorder{TB: t}
 	var s *Server
 	waited := make(chan error, 1)
@@ -37,8 +37,8 @@ func TestEndClosesWhatIsOpen(t *testing.T) {
 	require.Empty(t, s.goroutines())
 }
 
-// TestLeftGoroutineIsReported starts one as the fake's own.
-func TestLeftGoroutineIsReported(t *testing.T) {
+// TestLeakedGoroutineIsReported starts one as the fake's own.
+func TestLeakedGoroutineIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // its patience is virtual
 		rec, end := &recorder{TB: t}, make(chan struct{})
 		failed := rec.run(func() {
@@ -54,8 +54,8 @@ func TestLeftGoroutineIsReported(t *testing.T) {
 
 func leftBehind(end chan struct{}) { <-end }
 
-// TestLeftWaiterIsReported parks a caller that does not hear of the store's end.
-func TestLeftWaiterIsReported(t *testing.T) {
+// TestLeakedWaiterIsReported parks a caller that does not hear of the store's end.
+func TestLeakedWaiterIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := &recorder{TB: t}
 		failed := rec.run(func() {
@@ -83,9 +83,9 @@ func TestMiscountIsReported(t *testing.T) {
 	require.Regexp(t, `^redistest: memory accounting mismatch: the keys use \d+ bytes, but the store counts \d+\n$`, failed)
 }
 
-// TestMakingIsCheap counts what a fake takes that nobody talks to: a program's tests may
+// TestNewAllocatesLittle counts what a fake takes that nobody talks to: a program's tests may
 // make thousands.
-func TestMakingIsCheap(t *testing.T) {
+func TestNewAllocatesLittle(t *testing.T) {
 	if raceEnabled || invariants.Enabled {
 		t.Skip("what is shared is made anew with the race detector, and the checked build takes more")
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// clocked makes a fake on a clock of its own.
-func clocked(t *testing.T) (*Clock, *Server) {
+// newWithClock makes a fake on a clock of its own.
+func newWithClock(t *testing.T) (*Clock, *Server) {
 	c := NewClock(time.Time{})
 	return c, New(t, Options{Store: store.Options{Clock: c}})
 }
@@ -26,13 +26,13 @@ func (s *Server) keys(t *testing.T) int64 {
 	return bridge.Engine(s.store).Len(0) // those that are there, visible or not
 }
 
-// waiting waits until so many clients are blocked.
-func waiting(t *testing.T, s *Server, n int64) {
+// awaitBlocked waits until so many clients are blocked.
+func awaitBlocked(t *testing.T, s *Server, n int64) {
 	t.Helper()
 	require.True(t, eventually(func() bool { return s.Store().Stats().Waiting == n }))
 }
 
-func TestCallsAreMadeInOrder(t *testing.T) {
+func TestClockFiresTimersInOrder(t *testing.T) {
 	c := NewClock(time.Unix(1000, 0))
 	var log strings.Builder
 	at := func(d time.Duration, name string) store.Timer {
@@ -63,7 +63,7 @@ func TestCallsAreMadeInOrder(t *testing.T) {
 
 // TestKeysExpireUnread looks at what is there and reads nothing.
 func TestKeysExpireUnread(t *testing.T) {
-	clock, s := clocked(t)
+	clock, s := newWithClock(t)
 	p := dial(t, s)
 	for i := range 100 {
 		p.do(fmt.Sprintf("SET k%d v PX %d", i, 1000+i), "+OK\r\n")
@@ -82,9 +82,9 @@ func TestKeysExpireUnread(t *testing.T) {
 	require.EqualValues(t, 1, s.keys(t))
 }
 
-// TestEventsComeInTheirTime hears of keys and fields in the order of their deadlines.
-func TestEventsComeInTheirTime(t *testing.T) {
-	clock, s := clocked(t)
+// TestExpiryEventsAreOrdered hears of keys and fields in the order of their deadlines.
+func TestExpiryEventsAreOrdered(t *testing.T) {
+	clock, s := newWithClock(t)
 	p := dial(t, s)
 	p.do("SET b v PX 2000", "+OK\r\n")
 	p.do("SET a v PX 1000", "+OK\r\n")
@@ -106,7 +106,7 @@ func TestEventsComeInTheirTime(t *testing.T) {
 }
 
 func TestClientsSeeTheClock(t *testing.T) {
-	clock, s := clocked(t)
+	clock, s := newWithClock(t)
 	p := dial(t, s)
 	p.do("TIME", "*2\r\n$9\r\n946684800\r\n$1\r\n0\r\n")
 	p.do("SET k v EX 100", "+OK\r\n")
@@ -117,15 +117,15 @@ func TestClientsSeeTheClock(t *testing.T) {
 	p.do("TIME", "*2\r\n$9\r\n946684830\r\n$1\r\n0\r\n")
 }
 
-// lookingClock looks whether a key is held when somebody asks to be called.
-type lookingClock struct {
+// lockProbingClock looks whether a key is held when somebody asks to be called.
+type lockProbingClock struct {
 	*Clock
 	eng  *engine.Engine
 	key  engine.Key
 	held bool
 }
 
-func (c *lookingClock) AfterWait(d time.Duration, f func()) store.Timer {
+func (c *lockProbingClock) AfterWait(d time.Duration, f func()) store.Timer {
 	free := make(chan struct{})
 	go func() {
 		c.eng.BeginKey(c.key).Commit()
@@ -143,23 +143,23 @@ func (c *lookingClock) AfterWait(d time.Duration, f func()) store.Timer {
 // TestTimeoutBeginsBeforeTheWaitIsSeen: who sees that a client waits may move the clock
 // at once. So its time begins while nobody can look.
 func TestTimeoutBeginsBeforeTheWaitIsSeen(t *testing.T) {
-	clock := &lookingClock{Clock: NewClock(time.Time{}), key: engine.KeyOf([]byte("k"))}
+	clock := &lockProbingClock{Clock: NewClock(time.Time{}), key: engine.KeyOf([]byte("k"))}
 	s := New(t, Options{Store: store.Options{Clock: clock}})
 	clock.eng = bridge.Engine(s.Store())
 	p := dial(t, s)
 	p.send("BLPOP k 5\r\n")
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	clock.Advance(5 * time.Second)
 	p.want("*-1\r\n")
 	require.True(t, clock.held)
 }
 
 func TestBlockedClientsTimeOut(t *testing.T) {
-	clock, s := clocked(t)
+	clock, s := newWithClock(t)
 	p := dial(t, s)
 	for range 100 {
 		p.send("BLPOP k 5\r\n")
-		waiting(t, s, 1)
+		awaitBlocked(t, s, 1)
 		clock.Advance(5*time.Second - 1)
 		require.EqualValues(t, 1, s.Store().Stats().Waiting)
 		clock.Advance(1)
@@ -167,26 +167,26 @@ func TestBlockedClientsTimeOut(t *testing.T) {
 		p.want("*-1\r\n")
 	}
 	p.send("BLPOP k 0\r\nPING\r\n")
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	clock.Advance(1000 * time.Hour)
 	require.EqualValues(t, 1, s.Store().Stats().Waiting)
 	dial(t, s).do("RPUSH k v", ":1\r\n")
 	p.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n+PONG\r\n")
 }
 
-// TestServedBeforeItsTime leaves no call of the clock behind.
-func TestServedBeforeItsTime(t *testing.T) {
-	clock, s := clocked(t)
+// TestServedWaiterStopsTimer leaves no call of the clock behind.
+func TestServedWaiterStopsTimer(t *testing.T) {
+	clock, s := newWithClock(t)
 	p, pusher := dial(t, s), dial(t, s)
 	p.send("BLPOP k 5\r\n")
-	waiting(t, s, 1)
+	awaitBlocked(t, s, 1)
 	pusher.do("RPUSH k v", ":1\r\n")
 	p.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
 	require.Empty(t, clock.timers)
 }
 
 func TestPauseFollowsTheClock(t *testing.T) {
-	clock, s := clocked(t)
+	clock, s := newWithClock(t)
 	admin, p := dial(t, s), dial(t, s)
 	admin.do("CLIENT PAUSE 1000000 WRITE", "+OK\r\n")
 	clock.Advance(900 * time.Second)
@@ -199,7 +199,7 @@ func TestPauseFollowsTheClock(t *testing.T) {
 }
 
 func TestClockDrivesSeveralFakes(t *testing.T) {
-	clock, a := clocked(t)
+	clock, a := newWithClock(t)
 	b := New(t, Options{Store: store.Options{Clock: clock}})
 	dial(t, a).do("SET k v EX 10", "+OK\r\n")
 	dial(t, b).do("SET k v EX 20", "+OK\r\n")
@@ -212,10 +212,10 @@ func TestClockDrivesSeveralFakes(t *testing.T) {
 	require.Zero(t, b.keys(t))
 }
 
-// TestNobodyMovesTheClock has clients wait for a clock that stands still.
-func TestNobodyMovesTheClock(t *testing.T) {
+// TestWaitsEndOnStoppedClock has clients wait for a clock that stands still.
+func TestWaitsEndOnStoppedClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		clock, s := clocked(t)
+		clock, s := newWithClock(t)
 		start := clock.Now()
 		p, admin := dial(t, s), dial(t, s)
 		require.NoError(t, p.SetDeadline(time.Time{}))
@@ -234,7 +234,7 @@ func TestNobodyMovesTheClock(t *testing.T) {
 		require.Equal(t, start, clock.Now(), "it stands still")
 
 		p.send("BLPOP none 10\r\n")
-		waiting(t, s, 1)
+		awaitBlocked(t, s, 1)
 		began := time.Now()
 		for range 8 {
 			time.Sleep(9 * time.Second)
@@ -246,11 +246,11 @@ func TestNobodyMovesTheClock(t *testing.T) {
 	})
 }
 
-// TestClockOfAFakeThatWasGivenNone runs, and can be moved on.
-func TestClockOfAFakeThatWasGivenNone(t *testing.T) {
+// TestDefaultClockRunsAndAdvances runs, and can be moved on.
+func TestDefaultClockRunsAndAdvances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{})
-		p := forEver(t, s)
+		p := dialNoDeadline(t, s)
 		p.do("SET k v EX 60", "+OK\r\n")
 		time.Sleep(20 * time.Second)
 		s.Clock().Advance(15 * time.Second)

@@ -17,8 +17,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// stage is a cluster on which testdata/cluster.txt is played.
-type stage struct {
+// clusterRunner is a cluster on which testdata/cluster.txt is played.
+type clusterRunner struct {
 	oracle.Mover
 	t       *testing.T
 	addrs   []string
@@ -28,7 +28,7 @@ type stage struct {
 	names   map[string]string // ids and ports, by what stands for them
 }
 
-func (s *stage) client(name string) *oracle.Node {
+func (s *clusterRunner) client(name string) *oracle.Node {
 	if s.clients[name] == nil {
 		s.clients[name] = oracle.NodeAt(s.t, s.addrs[name[0]-'0'])
 		s.clients[name].Must("HELLO", strconv.Itoa(s.proto))
@@ -36,7 +36,7 @@ func (s *stage) client(name string) *oracle.Node {
 	return s.clients[name]
 }
 
-func (s *stage) prepare() {
+func (s *clusterRunner) prepare() {
 	s.clients, s.names = map[string]*oracle.Node{}, map[string]string{}
 	for i, addr := range s.addrs {
 		n := strconv.Itoa(i)
@@ -45,7 +45,7 @@ func (s *stage) prepare() {
 	}
 }
 
-func (s *stage) play(name, line string) string {
+func (s *clusterRunner) play(name, line string) string {
 	c := s.client(name)
 	words, _ := splitargs.Words(line)
 	for i, w := range words {
@@ -72,14 +72,14 @@ func (s *stage) play(name, line string) string {
 		v, err = c.Do(words...)
 	}
 	require.NoError(s.t, err, "%s %s", name, line)
-	return s.plain(v, line == "CLUSTER SHARDS").String()
+	return s.normalize(v, line == "CLUSTER SHARDS").String()
 }
 
 // incidental are the bus, epochs and times.
 var incidental = regexp.MustCompile(`@\d+|\b\d+ \d+ \d+ connected|cluster_stats_.*\n|epoch:\d+`)
 
-// plain is a reply without what differs between two real clusters.
-func (s *stage) plain(v oracle.Value, anyOrder bool) oracle.Value {
+// normalize is a reply without what differs between two real clusters.
+func (s *clusterRunner) normalize(v oracle.Value, anyOrder bool) oracle.Value {
 	v.Text = incidental.ReplaceAllString(v.Text, "")
 	for name, text := range s.names {
 		if strings.HasPrefix(name, "id") {
@@ -100,7 +100,7 @@ func (s *stage) plain(v oracle.Value, anyOrder bool) oracle.Value {
 				k.Text = ""
 			}
 		}
-		v.Kids[i] = s.plain(k, anyOrder)
+		v.Kids[i] = s.normalize(k, anyOrder)
 	}
 	if anyOrder && len(v.Kids) > 0 && v.Kids[0].Kids != nil {
 		return v.Sorted()
@@ -116,8 +116,8 @@ func TestClusterAsRedis(t *testing.T) {
 			t.Parallel()
 			oracle := oracle.StartCluster(t, "", 3, 1, "--cluster-require-full-coverage", coverage)
 			fake := NewCluster(t, ClusterOptions{Replicas: 1, Ports: true, PartialCoverage: coverage == "no"})
-			got := &stage{Mover: fake, t: t, addrs: fake.Addrs(), proto: proto, drop: func() { fake.DropSlot(Slot("a")) }}
-			want := &stage{Mover: oracle.From(0), t: t, addrs: oracle.Addrs, proto: proto}
+			got := &clusterRunner{Mover: fake, t: t, addrs: fake.Addrs(), proto: proto, drop: func() { fake.DropSlot(Slot("a")) }}
+			want := &clusterRunner{Mover: oracle.From(0), t: t, addrs: oracle.Addrs, proto: proto}
 			want.drop = func() { want.client("2").Must("CLUSTER DELSLOTS", strconv.Itoa(Slot("a"))) }
 			got.prepare()
 			want.prepare()

@@ -115,7 +115,7 @@ func TestClusterMovesEveryType(t *testing.T) {
 	require.Equal(t, ":0", dialNode(t, c, 0).answer("DBSIZE"))
 }
 
-func TestClusterRefusesTheImpossible(t *testing.T) {
+func TestClusterRejectsInvalidChanges(t *testing.T) {
 	c := NewCluster(nil, ClusterOptions{})
 	defer c.Close()
 	for want, f := range map[string]func(){

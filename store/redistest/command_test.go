@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-func TestCommandsTellWhoSentWhat(t *testing.T) {
+func TestCommandsRecordClientAndArguments(t *testing.T) {
 	s := New(t, Options{})
 	p := dial(t, s)
 	p.do("client SetName worker", "+OK\r\n")

@@ -39,7 +39,7 @@ SELECT 15
 SET string 2
 `
 
-func TestDumpIsAScriptThatMakesTheSame(t *testing.T) {
+func TestDumpLoadRoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{})
 		lines := strings.Split(strings.Split(golden, "SELECT")[0], "\n")
@@ -91,7 +91,7 @@ XGROUP CREATE s h 0-0 ENTRIESREAD -1
 	require.NotEqual(t, streams, Dump(b.Store()))
 }
 
-func TestDumpOfNothing(t *testing.T) {
+func TestDumpOfEmptyStore(t *testing.T) {
 	require.Empty(t, Dump(New(t, Options{}).Store()))
 }
 

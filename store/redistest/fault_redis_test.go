@@ -31,10 +31,10 @@ func redisStates() map[string]redisState {
 	}
 }
 
-// TestErrorsStrikeWhatRedisRefuses brings a real redis-server into each state and
+// TestFaultErrorsMatchRedis brings a real redis-server into each state and
 // sends it what a fake with that fault gets: the texts are the same, and so is what
 // is refused.
-func TestErrorsStrikeWhatRedisRefuses(t *testing.T) {
+func TestFaultErrorsMatchRedis(t *testing.T) {
 	lines := strings.Split("GET k|SET k v|DEL k|EXPIRE k 1|TOUCH k|PING|ECHO a|SELECT 0|INFO|CONFIG GET port|CLIENT ID|CLIENT SETNAME a|COMMAND COUNT|"+
 		"AUTH x|HELLO|WATCH k|UNWATCH|DBSIZE|KEYS *|SCAN 0|SORT k|TYPE k|OBJECT ENCODING k|RANDOMKEY|TIME|EXEC|DISCARD|"+
 		"MULTI/DISCARD|MULTI/GET k/EXEC|MULTI/SET k v/EXEC|MULTI/DEL k/EXEC|MULTI/PING/EXEC|RESET", "|")
@@ -59,12 +59,12 @@ func (s redisState) enter(t *testing.T, addr string) {
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	for _, line := range s.setUp {
-		v, err := c.Do(spaced(line)...)
+		v, err := c.Do(splitWords(line)...)
 		require.NoError(t, err)
 		require.NotEqual(t, byte('-'), v.Kind, "%s: %s", line, v)
 	}
 	if s.hang != "" {
-		require.NoError(t, c.Send(spaced(s.hang)...))
+		require.NoError(t, c.Send(splitWords(s.hang)...))
 	}
 	require.True(t, eventually(func() bool { return strings.Contains(refusals(t, addr, s.err, "SET k v"), s.err) }), "%s: %s", s.err, refusals(t, addr, s.err, "SET k v"))
 }
@@ -89,8 +89,8 @@ func refusals(t *testing.T, addr, text, lines string) string {
 	return strings.Join(all, "/")
 }
 
-// spaced takes a line apart at its spaces; an underscore is one within a word.
-func spaced(line string) (words []string) {
+// splitWords takes a line apart at its spaces; an underscore is one within a word.
+func splitWords(line string) (words []string) {
 	for w := range strings.SplitSeq(line, " ") {
 		words = append(words, strings.ReplaceAll(w, "_", " "))
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// TestFaultsMeetAndStrike sends lines under a rule and holds which of them got its error.
-func TestFaultsMeetAndStrike(t *testing.T) {
+// TestFaultMatching sends lines under a rule and holds which of them got its error.
+func TestFaultMatching(t *testing.T) {
 	const text = "ERR struck"
 	for _, c := range []struct {
 		name   string
@@ -65,8 +65,8 @@ func TestFaultsMeetAndStrike(t *testing.T) {
 	}
 }
 
-// TestChanceRepeats draws with the same seed twice and with another.
-func TestChanceRepeats(t *testing.T) {
+// TestFaultProbabilityIsDeterministic draws with the same seed twice and with another.
+func TestFaultProbabilityIsDeterministic(t *testing.T) {
 	draw := func(f Fault) (struck string, n int) {
 		s := New(t, Options{})
 		f.Command, f.Error = "EXISTS", Busy
@@ -91,7 +91,7 @@ func TestChanceRepeats(t *testing.T) {
 	require.Zero(t, never)
 }
 
-func TestRemovedFaultIsOver(t *testing.T) {
+func TestRemoveDisablesFault(t *testing.T) {
 	s := New(t, Options{})
 	p := dial(t, s)
 	a, b := s.Fault(Fault{Command: "GET", Error: Busy}), s.Fault(Fault{Command: "SET", Error: ReadOnly})
@@ -105,7 +105,7 @@ func TestRemovedFaultIsOver(t *testing.T) {
 	require.Equal(t, 1, a.Fired())
 }
 
-func TestFaultSpoilsTransaction(t *testing.T) {
+func TestFaultAbortsTransaction(t *testing.T) {
 	s := New(t, Options{})
 	p := dial(t, s)
 	rule := s.Fault(Fault{Error: ReadOnly})
@@ -231,7 +231,7 @@ func (h *hook) Command(c resp.Call) resp.Verdict {
 	return resp.Verdict{Error: "ERR mine"}
 }
 
-func TestFaultsStandBesideAHook(t *testing.T) {
+func TestFaultsCombineWithHook(t *testing.T) {
 	h := &hook{}
 	s := New(t, Options{Server: resp.Options{Hook: h}})
 	s.Fault(Fault{Command: "GET", Error: Busy})
@@ -241,7 +241,7 @@ func TestFaultsStandBesideAHook(t *testing.T) {
 	require.Equal(t, []string{"ping", "get"}, h.seen)
 }
 
-func TestSenselessFaultsEndTheTest(t *testing.T) {
+func TestInvalidFaultsFailTheTest(t *testing.T) {
 	for _, c := range []struct {
 		fault Fault
 		what  string
@@ -263,8 +263,8 @@ func TestSenselessFaultsEndTheTest(t *testing.T) {
 	}
 }
 
-// TestOutOfMemoryIsTheServersOwn holds texts to what the server says itself.
-func TestOutOfMemoryIsTheServersOwn(t *testing.T) {
+// TestErrorConstantsMatchServer holds texts to what the server says itself.
+func TestErrorConstantsMatchServer(t *testing.T) {
 	s := New(t, Options{Store: store.Options{MaxMemory: 1}, Server: resp.Options{Password: "p"}})
 	p := dial(t, s)
 	p.do("GET k", "-"+NoAuth+"\r\n")

@@ -19,7 +19,7 @@ HSET hash f v g w
 `
 
 func TestForksOfParallelTests(t *testing.T) {
-	clock, base := clocked(t)
+	clock, base := newWithClock(t)
 	base.Load(t, everyKind)
 	clock.Advance(30 * time.Second)
 	before := Dump(base.Store())
@@ -74,7 +74,7 @@ func TestForkInVirtualTime(t *testing.T) {
 		fork := base.Fork(t)
 		require.NotSame(t, base.Clock(), fork.Clock())
 		base.Close()
-		forEver(t, fork).do("BLPOP list 61", "*-1\r\n")
+		dialNoDeadline(t, fork).do("BLPOP list 61", "*-1\r\n")
 		require.Zero(t, fork.keys(t))
 	})
 }

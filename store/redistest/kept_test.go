@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// saves has a client save, reload, and switch the log.
-func saves(t *testing.T, s *Server) {
+// exercisePersistence has a client save, reload, and switch the log.
+func exercisePersistence(t *testing.T, s *Server) {
 	p := dial(t, s)
 	before := digest(t, s)
 	p.do("SAVE", "+OK\r\n")
@@ -47,15 +47,15 @@ func digest(t *testing.T, s *Server) string {
 // debug has the command DEBUG.
 var debug = Options{Server: resp.Options{Debug: true}}
 
-func TestFakeIsKept(t *testing.T) {
+func TestFakePersistence(t *testing.T) {
 	s := New(t, debug)
 	s.Load(t, everyKind)
-	saves(t, s)
+	exercisePersistence(t, s)
 	t.Run("fork", func(t *testing.T) {
 		fork := s.Fork(t)
 		require.Equal(t, digest(t, s), digest(t, fork))
 		require.Zero(t, fork.Store().PersistenceStatus().Save.Count)
-		saves(t, fork)
+		exercisePersistence(t, fork)
 		dial(t, fork).do("SET new w", "+OK\r\n")
 	})
 	dial(t, s).do("GET new", "$1\r\nv\r\n")
@@ -63,14 +63,14 @@ func TestFakeIsKept(t *testing.T) {
 	dial(t, s).do("GET new", "$1\r\nv\r\n")
 }
 
-// TestFakeIsKeptInVirtualTime has LASTSAVE follow the time of a bubble.
-func TestFakeIsKeptInVirtualTime(t *testing.T) {
+// TestFakePersistenceInVirtualTime has LASTSAVE follow the time of a bubble.
+func TestFakePersistenceInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, debug)
 		s.Load(t, everyKind)
-		saves(t, s)
+		exercisePersistence(t, s)
 		first := s.Store().PersistenceStatus().LastSave
-		p := forEver(t, s)
+		p := dialNoDeadline(t, s)
 		p.do(`CONFIG SET save "3600 1"`, "+OK\r\n")
 		p.do("SET later v", "+OK\r\n")
 		time.Sleep(2 * time.Hour)
@@ -78,26 +78,26 @@ func TestFakeIsKeptInVirtualTime(t *testing.T) {
 	})
 }
 
-// rotten is a log that takes nothing.
-type rotten struct{ persist.MemoryLog }
+// failingLog is a log that takes nothing.
+type failingLog struct{ persist.MemoryLog }
 
-var errRotten = errors.New("no space left on device")
+var errDiskFull = errors.New("no space left on device")
 
-func (*rotten) Append([]persist.Record) error { return errRotten }
+func (*failingLog) Append([]persist.Record) error { return errDiskFull }
 
 // TestFakeOnADiskThatFails has a place of the test's own.
 func TestFakeOnADiskThatFails(t *testing.T) {
-	o := Options{Store: store.Options{Durability: store.Durability{Log: new(rotten), Sync: store.SyncAlways}}}
-	s := New(unreported{t}, o)
+	o := Options{Store: store.Options{Durability: store.Durability{Log: new(failingLog), Sync: store.SyncAlways}}}
+	s := New(diskErrorFilter{t}, o)
 	p := dial(t, s)
 	p.do("SET k v", "-ERR the command was run, but it is not known whether its changes will last: no space left on device\r\n")
 }
 
-// unreported hears of a store that cannot be closed well.
-type unreported struct{ *testing.T }
+// diskErrorFilter hears of a store that cannot be closed well.
+type diskErrorFilter struct{ *testing.T }
 
-func (u unreported) Errorf(format string, args ...any) {
-	if err, is := args[0].(error); is && strings.HasPrefix(format, "redistest: ") && errors.Is(err, errRotten) {
+func (u diskErrorFilter) Errorf(format string, args ...any) {
+	if err, is := args[0].(error); is && strings.HasPrefix(format, "redistest: ") && errors.Is(err, errDiskFull) {
 		return
 	}
 	u.T.Errorf(format, args...)

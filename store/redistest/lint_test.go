@@ -178,8 +178,8 @@ func TestCheckTTLWhenAsked(t *testing.T) {
 	require.Contains(t, rec.failed.String(), "\n  and 10 more keys\n")
 }
 
-// TestLintNamesThePlace where a command was sent, and tells it once, whatever the loop.
-func TestLintNamesThePlace(t *testing.T) {
+// TestLintReportsCallSite where a command was sent, and tells it once, whatever the loop.
+func TestLintReportsCallSite(t *testing.T) {
 	rec := &recorder{TB: t}
 	failed := rec.run(func() {
 		p := dial(t, New(rec, Options{Lint: Lint{UndeclaredKeys: true, Slow: true}}))
@@ -229,8 +229,8 @@ func (h *scriptHook) Called(c resp.Call, _ [][]byte, line int) {
 	h.called = append(h.called, fmt.Sprint(c.Name, " in line ", line))
 }
 
-// TestHooksHearWhatScriptsCall, with rules and without.
-func TestHooksHearWhatScriptsCall(t *testing.T) {
+// TestHooksReceiveScriptCalls, with rules and without.
+func TestHooksReceiveScriptCalls(t *testing.T) {
 	for _, l := range []Lint{{}, {UndeclaredKeys: true}} {
 		h := new(scriptHook)
 		s := New(t, Options{Lint: l, Server: resp.Options{Hook: h}})

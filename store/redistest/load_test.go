@@ -90,9 +90,9 @@ func TestLoadNamesTheLineThatFails(t *testing.T) {
 	require.Empty(t, Dump(s.Store()))
 }
 
-// TestLoadKnowsEncodings that editors save a script in: the result is that of UTF-8, or an error
+// TestLoadDetectsEncodings that editors save a script in: the result is that of UTF-8, or an error
 // that names the other one.
-func TestLoadKnowsEncodings(t *testing.T) {
+func TestLoadDetectsEncodings(t *testing.T) {
 	const script = "SET city Zürich\nSET n 1\n"
 	in := func(order binary.AppendByteOrder, text string) (b []byte) {
 		for _, u := range utf16.Encode([]rune(text)) {

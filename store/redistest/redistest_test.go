@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-func TestClientAndHandlesSeeTheSame(t *testing.T) {
+func TestClientAndHandlesShareData(t *testing.T) {
 	s := New(t, Options{})
 	p := dial(t, s)
 	p.do("SET greeting hello", "+OK\r\n")
@@ -105,7 +105,7 @@ func TestClosedFakeRefuses(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-func TestClientsAreToldApart(t *testing.T) {
+func TestClientsHaveDistinctAddresses(t *testing.T) {
 	s := New(t, Options{})
 	a, b := dial(t, s), dial(t, s)
 	require.NotEqual(t, a.LocalAddr().String(), b.LocalAddr().String())

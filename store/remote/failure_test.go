@@ -31,8 +31,8 @@ func behindProxy(t *testing.T, o remote.Options) (*oracle.Node, *oracle.Proxy, *
 	return server, link, open(t, o, link.Addr)
 }
 
-// TestWhatIsTriedAgain: reads, and writes that were not sent. One whose reply is lost says so, and is not repeated.
-func TestWhatIsTriedAgain(t *testing.T) {
+// TestRetriesReadsAndUnsentWrites: reads, and writes that were not sent. One whose reply is lost says so, and is not repeated.
+func TestRetriesReadsAndUnsentWrites(t *testing.T) {
 	t.Parallel()
 	server, link, s := behindProxy(t, remote.Options{})
 	n, ctx, unknown := types.NewCounter(s, "n"), t.Context(), 0
@@ -54,7 +54,7 @@ func TestWhatIsTriedAgain(t *testing.T) {
 	require.EqualValues(t, 1, must(types.NewCounter(late, "m").Incr(ctx)))
 }
 
-func TestServerThatIsSilent(t *testing.T) {
+func TestUnresponsiveServerTimesOut(t *testing.T) {
 	t.Parallel()
 	_, link, s := behindProxy(t, remote.Options{Timeout: time.Second, Patience: -1})
 	link.Stall(true)
@@ -67,8 +67,8 @@ func TestServerThatIsSilent(t *testing.T) {
 	require.NotErrorIs(t, err, remote.ErrUnknown)
 }
 
-// TestWaitsThatEndLoseNothing, though elements come at the moment at which contexts end.
-func TestWaitsThatEndLoseNothing(t *testing.T) {
+// TestCanceledWaitsLoseNoElement, though elements come at the moment at which contexts end.
+func TestCanceledWaitsLoseNoElement(t *testing.T) {
 	t.Parallel()
 	jobs := types.NewList[int](open(t, remote.Options{}, oracle.StartRedis(t)), "jobs")
 	for i := range 200 {
@@ -127,7 +127,7 @@ func TestWatchUnderContention(t *testing.T) {
 	require.EqualValues(t, 100, value(n.Get(t.Context())))
 }
 
-func TestWhatNeedsTheDataHere(t *testing.T) {
+func TestLocalOnlyCallsReturnErrRemote(t *testing.T) {
 	t.Parallel()
 	s, ctx := open(t, remote.Options{}, served(t)), t.Context()
 	second := func(_ any, err error) error { return err }
@@ -149,7 +149,7 @@ func TestWhatNeedsTheDataHere(t *testing.T) {
 	require.ErrorIs(t, second(s.Len(ctx)), store.ErrClosed)
 }
 
-func TestGettingIn(t *testing.T) {
+func TestAuthAndTLS(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewTLSServer(nil) // for its certificate
 	web.Close()

@@ -33,7 +33,7 @@ func TestMatrix(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			var all sync.WaitGroup
 			turns := make(chan struct{}, 4) // the servers mostly wait, so more run at once than t.Parallel would allow
-			for name, setup := range troubles {
+			for name, setup := range disruptions {
 				all.Go(func() {
 					turns <- struct{}{}
 					defer func() { <-turns }()
@@ -45,8 +45,8 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// A trouble is something that happens to a deployment. All kinds of call meet it at once, each with its own store.
-type trouble struct {
+// A disruption is something that happens to a deployment. All kinds of call meet it at once, each with its own store.
+type disruption struct {
 	*deployment
 	adjust func(*cell, *remote.Options) // changes the options of a cell's store; optional
 	begin  func()                       // returns before the calls go on
@@ -62,37 +62,39 @@ type trouble struct {
 	over  chan struct{} // closed after end
 }
 
-var troubles = map[string]func(d *deployment) *trouble{
-	"MOVED": func(d *deployment) *trouble { return &trouble{deployment: d.cluster(1), begin: d.moveSlot} },
-	"ASK":   func(d *deployment) *trouble { return &trouble{deployment: d.cluster(1), begin: d.migrate} },
-	"TLS":   func(d *deployment) *trouble { return &trouble{deployment: d.withTLS().cluster(1), begin: d.moveSlot} },
+var disruptions = map[string]func(d *deployment) *disruption{
+	"MOVED": func(d *deployment) *disruption { return &disruption{deployment: d.cluster(1), begin: d.moveSlot} },
+	"ASK":   func(d *deployment) *disruption { return &disruption{deployment: d.cluster(1), begin: d.migrate} },
+	"TLS": func(d *deployment) *disruption {
+		return &disruption{deployment: d.withTLS().cluster(1), begin: d.moveSlot}
+	},
 
-	"cluster failover":  func(d *deployment) *trouble { return failover(d.cluster(2), (*process).kill, 0) },
-	"sentinel failover": func(d *deployment) *trouble { return failover(d.standalone(2).withSentinel(), (*process).kill, 0) },
-	"frozen in cluster": func(d *deployment) *trouble { return failover(d.cluster(2), (*process).freeze, 3*time.Second) },
-	"frozen with sentinel": func(d *deployment) *trouble {
+	"cluster failover":  func(d *deployment) *disruption { return failover(d.cluster(2), (*process).kill, 0) },
+	"sentinel failover": func(d *deployment) *disruption { return failover(d.standalone(2).withSentinel(), (*process).kill, 0) },
+	"frozen in cluster": func(d *deployment) *disruption { return failover(d.cluster(2), (*process).freeze, 3*time.Second) },
+	"frozen with sentinel": func(d *deployment) *disruption {
 		return failover(d.standalone(2).withSentinel(), (*process).freeze, 3*time.Second)
 	},
 
-	"READONLY": func(d *deployment) *trouble {
+	"READONLY": func(d *deployment) *disruption {
 		var endpoint atomic.Pointer[process] // stands for a name in DNS that follows the primary
 		endpoint.Store(d.standalone(1).primary)
 		d.options.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, endpoint.Load().addr())
 		}
-		return &trouble{deployment: d, readOnly: true, begin: func() {
+		return &disruption{deployment: d, readOnly: true, begin: func() {
 			d.primary.Must("FAILOVER")
 			d.primary, d.replicas[0] = d.replicas[0], d.primary
 			d.sync()
 			endpoint.Store(d.primary)
 		}}
 	},
-	"dropped connection": func(d *deployment) *trouble {
+	"dropped connection": func(d *deployment) *disruption {
 		tr := behindProxies(d)
 		tr.losesReply, tr.begin = true, tr.each(func(c *cell) { c.proxy.CutAfter(0) })
 		return tr
 	},
-	"balancer without a server": func(d *deployment) *trouble {
+	"balancer without a server": func(d *deployment) *disruption {
 		tr := behindProxies(d)
 		tr.begin = tr.each(func(c *cell) { c.proxy.Route("") })
 		tr.end = tr.each(func(c *cell) {
@@ -101,12 +103,12 @@ var troubles = map[string]func(d *deployment) *trouble{
 		})
 		return tr
 	},
-	"optional commands denied": func(d *deployment) *trouble {
+	"optional commands denied": func(d *deployment) *disruption {
 		tr := asUser(d, "+@all -@dangerous -client|tracking -ping")
 		tr.noNearCache, tr.begin = true, func() {}
 		return tr
 	},
-	"all commands denied": func(d *deployment) *trouble {
+	"all commands denied": func(d *deployment) *disruption {
 		tr := asUser(d, "+@all")
 		tr.denied, tr.begin = true, func() { d.primary.Must("ACL SETUSER app -@all resetchannels") }
 		tr.end = func() {
@@ -117,24 +119,24 @@ var troubles = map[string]func(d *deployment) *trouble{
 	},
 }
 
-func failover(d *deployment, stop func(*process), timeout time.Duration) *trouble {
+func failover(d *deployment, stop func(*process), timeout time.Duration) *disruption {
 	d.options.Timeout = timeout
-	return &trouble{deployment: d, unknown: true, begin: func() { stop(d.primary) }, end: d.promote}
+	return &disruption{deployment: d, unknown: true, begin: func() { stop(d.primary) }, end: d.promote}
 }
 
-func behindProxies(d *deployment) *trouble {
-	return &trouble{deployment: d.standalone(1), unknown: true, adjust: func(c *cell, o *remote.Options) {
+func behindProxies(d *deployment) *disruption {
+	return &disruption{deployment: d.standalone(1), unknown: true, adjust: func(c *cell, o *remote.Options) {
 		c.proxy = oracle.StartProxy(d.t, d.primary.addr())
 		o.Addresses = []string{c.proxy.Addr}
 	}}
 }
 
-func asUser(d *deployment, rules string) *trouble {
+func asUser(d *deployment, rules string) *disruption {
 	d.standalone(1).primary.Must("ACL SETUSER app on >secret allkeys allchannels " + rules)
-	return &trouble{deployment: d, adjust: func(_ *cell, o *remote.Options) { o.Username, o.Password = "app", "secret" }}
+	return &disruption{deployment: d, adjust: func(_ *cell, o *remote.Options) { o.Username, o.Password = "app", "secret" }}
 }
 
-func (tr *trouble) each(f func(*cell)) func() {
+func (tr *disruption) each(f func(*cell)) func() {
 	return func() {
 		for _, c := range tr.cells {
 			f(c)
@@ -143,7 +145,7 @@ func (tr *trouble) each(f func(*cell)) func() {
 }
 
 // run prepares a cell for each kind of call, and lets all go on when the trouble has begun.
-func (tr *trouble) run() {
+func (tr *disruption) run() {
 	t := tr.t
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	var running sync.WaitGroup
@@ -154,7 +156,7 @@ func (tr *trouble) run() {
 	direct, blocked := open(t, tr.options, tr.options.Addresses...), 0
 	var steps []func(*testing.T)
 	for _, kind := range callKinds {
-		c, o := &cell{trouble: tr, ctx: ctx, key: tag + kind.name, direct: direct}, tr.options
+		c, o := &cell{disruption: tr, ctx: ctx, key: tag + kind.name, direct: direct}, tr.options
 		if o.Wait, o.Near.Patterns = kind.wait, kind.near; tr.adjust != nil {
 			tr.adjust(c, &o)
 		}
@@ -179,7 +181,7 @@ func (tr *trouble) run() {
 
 // A cell is one kind of call in one kind of trouble.
 type cell struct {
-	*trouble
+	*disruption
 	ctx    context.Context
 	key    string       // also the prefix of further keys
 	store  *store.Store // under test

@@ -60,8 +60,8 @@ func answers(t *testing.T, s *store.Store, key string) bool {
 	return err == nil
 }
 
-// TestNearCacheOfASilentServer is not read for longer than was said, however busy its readers are with other keys.
-func TestNearCacheOfASilentServer(t *testing.T) {
+// TestNearCacheHonorsMaxStale is not read for longer than was said, however busy its readers are with other keys.
+func TestNearCacheHonorsMaxStale(t *testing.T) {
 	t.Parallel()
 	const stale = 6 * time.Second
 	server, link, s := behindProxy(t, nearOptions(stale))

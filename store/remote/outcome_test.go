@@ -180,7 +180,7 @@ func TestCanceledPopReturnsItsValue(t *testing.T) {
 	server := servers.NodeAt(t, servers.StartOther(t, "redis-8.0"))
 	s := open(t, remote.Options{Timeout: time.Minute}, server.Addr)
 	for name, r := range removals() {
-		if strings.HasPrefix(name, "Wait") { // see TestWaitsThatEndLoseNothing
+		if strings.HasPrefix(name, "Wait") { // see TestCanceledWaitsLoseNoElement
 			continue
 		}
 		server.Must(r.fill)

@@ -19,8 +19,8 @@ import (
 	"github.com/residedb/reside/store/remote"
 )
 
-// TestOneLineIsChanged runs the first program of the README and two examples on a cluster.
-func TestOneLineIsChanged(t *testing.T) {
+// TestExamplesRunWithRemoteConstructor runs the first program of the README and two examples on a cluster.
+func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	t.Parallel()
 	addr := oracle.StartCluster(t, "", 3, 0).Addrs[0]
@@ -30,13 +30,13 @@ func TestOneLineIsChanged(t *testing.T) {
 	first := filepath.Join(t.TempDir(), "main.go")
 	text := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(must(os.ReadFile("../../README.md")))[1]
 	require.NoError(t, os.WriteFile(first, text, 0o600))
-	program := build(t, first, moved(t, first, addr))
+	program := build(t, first, remoteOverlay(t, first, addr))
 	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n{Ada} true <nil>\n2 <nil>\n", output(program)+output(program))
 
 	const quickstart, cache = "../../examples/quickstart", "../../examples/cache"
-	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, moved(t, quickstart+"/main.go", addr))))
+	require.Equal(t, output(build(t, quickstart, "-overlay=")), output(build(t, quickstart, remoteOverlay(t, quickstart+"/main.go", addr))))
 
-	server := exec.Command(build(t, cache, moved(t, cache+"/main.go", addr)), "-addr", "127.0.0.1:0")
+	server := exec.Command(build(t, cache, remoteOverlay(t, cache+"/main.go", addr)), "-addr", "127.0.0.1:0")
 	args := bufio.NewScanner(must(server.StdoutPipe()))
 	require.NoError(t, server.Start())
 	defer func() { _, _ = server.Process.Kill(), server.Wait() }()
@@ -53,8 +53,8 @@ func TestOneLineIsChanged(t *testing.T) {
 	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"visits", "busiest"})
 }
 
-// moved is the flag of go build by which a file has the other constructor, and imports it.
-func moved(t *testing.T, file, addr string) (flag string) {
+// remoteOverlay is the flag of go build by which a file has the other constructor, and imports it.
+func remoteOverlay(t *testing.T, file, addr string) (flag string) {
 	text := strings.Replace(string(must(os.ReadFile(file))), `reside/store"`, `reside/store/remote"`, 1)
 	text = regexp.MustCompile(`store\.New\(.*`).ReplaceAllString(text, fmt.Sprintf("remote.New(remote.Options{Addresses: []string{%q}})", addr))
 	changed, overlay := filepath.Join(t.TempDir(), "main.go"), filepath.Join(t.TempDir(), "overlay")

@@ -15,17 +15,17 @@ import (
 
 var later = time.Now().Add(5 * time.Hour)
 
-// dice makes up handles and arguments for a store. The same seed gives the same ones for another store.
-type dice struct {
+// generator makes up handles and arguments for a store. The same seed gives the same ones for another store.
+type generator struct {
 	*rand.Rand
 	s    store.DB
 	last string // key
 }
 
-func oneOf[T any](d *dice, all ...T) T { return all[d.IntN(len(all))] }
+func oneOf[T any](d *generator, all ...T) T { return all[d.IntN(len(all))] }
 
 // key is one of few for a type, and now and then that of another type.
-func (d *dice) key(kind string) string {
+func (d *generator) key(kind string) string {
 	if d.IntN(25) == 0 {
 		kind = oneOf(d, "string", "list", "set")
 	}
@@ -33,7 +33,7 @@ func (d *dice) key(kind string) string {
 	return d.last
 }
 
-func (d *dice) handle(kind string) any {
+func (d *generator) handle(kind string) any {
 	switch kind {
 	case "String":
 		return types.NewString[string](d.s, d.key("string"))
@@ -87,7 +87,7 @@ func newCall(s store.DB, seed uint64) (c call) {
 
 // newCallOf is newCall for a handle of one of the given kinds.
 func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
-	d := &dice{Rand: rand.New(rand.NewPCG(seed, 0)), s: s}
+	d := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), s: s}
 	kind := oneOf(d, kinds...)
 	if kind == "types" {
 		f := oneOf(d, functions...)
@@ -101,7 +101,7 @@ func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 		c.name, c.key, c.f = kind+"."+method, d.last, h.MethodByName(method)
 	}
 	t := c.f.Type()
-	if t.NumIn() == 0 || t.In(0) != reflect.TypeFor[context.Context]() || inStories.MatchString(c.name) || onlyHere.MatchString(c.name) {
+	if t.NumIn() == 0 || t.In(0) != reflect.TypeFor[context.Context]() || inScenarios.MatchString(c.name) || localOnly.MatchString(c.name) {
 		return call{}
 	}
 	c.args = make([]reflect.Value, 1)
@@ -118,7 +118,7 @@ func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 }
 
 // value is one of a type, whose strings are keys or values.
-func (d *dice) value(t reflect.Type, keys bool) reflect.Value {
+func (d *generator) value(t reflect.Type, keys bool) reflect.Value {
 	name, _, _ := strings.Cut(t.Name(), "[")
 	if h := d.handle(name); h != nil {
 		return reflect.ValueOf(h)
@@ -136,7 +136,7 @@ func (d *dice) value(t reflect.Type, keys bool) reflect.Value {
 	return v
 }
 
-func (d *dice) named(name string, keys bool) any {
+func (d *generator) named(name string, keys bool) any {
 	switch name {
 	case "string":
 		if keys {
@@ -178,7 +178,7 @@ func (d *dice) named(name string, keys bool) any {
 	return d.ranges(name)
 }
 
-func (d *dice) ranges(name string) any {
+func (d *generator) ranges(name string) any {
 	score := oneOf(d, types.ByScore(types.MinScore(), types.Incl(1)), types.ByScore(types.Excl(0), types.MaxScore()), types.ByMember(types.MinMember(), types.MaxMember()))
 	rank := types.ByRank(d.Int64N(5)-2, d.Int64N(5)-2)
 	switch name {

@@ -53,8 +53,8 @@ func TestSameAsLocal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			here, far := local(t), start(t)
-			for name, story := range stories {
-				require.Equal(t, tell(t, story, here), tell(t, story, far), name)
+			for name, story := range scenarios {
+				require.Equal(t, runScenario(t, story, here), runScenario(t, story, far), name)
 			}
 			randomCalls(t, here, far, slices.Contains([]string{"redis-8.0", "valkey-9.1", "reside", "fake cluster", "shadow"}, name))
 		})
@@ -63,32 +63,32 @@ func TestSameAsLocal(t *testing.T) {
 
 // Methods, as Type.Method, that are compared otherwise than by all that they return.
 var (
-	inStories = regexp.MustCompile(`\.(Follow|Messages)$|^Store\.(Update|View|Watch|Move|CopyTo|SwapDB|DumpKey|RestoreKey|Flush|FlushAll)$`)
-	onlyHere  = regexp.MustCompile(`^Store\.(Save|Sync|WaitDurable|Digest|Backup|Restore|Events|EventsWith|Export|Import|ImportAOF|Replicate|Promote)$`)
-	noOrder   = regexp.MustCompile(`^(Set|Hash)\.(All|Members|Inter|Union|Diff|Entries|Fields|Values)$|\.(Scan|ScanFields|Keys)$`)
-	byChance  = regexp.MustCompile(`\.(Random|RandomKey|Sample|SampleRepeating|MemoryUsage|Encoding|IdleTime)$|` + partWays.String())
-	partWays  = regexp.MustCompile(`^Set\.PopN?$|^Stream\.(Add|AddCapped)$`) // the key is deleted behind them
-	ofRedis8  = regexp.MustCompile(`^Hash\.(SetWith|GetRemove|GetExpire|(Expire|Persist)Fields|Field[TE])`)
+	inScenarios      = regexp.MustCompile(`\.(Follow|Messages)$|^Store\.(Update|View|Watch|Move|CopyTo|SwapDB|DumpKey|RestoreKey|Flush|FlushAll)$`)
+	localOnly        = regexp.MustCompile(`^Store\.(Save|Sync|WaitDurable|Digest|Backup|Restore|Events|EventsWith|Export|Import|ImportAOF|Replicate|Promote)$`)
+	noOrder          = regexp.MustCompile(`^(Set|Hash)\.(All|Members|Inter|Union|Diff|Entries|Fields|Values)$|\.(Scan|ScanFields|Keys)$`)
+	nondeterministic = regexp.MustCompile(`\.(Random|RandomKey|Sample|SampleRepeating|MemoryUsage|Encoding|IdleTime)$|` + diverging.String())
+	diverging        = regexp.MustCompile(`^Set\.PopN?$|^Stream\.(Add|AddCapped)$`) // the key is deleted behind them
+	needsRedis8      = regexp.MustCompile(`^Hash\.(SetWith|GetRemove|GetExpire|(Expire|Persist)Fields|Field[TE])`)
 )
 
 func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 	r, called, differ := rand.New(rand.NewPCG(testenv.Seed(t), 0)), map[string]bool{}, map[string]bool{}
-	for i := 0; i < *calls || i < 10**calls && len(neverWell(called)) > 0; i++ { // some calls succeed rarely
+	for i := 0; i < *calls || i < 10**calls && len(neverSucceeded(called)) > 0; i++ { // some calls succeed rarely
 		if i%1500 == 0 {
 			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
 		}
 		n := r.Uint64()
 		a, b := newCall(here, n), newCall(far, n)
-		if !a.f.IsValid() || inStories.MatchString(a.name) || onlyHere.MatchString(a.name) {
+		if !a.f.IsValid() || inScenarios.MatchString(a.name) || localOnly.MatchString(a.name) {
 			continue
 		}
-		if !redis8 && ofRedis8.MatchString(a.name) {
+		if !redis8 && needsRedis8.MatchString(a.name) {
 			if _, err := b.run(t.Context()); err != nil && !errors.Is(err, store.ErrWrongType) { // a near cache answers itself
 				require.ErrorIs(t, err, errors.ErrUnsupported, a.name)
 			}
 			continue
 		}
-		want, err := a.runAtOnce(t.Context())
+		want, err := a.runWithoutBlocking(t.Context())
 		if called[a.name] = called[a.name] || err == nil; errors.Is(err, context.DeadlineExceeded) {
 			continue
 		}
@@ -101,17 +101,17 @@ func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 			t.Errorf("call %d, %s of %s%v:\nhere %s %v\nfar  %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)
 			_, _ = here.FlushAll(t.Context()), far.FlushAll(t.Context())
 		}
-		if partWays.MatchString(a.name) {
+		if diverging.MatchString(a.name) {
 			must(here.Delete(t.Context(), a.key))
 			must(far.Delete(t.Context(), a.key))
 		}
 	}
 	require.Greater(t, len(called), 250)
-	require.Empty(t, neverWell(called), "have never succeeded")
+	require.Empty(t, neverSucceeded(called), "have never succeeded")
 }
 
-// neverWell lists the methods of which all calls have failed.
-func neverWell(called map[string]bool) (names []string) {
+// neverSucceeded lists the methods of which all calls have failed.
+func neverSucceeded(called map[string]bool) (names []string) {
 	for name, well := range called {
 		if !well && name != "Store.Frequency" { // that needs another policy
 			names = append(names, name)
@@ -142,27 +142,27 @@ type call struct {
 	args      []reflect.Value
 }
 
-func (c call) runAtOnce(ctx context.Context) (string, error) {
+func (c call) runWithoutBlocking(ctx context.Context) (string, error) {
 	if !strings.Contains(c.name, "Wait") {
 		return c.run(ctx)
 	}
-	return c.run(&impatient{Context: ctx})
+	return c.run(&expireOnWaitContext{Context: ctx})
 }
 
-// impatient is a context whose time is over as soon as somebody waits, however busy the machine is.
-type impatient struct {
+// expireOnWaitContext is a context whose time is over as soon as somebody waits, however busy the machine is.
+type expireOnWaitContext struct {
 	context.Context
 	over atomic.Bool
 }
 
-func (c *impatient) Done() <-chan struct{} {
+func (c *expireOnWaitContext) Done() <-chan struct{} {
 	c.over.Store(true)
 	done := make(chan struct{})
 	close(done)
 	return done
 }
 
-func (c *impatient) Err() error {
+func (c *expireOnWaitContext) Err() error {
 	if c.over.Load() {
 		return context.DeadlineExceeded
 	}
@@ -211,7 +211,7 @@ func (c call) show(v reflect.Value) string {
 		for i := range v.NumField() {
 			parts = append(parts, c.show(v.Field(i)))
 		}
-	case byChance.MatchString(c.name):
+	case nondeterministic.MatchString(c.name):
 		return "?"
 	case v.CanFloat():
 		return fmt.Sprint(v.Float() + 0) // some servers keep -0

@@ -16,10 +16,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// story makes calls that belong together, and notes their results.
-type story func(ctx context.Context, s *store.Store, note func(...any))
+// scenario makes calls that belong together, and notes their results.
+type scenario func(ctx context.Context, s *store.Store, note func(...any))
 
-func tell(t *testing.T, f story, s *store.Store) (notes []string) {
+func runScenario(t *testing.T, f scenario, s *store.Store) (notes []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, s.Flush(ctx))
@@ -48,7 +48,7 @@ func firstOf[T any](all iter.Seq2[T, error]) (v T, err error) {
 	return v, err
 }
 
-var stories = map[string]story{
+var scenarios = map[string]scenario{
 	"long loops": func(ctx context.Context, s *store.Store, note func(...any)) {
 		z, h, l := types.NewZSet[string](s, "z"), types.NewHash[string, int](s, "h"), types.NewList[int](s, "l")
 		var pairs []types.Pair[string, int]

@@ -79,12 +79,12 @@ func (p txPlan) run(t *testing.T, s *store.Store) (lines []string) {
 		lines = nil
 		for range 1 + r.IntN(25) {
 			c := newCallOf(tx, r.Uint64(), p.kinds)
-			if !c.f.IsValid() || notInRemoteTx.MatchString(c.name) || !p.fieldTTLs && ofRedis8.MatchString(c.name) {
+			if !c.f.IsValid() || notInRemoteTx.MatchString(c.name) || !p.fieldTTLs && needsRedis8.MatchString(c.name) {
 				continue
 			}
 			text, err := c.run(ctx)
 			lines = append(lines, fmt.Sprintf("%s of %s%v: %s %s", c.name, c.key, arguments(c), text, kindOf(err)))
-			if partWays.MatchString(c.name) {
+			if diverging.MatchString(c.name) {
 				must(tx.Delete(ctx, c.key))
 			}
 		}

@@ -301,12 +301,12 @@ func TestTransactionRules(t *testing.T) {
 	t.Parallel()
 	far := open(t, remote.Options{}, oracle.StartRedis(t))
 	remote.TreatKeysAsLarge(far)
-	for name, story := range txStories {
-		require.Equal(t, tell(t, story, local(t)), tell(t, story, far), name)
+	for name, story := range txScenarios {
+		require.Equal(t, runScenario(t, story, local(t)), runScenario(t, story, far), name)
 	}
 }
 
-var txStories = map[string]story{
+var txScenarios = map[string]scenario{
 	"misuse": func(outer context.Context, s *store.Store, note func(...any)) {
 		var kept *store.Tx
 		n := types.NewCounter(s, "n")

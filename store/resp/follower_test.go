@@ -49,9 +49,9 @@ func TestAFollowerIsServed(t *testing.T) {
 	require.NoError(t, primary.Close())
 }
 
-// TestPrimaryAndFollowerTellTheirParts: clients find out which of them takes writes by HELLO,
+// TestPrimaryAndFollowerReportRoles: clients find out which of them takes writes by HELLO,
 // ROLE or INFO.
-func TestPrimaryAndFollowerTellTheirParts(t *testing.T) {
+func TestPrimaryAndFollowerReportRoles(t *testing.T) {
 	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})
 	a, b := ask(t, primary), ask(t, follower)
 	require.Equal(t, `["master" :0 []]`, a("ROLE"))

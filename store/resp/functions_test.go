@@ -17,8 +17,8 @@ func loadFunction(t *testing.T, ask func(...string) string, name, word string) {
 	require.Equal(t, `"`+name+`"`, ask("FUNCTION", "LOAD", "REPLACE", source))
 }
 
-// TestFunctionsStay in snapshots and the log of a store.
-func TestFunctionsStay(t *testing.T) {
+// TestFunctionsArePersisted in snapshots and the log of a store.
+func TestFunctionsArePersisted(t *testing.T) {
 	dir := t.TempDir()
 	in := func(use func(ask func(...string) string)) {
 		s, err := store.Open(dir, store.Options{})
@@ -41,9 +41,9 @@ func TestFunctionsStay(t *testing.T) {
 	in(func(ask func(...string) string) { require.Equal(t, `"new"`, ask("FCALL", "a", "0")) })
 }
 
-// TestSetReplLeavesNothingOut is a deviation. Redis would leave RPUSH out of its file, and pass over the LSET that then
+// TestSetReplDoesNotOmitWrites is a deviation. Redis would leave RPUSH out of its file, and pass over the LSET that then
 // fails. Here a record that does not fit is damage, so the store would not open.
-func TestSetReplLeavesNothingOut(t *testing.T) {
+func TestSetReplDoesNotOmitWrites(t *testing.T) {
 	dir := t.TempDir()
 	for _, source := range []string{
 		`redis.set_repl(redis.REPL_NONE) redis.call('RPUSH', KEYS[1], 'old') redis.set_repl(redis.REPL_ALL) redis.call('LSET', KEYS[1], 0, 'new')`,

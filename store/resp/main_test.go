@@ -49,12 +49,12 @@ type peer struct {
 	r *bufio.Reader
 }
 
-// patience ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
-const patience = 2 * time.Minute
+// testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
+const testTimeout = 2 * time.Minute
 
 func newPeer(t testing.TB, nc net.Conn) *peer {
 	t.Helper()
-	require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 	t.Cleanup(func() { _ = nc.Close() })
 	return &peer{nc, t, bufio.NewReader(nc)}
 }
@@ -88,9 +88,9 @@ func (p *peer) do(line, reply string) {
 	p.want(reply)
 }
 
-// gone reads until the server has closed the connection and returns what came.
+// readUntilClosed reads until the server has closed the connection and returns what came.
 // The server may cut it off with bytes of ours unread, which resets it.
-func (p *peer) gone() string {
+func (p *peer) readUntilClosed() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.r)
 	require.NotErrorIs(p.t, err, os.ErrDeadlineExceeded, "the server keeps the connection")
@@ -116,7 +116,7 @@ func (p *peer) info(field string) string {
 // until polls a condition.
 func until(t testing.TB, cond func() bool) {
 	t.Helper()
-	end := time.After(patience)
+	end := time.After(testTimeout)
 	for !cond() {
 		select {
 		case <-end:

@@ -76,9 +76,9 @@ func TestMaxClients(t *testing.T) {
 	a, b := dial(t, addr), dial(t, addr)
 	a.do("PING", "+PONG\r\n")
 	b.do("PING", "+PONG\r\n")
-	require.Equal(t, "-ERR max number of clients reached\r\n", dial(t, addr).gone())
+	require.Equal(t, "-ERR max number of clients reached\r\n", dial(t, addr).readUntilClosed())
 	a.do("QUIT", "+OK\r\n")
-	require.Empty(t, a.gone())
+	require.Empty(t, a.readUntilClosed())
 	until(t, func() bool { return b.info("connected_clients") == "1" })
 	dial(t, addr).do("PING", "+PONG\r\n")
 	b.do("CONFIG SET maxclients 2", "+OK\r\n")
@@ -90,8 +90,8 @@ func TestTimeoutEndsIdleClients(t *testing.T) {
 	blocked.send("BLPOP k 0\r\n")
 	half.send("*1\r\n$4\r\nPI")
 	idle.do("PING", "+PONG\r\n")
-	require.Empty(t, idle.gone())
-	require.Empty(t, half.gone(), "half a command does not count")
+	require.Empty(t, idle.readUntilClosed())
+	require.Empty(t, half.readUntilClosed(), "half a command does not count")
 	dial(t, addr).do("RPUSH k v", ":1\r\n")
 	blocked.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
 }
@@ -101,13 +101,13 @@ func TestMaxQuery(t *testing.T) {
 	p := dial(t, addr)
 	p.do("SET k "+strings.Repeat("x", 9000), "+OK\r\n")
 	p.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$20000\r\n" + strings.Repeat("x", 20000) + "\r\n")
-	require.Empty(t, p.gone())
+	require.Empty(t, p.readUntilClosed())
 	p = dial(t, addr)
 	p.do("STRLEN k", ":9000\r\n")
 	p.do("MULTI", "+OK\r\n")
 	p.do("SET k "+strings.Repeat("y", 6000), "+QUEUED\r\n")
 	p.send("SET k " + strings.Repeat("y", 6000) + "\r\n")
-	require.Empty(t, p.gone(), "what is queued counts")
+	require.Empty(t, p.readUntilClosed(), "what is queued counts")
 }
 
 func TestMaxBulk(t *testing.T) {
@@ -116,7 +116,7 @@ func TestMaxBulk(t *testing.T) {
 	p.send("*2\r\n$4\r\nECHO\r\n$100\r\n" + strings.Repeat("x", 100) + "\r\n")
 	p.want("$100\r\n" + strings.Repeat("x", 100) + "\r\n")
 	p.send("*2\r\n$4\r\nECHO\r\n$101\r\n")
-	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.gone())
+	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.readUntilClosed())
 }
 
 func TestOutputHard(t *testing.T) {
@@ -124,12 +124,12 @@ func TestOutputHard(t *testing.T) {
 	p := dial(t, addr)
 	p.do("ECHO "+strings.Repeat("x", 900), "$900\r\n"+strings.Repeat("x", 900)+"\r\n")
 	p.send("ECHO " + strings.Repeat("x", 1000) + "\r\n")
-	require.Empty(t, p.gone())
+	require.Empty(t, p.readUntilClosed())
 	dial(t, addr).do("PING", "+PONG\r\n")
 }
 
-// unread makes the server have many more bytes for the client than it takes.
-func unread(p *peer, times int) {
+// requestLargeReplies makes the server have many more bytes for the client than it takes.
+func requestLargeReplies(p *peer, times int) {
 	p.do("SET big "+strings.Repeat("x", 50000), "+OK\r\n")
 	p.send(strings.Repeat("GET big\r\n", times))
 }
@@ -137,7 +137,7 @@ func unread(p *peer, times int) {
 func TestOutputSoft(t *testing.T) {
 	_, addr := start(t, Options{OutputSoft: 1000, OutputTime: 50 * time.Millisecond})
 	p := dial(t, addr)
-	unread(p, 1000)
+	requestLargeReplies(p, 1000)
 	other := dial(t, addr)
 	until(t, func() bool { return other.info("connected_clients") == "1" })
 	quick := dial(t, addr)
@@ -175,7 +175,7 @@ func TestBadAddresses(t *testing.T) {
 	require.ErrorContains(t, srv.ListenAndServe(l.Addr().String()), "address already in use")
 }
 
-func TestBadOptionsServeNobody(t *testing.T) {
+func TestBadOptionsRejectConnections(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	srv := NewServer(s, Options{MaxClients: -1})

@@ -23,7 +23,7 @@ func TestParseSave(t *testing.T) {
 	}
 }
 
-func TestSyncHasANameOfRedis(t *testing.T) {
+func TestSyncTextUsesRedisNames(t *testing.T) {
 	for name, want := range map[string]store.Sync{"everysec": store.SyncEverySecond, "always": store.SyncAlways, "no": store.SyncNever} {
 		var got store.Sync
 		require.NoError(t, got.UnmarshalText([]byte(name)))

@@ -16,12 +16,12 @@ func TestShutdownDeliversReplies(t *testing.T) {
 	srv, addr := start(t, Options{})
 	p, other := dial(t, addr), dial(t, addr)
 	const times = 20
-	unread(p, times)
+	requestLargeReplies(p, times)
 	until(t, func() bool { return strings.HasPrefix(other.info("cmdstat_get"), "calls=20,") })
 	ended := make(chan error, 1)
-	go func() { ended <- srv.Shutdown(within(t, patience)) }()
-	require.Empty(t, other.gone())
-	require.Equal(t, strings.Repeat("$50000\r\n"+strings.Repeat("x", 50000)+"\r\n", times), p.gone())
+	go func() { ended <- srv.Shutdown(within(t, testTimeout)) }()
+	require.Empty(t, other.readUntilClosed())
+	require.Equal(t, strings.Repeat("$50000\r\n"+strings.Repeat("x", 50000)+"\r\n", times), p.readUntilClosed())
 	require.NoError(t, <-ended)
 	_, err := net.Dial("tcp", addr)
 	require.Error(t, err, "nobody listens any more")
@@ -33,9 +33,9 @@ func TestShutdownEndsBlockedClients(t *testing.T) {
 	p.send("PING\r\nBLPOP k 0\r\n")
 	q.send("BZPOPMIN z 0\r\n")
 	until(t, func() bool { return other.info("blocked_clients") == "2" })
-	require.NoError(t, srv.Shutdown(within(t, patience)))
-	require.Equal(t, "+PONG\r\n", p.gone())
-	require.Empty(t, q.gone())
+	require.NoError(t, srv.Shutdown(within(t, testTimeout)))
+	require.Equal(t, "+PONG\r\n", p.readUntilClosed())
+	require.Empty(t, q.readUntilClosed())
 }
 
 func TestShutdownEndsPause(t *testing.T) {
@@ -43,34 +43,34 @@ func TestShutdownEndsPause(t *testing.T) {
 	p, other := dial(t, addr), dial(t, addr)
 	other.do("CLIENT PAUSE 100000", "+OK\r\n")
 	p.send("SET k v\r\n")
-	require.NoError(t, srv.Shutdown(within(t, patience)))
-	require.Contains(t, []string{"+OK\r\n", ""}, p.gone(), "it was received, or not")
+	require.NoError(t, srv.Shutdown(within(t, testTimeout)))
+	require.Contains(t, []string{"+OK\r\n", ""}, p.readUntilClosed(), "it was received, or not")
 }
 
 func TestShutdownGivesUp(t *testing.T) {
 	srv, addr := start(t, Options{})
 	p := dial(t, addr)
-	unread(p, 1000) // 50 MB, more than any socket takes
+	requestLargeReplies(p, 1000) // 50 MB, more than any socket takes
 	other := dial(t, addr)
 	until(t, func() bool { return other.info("cmdstat_get") != "" })
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- srv.Shutdown(ctx) }()
-	require.Empty(t, other.gone())
+	require.Empty(t, other.readUntilClosed())
 	cancel()
 	require.ErrorIs(t, <-ended, context.Canceled)
-	require.Less(t, len(p.gone()), 50_000_000)
+	require.Less(t, len(p.readUntilClosed()), 50_000_000)
 }
 
-func TestCloseCutsOff(t *testing.T) {
+func TestCloseDisconnectsClients(t *testing.T) {
 	srv, addr := start(t, Options{})
 	p, q := dial(t, addr), dial(t, addr)
 	p.do("PING", "+PONG\r\n")
 	q.send("BLPOP k 0\r\n")
 	until(t, func() bool { return p.info("blocked_clients") == "1" })
 	require.NoError(t, srv.Close())
-	require.Empty(t, p.gone())
-	require.Empty(t, q.gone())
+	require.Empty(t, p.readUntilClosed())
+	require.Empty(t, q.readUntilClosed())
 	require.NoError(t, srv.Close(), "again")
 	require.NoError(t, srv.Shutdown(within(t, time.Minute)), "and after it")
 }
@@ -87,7 +87,7 @@ func TestServeAfterClose(t *testing.T) {
 		defer close(ended)
 		srv.ServeConn(b)
 	}()
-	require.Equal(t, "-ERR server is shutting down\r\n", newPeer(t, a).gone())
+	require.Equal(t, "-ERR server is shutting down\r\n", newPeer(t, a).readUntilClosed())
 	<-ended
 }
 
@@ -100,5 +100,5 @@ func TestServeConn(t *testing.T) {
 	p.send(strings.Repeat("PING\r\n", times)) // a pipe holds nothing: the server has to take all before it is read
 	p.want(strings.Repeat("+PONG\r\n", times))
 	p.do("QUIT", "+OK\r\n")
-	require.Empty(t, p.gone())
+	require.Empty(t, p.readUntilClosed())
 }

@@ -21,10 +21,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// highest is the largest number that was seen.
-type highest struct{ atomic.Int64 }
+// atomicMax is the largest number that was seen.
+type atomicMax struct{ atomic.Int64 }
 
-func (h *highest) see(n int64) {
+func (h *atomicMax) see(n int64) {
 	for old := h.Load(); n > old && !h.CompareAndSwap(old, n); old = h.Load() {
 	}
 }
@@ -48,7 +48,7 @@ func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted,
 		require.NoError(t, s.Close())
 	}()
 	const workers = 8
-	var memory, heap highest
+	var memory, heap atomicMax
 	look := func(i int) {
 		memory.see(bridge.Engine(s).Memory())
 		if i%64 == 0 {

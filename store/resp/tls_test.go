@@ -18,8 +18,8 @@ import (
 
 // What a certificate is for.
 const (
-	serverName = x509.ExtKeyUsageServerAuth
-	clientName = x509.ExtKeyUsageClientAuth
+	serverAuth = x509.ExtKeyUsageServerAuth
+	clientAuth = x509.ExtKeyUsageClientAuth
 )
 
 // certificate makes one for 127.0.0.1 and the pool that trusts it.
@@ -43,7 +43,7 @@ func tlsConfig(own ...tls.Certificate) *tls.Config {
 }
 
 func TestTLS(t *testing.T) {
-	cert, pool := certificate(t, serverName)
+	cert, pool := certificate(t, serverAuth)
 	srv, addr := start(t, Options{TLS: tlsConfig(cert)})
 	nc, err := tls.Dial("tcp", addr, &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12})
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func TestTLS(t *testing.T) {
 
 	plain := dial(t, addr)
 	plain.send("PING\r\n")
-	require.NotContains(t, plain.gone(), "PONG", "it speaks no TLS")
+	require.NotContains(t, plain.readUntilClosed(), "PONG", "it speaks no TLS")
 
 	// More than the sockets hold, before the first reply is read.
 	big := strings.Repeat("x", 50000)
@@ -68,16 +68,16 @@ func TestTLS(t *testing.T) {
 	p.want("*-1\r\n+PONG\r\n")
 	p.send("PING\r\n")
 	p.want("+PONG\r\n")
-	require.NoError(t, srv.Shutdown(within(t, patience)))
+	require.NoError(t, srv.Shutdown(within(t, testTimeout)))
 	_, err = p.r.ReadByte()
 	require.Equal(t, io.EOF, err, "the end is told, not a cut")
 }
 
 // TestClientCertificates lets in who has a certificate that the server trusts.
 func TestClientCertificates(t *testing.T) {
-	cert, pool := certificate(t, serverName)
-	good, trusted := certificate(t, clientName)
-	bad, _ := certificate(t, clientName)
+	cert, pool := certificate(t, serverAuth)
+	good, trusted := certificate(t, clientAuth)
+	bad, _ := certificate(t, clientAuth)
 	for _, c := range []struct {
 		name string
 		auth tls.ClientAuthType
@@ -109,14 +109,14 @@ func TestClientCertificates(t *testing.T) {
 				return
 			}
 			_, _ = io.WriteString(p, "SET k v\r\n")
-			require.NotContains(t, p.gone(), "OK")
-			require.Zero(t, reached(t, addr, client, good), "nothing that it sent was heard")
+			require.NotContains(t, p.readUntilClosed(), "OK")
+			require.Zero(t, countKeys(t, addr, client, good), "nothing that it sent was heard")
 		})
 	}
 }
 
-// reached counts the keys that are there, seen by a client with a certificate.
-func reached(t *testing.T, addr string, c *tls.Config, own tls.Certificate) int {
+// countKeys counts the keys that are there, seen by a client with a certificate.
+func countKeys(t *testing.T, addr string, c *tls.Config, own tls.Certificate) int {
 	t.Helper()
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil }
 	nc, err := tls.Dial("tcp", addr, c)
@@ -130,7 +130,7 @@ func reached(t *testing.T, addr string, c *tls.Config, own tls.Certificate) int 
 
 // TestPushesOverTLS: what others bring is written between the client's own records.
 func TestPushesOverTLS(t *testing.T) {
-	cert, pool := certificate(t, serverName)
+	cert, pool := certificate(t, serverAuth)
 	_, addr := start(t, Options{TLS: tlsConfig(cert)})
 	open := func() *peer {
 		nc, err := tls.Dial("tcp", addr, &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12})

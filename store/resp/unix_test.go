@@ -41,7 +41,7 @@ func dialUnix(t *testing.T, path string) *peer {
 
 func TestUnixSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "reside.sock")
-	cert, _ := certificate(t, serverName)
+	cert, _ := certificate(t, serverAuth)
 	srv := startUnix(t, path, Options{TLS: tlsConfig(cert)})
 	p := dialUnix(t, path)
 	p.do("PING", "+PONG\r\n")
@@ -59,7 +59,7 @@ func TestUnixSocket(t *testing.T) {
 
 	other := dialUnix(t, path)
 	other.do("CLIENT KILL ADDR "+path+":0 SKIPME yes", ":1\r\n")
-	require.Empty(t, p.gone())
+	require.Empty(t, p.readUntilClosed())
 
 	// More than the socket holds, before the first reply is read.
 	big := strings.Repeat("x", 50000)
@@ -67,7 +67,7 @@ func TestUnixSocket(t *testing.T) {
 	other.send(strings.Repeat("GET big\r\n", 100))
 	other.want(strings.Repeat("$50000\r\n"+big+"\r\n", 100))
 
-	require.NoError(t, srv.Shutdown(within(t, patience)))
+	require.NoError(t, srv.Shutdown(within(t, testTimeout)))
 	require.NoFileExists(t, path)
 }
 
@@ -75,7 +75,7 @@ func TestUnixSocketPermissions(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	for _, perm := range []fs.FileMode{SocketPerm, 0o770, 0o777} {
 		if runtime.GOOS == "linux" {
-			l, err := (&net.ListenConfig{Control: withPerm(0o700)}).Listen(within(t, patience), "unix", path)
+			l, err := (&net.ListenConfig{Control: withPerm(0o700)}).Listen(within(t, testTimeout), "unix", path)
 			require.NoError(t, err)
 			require.Equal(t, fs.FileMode(0o700), permissions(t, path), "from the first moment")
 			require.NoError(t, l.Close())

@@ -13,14 +13,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// held is a follower that takes records only while nobody holds it.
-type held struct {
+// gatedFollower is a follower that takes records only while nobody holds it.
+type gatedFollower struct {
 	replicate.Follower
 	gate  atomic.Pointer[chan struct{}] // nil for open
 	asked atomic.Int64                  // how often it was told something
 }
 
-func (h *held) hold() (release func()) {
+func (h *gatedFollower) hold() (release func()) {
 	gate := make(chan struct{})
 	h.gate.Store(&gate)
 	return func() {
@@ -29,7 +29,7 @@ func (h *held) hold() (release func()) {
 	}
 }
 
-func (h *held) pass(ctx context.Context) error {
+func (h *gatedFollower) pass(ctx context.Context) error {
 	h.asked.Add(1)
 	if gate := h.gate.Load(); gate != nil {
 		select {
@@ -41,7 +41,7 @@ func (h *held) pass(ctx context.Context) error {
 }
 
 // Create waits.
-func (h *held) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (h *gatedFollower) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if err := h.pass(ctx); err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (h *held) Create(ctx context.Context, about persist.Snapshot) (persist.Snap
 }
 
 // Append waits.
-func (h *held) Append(ctx context.Context, records []persist.Record) error {
+func (h *gatedFollower) Append(ctx context.Context, records []persist.Record) error {
 	if err := h.pass(ctx); err != nil {
 		return err
 	}
@@ -57,18 +57,18 @@ func (h *held) Append(ctx context.Context, records []persist.Record) error {
 }
 
 // join makes a new store follow the primary; cut ends that.
-func join(t *testing.T, primary *store.Store) (h *held, cut func()) {
-	h = newHeld(t)
+func join(t *testing.T, primary *store.Store) (h *gatedFollower, cut func()) {
+	h = newGatedFollower(t)
 	return h, rejoin(t, primary, h)
 }
 
-func newHeld(t *testing.T) *held {
+func newGatedFollower(t *testing.T) *gatedFollower {
 	s := store.New(store.Options{Follower: true})
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
-	return &held{Follower: s.Follower()}
+	return &gatedFollower{Follower: s.Follower()}
 }
 
-func rejoin(t *testing.T, primary *store.Store, h *held) (cut func()) {
+func rejoin(t *testing.T, primary *store.Store, h *gatedFollower) (cut func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	told := make(chan error, 1)
 	go func() { told <- primary.Replicate(ctx, h, replicate.Options{}) }()
@@ -84,19 +84,19 @@ func rejoin(t *testing.T, primary *store.Store, h *held) (cut func()) {
 	return cut
 }
 
-// blocked waits until so many clients wait.
-func (p *peer) blocked(n string) {
+// awaitBlocked waits until so many clients wait.
+func (p *peer) awaitBlocked(n string) {
 	p.t.Helper()
 	until(p.t, func() bool { return p.info("blocked_clients") == n })
 }
 
-// quiet finds that no reply has come.
-func (p *peer) quiet() {
+// requireNoReply finds that no reply has come.
+func (p *peer) requireNoReply() {
 	p.t.Helper()
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(2*time.Millisecond)))
 	_, err := p.r.Peek(1)
 	require.Error(p.t, err)
-	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(testTimeout)))
 }
 
 // TestWaitCountsFollowers that come while a client waits, and those that are there.
@@ -107,12 +107,12 @@ func TestWaitCountsFollowers(t *testing.T) {
 	c.do("SET k v", "+OK\r\n")
 	c.do("WAIT 1 5", ":0\r\n")
 	c.send("WAIT 2 0\r\n")
-	other.blocked("1")
+	other.awaitBlocked("1")
 	join(t, primary)
-	c.quiet()
+	c.requireNoReply()
 	back, cut := join(t, primary)
 	c.want(":2\r\n")
-	other.blocked("0")
+	other.awaitBlocked("0")
 	for range 100 {
 		c.do("INCR n", ":")
 		_, err := c.r.ReadString('\n')
@@ -122,8 +122,8 @@ func TestWaitCountsFollowers(t *testing.T) {
 	c.do("WAIT 3 5", ":2\r\n")
 	cut()
 	c.send("WAIT 2 0\r\n")
-	other.blocked("1")
-	c.quiet()
+	other.awaitBlocked("1")
+	c.requireNoReply()
 	rejoin(t, primary, back) // which has everything
 	c.want(":2\r\n")
 }
@@ -145,28 +145,28 @@ func TestWaitForASlowFollower(t *testing.T) {
 	c.do("WAIT 1 0", ":1\r\n")
 	c.do("WAIT 2 5", ":1\r\n")
 	c.send("WAIT 2 0\r\n")
-	other.blocked("1")
-	c.quiet()
+	other.awaitBlocked("1")
+	c.requireNoReply()
 	release()
 	c.want(":2\r\n")
 
 	defer slow.hold()()
 	c.do("SET k x", "+OK\r\n")
 	c.send("WAIT 2 0\r\n")
-	other.blocked("1")
+	other.awaitBlocked("1")
 	cut()
 	reader.do("WAIT 2 5", ":1\r\n")
-	c.quiet()
+	c.requireNoReply()
 	join(t, primary)
 	c.want(":2\r\n")
 }
 
-// TestWaitDoesNotCountWhoTakesASnapshot until that is there, even if nothing was written.
-func TestWaitDoesNotCountWhoTakesASnapshot(t *testing.T) {
+// TestWaitIgnoresFollowerInFullSync until that is there, even if nothing was written.
+func TestWaitIgnoresFollowerInFullSync(t *testing.T) {
 	primary := store.New(store.Options{})
 	_, addr := serve(t, primary, Options{})
 	c := dial(t, addr)
-	h := newHeld(t)
+	h := newGatedFollower(t)
 	release := h.hold()
 	rejoin(t, primary, h)
 	until(t, func() bool { return h.asked.Load() == 1 })
@@ -184,23 +184,23 @@ func TestWaitEndsByClientUnblock(t *testing.T) {
 	c, other := dial(t, addr), dial(t, addr)
 	c.do("CLIENT ID", ":1\r\n")
 	c.send("WAIT 1 0\r\n")
-	other.blocked("1")
+	other.awaitBlocked("1")
 	other.do("CLIENT UNBLOCK 1", ":1\r\n")
 	c.want(":0\r\n")
 	c.send("WAIT 1 0\r\nPING\r\n")
-	other.blocked("1")
+	other.awaitBlocked("1")
 	other.do("CLIENT UNBLOCK 1 ERROR", ":1\r\n")
 	c.want("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n+PONG\r\n")
 	other.do("CLIENT UNBLOCK 1", ":0\r\n")
 	c.send("WAIT 1 0\r\n")
-	other.blocked("1")
+	other.awaitBlocked("1")
 	require.NoError(t, c.Close())
-	other.blocked("0")
+	other.awaitBlocked("0")
 }
 
-// TestFollowersDoNotTellOfTheirDisks: WAITAOF counts replicas that say what they have on
+// TestWaitaofIgnoresFollowers: WAITAOF counts replicas that say what they have on
 // disk. A replicate.Follower says only what it has, so none counts, as a replica without a log.
-func TestFollowersDoNotTellOfTheirDisks(t *testing.T) {
+func TestWaitaofIgnoresFollowers(t *testing.T) {
 	primary := store.New(store.Options{})
 	_, addr := serve(t, primary, Options{})
 	c := dial(t, addr)

@@ -44,21 +44,21 @@ func (s *shop) byUpdate(ctx context.Context, n int64) (left int64, err error) {
 	return left, err
 }
 
-// way is one of the two.
-type way struct {
+// implementation is one of the two.
+type implementation struct {
 	name string
 	sell func(ctx context.Context, n int64) (int64, error)
 }
 
-func newShop(t testing.TB, stock int64) (*shop, []way) {
+func newShop(t testing.TB, stock int64) (*shop, []implementation) {
 	s := &shop{store: newStore(t, store.Options{})}
 	s.stock = types.NewCounter(s.store, "stock")
 	_, err := s.stock.Add(t.Context(), stock)
 	require.NoError(t, err)
-	return s, []way{{"script", s.byScript}, {"update", s.byUpdate}}
+	return s, []implementation{{"script", s.byScript}, {"update", s.byUpdate}}
 }
 
-func TestBothWaysDoTheSame(t *testing.T) {
+func TestScriptMatchesUpdate(t *testing.T) {
 	_, ways := newShop(t, 100)
 	for i, w := range ways {
 		left, err := w.sell(t.Context(), 30)

@@ -69,8 +69,8 @@ func TestErrorsOfTheScript(t *testing.T) {
 	require.Equal(t, "by ada", e.Text)
 }
 
-// TestStoresThatRefuse, for their own reasons.
-func TestStoresThatRefuse(t *testing.T) {
+// TestRunReportsStoreState, for their own reasons.
+func TestRunReportsStoreState(t *testing.T) {
 	set, get := script.New[string]("return redis.call('SET', KEYS[1], 1)"), script.New[string]("return redis.call('GET', KEYS[1])")
 	refuses := func(s *store.Store, want error) {
 		t.Helper()
@@ -130,13 +130,13 @@ func TestContextsEndLoops(t *testing.T) {
 	}), context.Canceled)
 }
 
-// asked is a context that counts how often it was asked whether it has ended.
-type asked struct {
+// pollCounter is a context that counts how often it was asked whether it has ended.
+type pollCounter struct {
 	context.Context
 	times atomic.Int64
 }
 
-func (a *asked) Err() error {
+func (a *pollCounter) Err() error {
 	a.times.Add(1)
 	return a.Context.Err()
 }
@@ -144,7 +144,7 @@ func (a *asked) Err() error {
 // TestCloseEndsLoops, which would keep it waiting.
 func TestCloseEndsLoops(t *testing.T) {
 	s := store.New(store.Options{})
-	ctx, done := &asked{Context: context.Background()}, make(chan error)
+	ctx, done := &pollCounter{Context: context.Background()}, make(chan error)
 	go func() {
 		_, err := script.New[int]("while true do end").Run(ctx, s, []string{"k"})
 		done <- err

@@ -20,8 +20,8 @@ func newStore(t testing.TB, o store.Options) *store.Store {
 	return s
 }
 
-// returns runs a script on an empty store, and holds its result to what is wanted.
-func returns[T any](t *testing.T, want T, source string, args ...any) {
+// requireResult runs a script on an empty store, and holds its result to what is wanted.
+func requireResult[T any](t *testing.T, want T, source string, args ...any) {
 	t.Helper()
 	got, err := script.New[T](source).Run(t.Context(), newStore(t, store.Options{}), nil, args...)
 	require.NoError(t, err, source)
@@ -34,41 +34,41 @@ type user struct {
 }
 
 func TestResults(t *testing.T) {
-	returns(t, int64(3), "return 3.9")
-	returns(t, int8(-3), "return '-3'")
-	returns(t, uint(3), "return ARGV[1]", 3)
-	returns(t, 2.5, "return '2.5'")
-	returns(t, 2.0, "return 2")
-	returns(t, "three", "return 'three'")
-	returns(t, "3", "return 3")
-	returns(t, "OK", "return redis.call('SET', 'k', 1)")
-	returns(t, []byte("a\x00"), "return 'a\\0'")
-	returns(t, []int{1, 2, 3}, "return {1, '2', 3}")
-	returns(t, [][]string{{"a"}, {}, {"b", "c"}}, "return {{'a'}, {}, {'b', 'c'}}")
-	returns(t, map[string]int{"a": 1, "b": 2}, "redis.call('HSET', 'h', 'a', 1, 'b', 2) return redis.call('HGETALL', 'h')")
-	returns(t, user{"Ada", 36}, "return {'Name', 'Ada', 'Age', 36, 'Other', 'x'}")
-	returns(t, []user{{"Ada", 36}, {}}, "return {{'Name', 'Ada', 'Age', 36}, {}}")
-	returns(t, any([]any{int64(1), "a", nil, []any{"OK"}}), "return {1, 'a', false, {redis.status_reply('OK')}}")
-	returns(t, time.Unix(1, 5).UTC(), "return ARGV[1]", time.Unix(1, 5))
-	returns(t, user{"Ada", 36}, "return ARGV[1]", user{"Ada", 36})
-	returns(t, []string{"a", "b"}, "return ARGV[1]", []string{"a", "b"})
+	requireResult(t, int64(3), "return 3.9")
+	requireResult(t, int8(-3), "return '-3'")
+	requireResult(t, uint(3), "return ARGV[1]", 3)
+	requireResult(t, 2.5, "return '2.5'")
+	requireResult(t, 2.0, "return 2")
+	requireResult(t, "three", "return 'three'")
+	requireResult(t, "3", "return 3")
+	requireResult(t, "OK", "return redis.call('SET', 'k', 1)")
+	requireResult(t, []byte("a\x00"), "return 'a\\0'")
+	requireResult(t, []int{1, 2, 3}, "return {1, '2', 3}")
+	requireResult(t, [][]string{{"a"}, {}, {"b", "c"}}, "return {{'a'}, {}, {'b', 'c'}}")
+	requireResult(t, map[string]int{"a": 1, "b": 2}, "redis.call('HSET', 'h', 'a', 1, 'b', 2) return redis.call('HGETALL', 'h')")
+	requireResult(t, user{"Ada", 36}, "return {'Name', 'Ada', 'Age', 36, 'Other', 'x'}")
+	requireResult(t, []user{{"Ada", 36}, {}}, "return {{'Name', 'Ada', 'Age', 36}, {}}")
+	requireResult(t, any([]any{int64(1), "a", nil, []any{"OK"}}), "return {1, 'a', false, {redis.status_reply('OK')}}")
+	requireResult(t, time.Unix(1, 5).UTC(), "return ARGV[1]", time.Unix(1, 5))
+	requireResult(t, user{"Ada", 36}, "return ARGV[1]", user{"Ada", 36})
+	requireResult(t, []string{"a", "b"}, "return ARGV[1]", []string{"a", "b"})
 }
 
-func TestTruthAndNothing(t *testing.T) {
+func TestBoolAndNilResults(t *testing.T) {
 	for source, want := range map[string]bool{"return 1 == 1": true, "return 1 == 2": false, "return 2": true, "return 0": false, "return nil": false,
 		"return '1'": true, "return '0'": false, "return redis.call('SET', 'k', 1)": true, "return redis.call('SET', 'k', 1, 'XX')": false,
 		"redis.setresp(3) return false": false, "redis.setresp(3) return true": true} {
-		returns(t, want, source)
+		requireResult(t, want, source)
 	}
-	returns(t, "", "return redis.call('GET', 'none')")
-	returns(t, 0, "return nil")
-	returns(t, []string(nil), "return false")
-	returns(t, (*string)(nil), "return redis.call('GET', 'none')")
+	requireResult(t, "", "return redis.call('GET', 'none')")
+	requireResult(t, 0, "return nil")
+	requireResult(t, []string(nil), "return false")
+	requireResult(t, (*string)(nil), "return redis.call('GET', 'none')")
 	empty, n := "", 5
-	returns(t, &empty, "return ''")
-	returns(t, &n, "return 5")
-	returns(t, []*int{nil, &n}, "return {false, 5}")
-	returns(t, any(nil), "return nil")
+	requireResult(t, &empty, "return ''")
+	requireResult(t, &n, "return 5")
+	requireResult(t, []*int{nil, &n}, "return {false, 5}")
+	requireResult(t, any(nil), "return nil")
 }
 
 func TestResultsOfAnotherType(t *testing.T) {
@@ -92,27 +92,27 @@ func TestResultsOfAnotherType(t *testing.T) {
 	require.EqualValues(t, 1, n, "the script has done its work")
 }
 
-// TestArgumentsAreWhatHandlesStore, so that a script can compare the two, and handles read what it stores.
-func TestArgumentsAreWhatHandlesStore(t *testing.T) {
+// TestArgumentsUseHandleEncoding, so that a script can compare the two, and handles read what it stores.
+func TestArgumentsUseHandleEncoding(t *testing.T) {
 	s := newStore(t, store.Options{})
-	same(t, s, "text")
-	same(t, s, []byte{0, 255})
-	same(t, s, -5)
-	same(t, s, uint64(math.MaxUint64))
-	same(t, s, float32(0.1))
-	same(t, s, 1e100)
-	same(t, s, true)
-	same(t, s, time.Minute)
-	same(t, s, time.Unix(1, 2).UTC())
-	same(t, s, user{"Ada", 36})
-	same(t, s, map[string]int{"a": 1})
+	requireRoundTrip(t, s, "text")
+	requireRoundTrip(t, s, []byte{0, 255})
+	requireRoundTrip(t, s, -5)
+	requireRoundTrip(t, s, uint64(math.MaxUint64))
+	requireRoundTrip(t, s, float32(0.1))
+	requireRoundTrip(t, s, 1e100)
+	requireRoundTrip(t, s, true)
+	requireRoundTrip(t, s, time.Minute)
+	requireRoundTrip(t, s, time.Unix(1, 2).UTC())
+	requireRoundTrip(t, s, user{"Ada", 36})
+	requireRoundTrip(t, s, map[string]int{"a": 1})
 	_, err := script.New[int]("return 1").Run(t.Context(), s, nil, make(chan int))
 	require.ErrorIs(t, err, types.ErrEncode)
 	_, err = script.New[int]("return 1").Run(t.Context(), s, nil, nil)
 	require.ErrorIs(t, err, types.ErrEncode)
 }
 
-func same[T any](t *testing.T, s *store.Store, v T) {
+func requireRoundTrip[T any](t *testing.T, s *store.Store, v T) {
 	t.Helper()
 	stored, copied := types.NewString[T](s, "stored"), types.NewString[T](s, "copied")
 	require.NoError(t, stored.Set(t.Context(), v))

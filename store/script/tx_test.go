@@ -41,8 +41,8 @@ func TestWithinUpdate(t *testing.T) {
 	}
 }
 
-// TestTransactionsThatRefuse a script, as they do a handle.
-func TestTransactionsThatRefuse(t *testing.T) {
+// TestRunRejectsTransactionMisuse a script, as they do a handle.
+func TestRunRejectsTransactionMisuse(t *testing.T) {
 	s := newStore(t, store.Options{})
 	var kept *store.Tx
 	require.NoError(t, s.View(t.Context(), func(ctx context.Context, tx *store.Tx) error {
@@ -59,8 +59,8 @@ func TestTransactionsThatRefuse(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrTxDone)
 }
 
-// TestTogether many run one script, on keys of their own and on common ones, which it declares or not.
-func TestTogether(t *testing.T) {
+// TestConcurrentRuns many run one script, on keys of their own and on common ones, which it declares or not.
+func TestConcurrentRuns(t *testing.T) {
 	s := newStore(t, store.Options{})
 	move := script.New[int64]("redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[2])")
 	const workers, times = 8, 300

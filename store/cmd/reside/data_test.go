@@ -15,7 +15,7 @@ import (
 
 func TestConvertSummaryDiff(t *testing.T) {
 	sh := newShell(t)
-	sh.leftByRedis(".")
+	sh.writeRedisData(".")
 	from := "dump.rdb"
 	for _, to := range []string{"a.jsonl.gz", "a.backup.zst", "a.json", "a.rdb.zst"} {
 		require.Empty(t, sh.ok("convert "+from+" "+to))
@@ -31,19 +31,19 @@ func TestConvertSummaryDiff(t *testing.T) {
 	sh.ok("diff dump.rdb piped.rdb --databases 16")
 	before := sh.files(".")
 	sh.stdin = sh.stdin[:len(sh.stdin)-2]
-	sh.says(exitFailure, "convert - a.json", "cannot decompress")
+	sh.requireOutput(exitFailure, "convert - a.json", "cannot decompress")
 	require.Equal(t, before, sh.files("."))
 }
 
-func TestPackedAppendOnlyData(t *testing.T) {
+func TestCompressedAOF(t *testing.T) {
 	sh := newShell(t)
 	require.NoError(t, file.Save(sh.path("old.gz"), nil, func(w io.Writer) error {
 		_, err := io.WriteString(w, commands("SELECT 20", "SET k v", "ODD")+"*1")
 		return err
 	}))
 	require.Equal(t, "v\n", sh.ok("get old.gz k --db 20 --skip"))
-	sh.says(exitNo, "check old.gz", "unfinished")
-	sh.says(exitUsage, "fix old.gz", "uncompressed file")
+	sh.requireOutput(exitNo, "check old.gz", "unfinished")
+	sh.requireOutput(exitUsage, "fix old.gz", "uncompressed file")
 }
 
 func TestJSONIsReadExactly(t *testing.T) {
@@ -55,14 +55,14 @@ func TestJSONIsReadExactly(t *testing.T) {
 		`{"key":"a","K\u0065y":"b"}`: "duplicate", "{\n\n\"key\" 1}": "line 3", "[}": "line 1",
 	} {
 		sh.stdin = text
-		sh.says(exitFailure, "keys -", why)
+		sh.requireOutput(exitFailure, "keys -", why)
 	}
 }
 
 func TestMerge(t *testing.T) {
 	sh := newShell(t)
 	library := `FUNCTION LOAD REPLACE "#!lua name=lib\nredis.register_function('f', function() return %d end)"`
-	s := sh.filled()
+	s := sh.serveFilled()
 	s.do(fmt.Sprintf(library, 1), "HPEXPIREAT h 4102444800000 FIELDS 1 f")
 	sh.ok("convert data one.rdb")
 	sh.write("two.jsonl", `{"key":"s","type":"string","value":"hello"} {"db":30,"key":"k","type":"string","value":"v"}`)
@@ -76,7 +76,7 @@ func TestMerge(t *testing.T) {
 	require.NoFileExists(t, sh.path("none.rdb"))
 	require.NotContains(t, sh.ok("merge one.rdb data -o - --on-conflict last"), "conflict")
 	for rule, want := range map[string]string{"first": `"hello":1`, "last": `"other":2`} {
-		sh.says(0, "merge one.rdb data -o dump.rdb --on-conflict "+rule, "conflict")
+		sh.requireOutput(0, "merge one.rdb data -o dump.rdb --on-conflict "+rule, "conflict")
 		merged := sh.serve(`--save ""`)
 		require.Equal(t, want, merged.do("GET s")+merged.do("FCALL f 0"))
 	}

@@ -90,8 +90,8 @@ func (sh *shell) ok(line string) string {
 	return out
 }
 
-// says runs a command that is to say something, and nothing that is secret.
-func (sh *shell) says(code int, line, what string) {
+// requireOutput runs a command that is to say something, and nothing that is secret.
+func (sh *shell) requireOutput(code int, line, what string) {
 	sh.Helper()
 	out, log := sh.exits(code, line)
 	require.Contains(sh, out+log, what, line)
@@ -209,16 +209,16 @@ func (s *served) stop(by syscall.Signal) string {
 	return s.log.String()
 }
 
-// everything makes keys of all types, in a transaction each.
-var everything = []string{
+// seedCommands makes keys of all types, in a transaction each.
+var seedCommands = []string{
 	"SET s hello", `SET "\xff\n" "\x00\xfe"`, "RPUSH l a b", "SADD set 2 1", "HSET h f v", "ZADD z 0.1 a inf b", "XADD x 1-1 f v",
 	"XGROUP CREATE x g 0", "XREADGROUP GROUP g ada STREAMS x >", "PEXPIREAT l 4102444800000", "SELECT 3", "SET help three", "SELECT 0",
 }
 
-// filled is a server of the directory "data" that has everything.
-func (sh *shell) filled() *served {
+// serveFilled is a server of the directory "data" that has everything.
+func (sh *shell) serveFilled() *served {
 	s := sh.serve(`--dir data --appendonly yes --save ""`)
-	s.do(everything...)
+	s.do(seedCommands...)
 	return s
 }
 
@@ -230,13 +230,13 @@ func TestUsage(t *testing.T) {
 		"merge a -o b --on-conflict any": "first or last", "past a b": "-position", "past a b --time 20261129": "zone",
 		`backup "" b`: "DIR is empty", "fix a --until noon": "zone", "completion csh": "csh",
 	} {
-		sh.says(exitUsage, line, why)
+		sh.requireOutput(exitUsage, line, why)
 	}
 	for _, line := range []string{"get none k", "keys none", "inspect none", "backup none b", "verify none", "restore none d", "log none", "check none", "fix none", "diff none none"} {
-		sh.says(exitFailure, line, "none: no such file")
+		sh.requireOutput(exitFailure, line, "none: no such file")
 	}
-	sh.says(exitFailure, "verify .", "not the directory of a store")
-	sh.says(exitFailure, "--json log none", `{"code":3,"error":`)
+	sh.requireOutput(exitFailure, "verify .", "not the directory of a store")
+	sh.requireOutput(exitFailure, "--json log none", `{"code":3,"error":`)
 	require.Len(t, sh.files("."), 1)
 }
 
@@ -246,7 +246,7 @@ func TestHelpAndCompletion(t *testing.T) {
 	require.NoError(t, err)
 	offered := sh.ok("--generate-shell-completion")
 	for _, c := range (&app{Console: new(console.Console)}).root().Commands {
-		sh.says(0, c.Name+" --help", c.Usage)
+		sh.requireOutput(0, c.Name+" --help", c.Usage)
 		require.Contains(t, offered, c.Name)
 		require.Contains(t, string(manual), "| `"+c.Name)
 		for _, f := range c.Flags {
@@ -254,19 +254,19 @@ func TestHelpAndCompletion(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"bash", "zsh", "fish", "pwsh"} {
-		sh.says(0, "completion "+name, "generate-shell-completion")
+		sh.requireOutput(0, "completion "+name, "generate-shell-completion")
 	}
-	sh.says(0, "merge --on --generate-shell-completion", "--on-conflict")
-	sh.says(0, "serve --max --generate-shell-completion", "--maxmemory-policy")
-	sh.says(0, "serve --port 0 -- --generate-shell-completion", "--maxmemory-policy")
-	sh.says(0, "version", runtime.Version())
-	sh.says(0, "--version", "reside version")
+	sh.requireOutput(0, "merge --on --generate-shell-completion", "--on-conflict")
+	sh.requireOutput(0, "serve --max --generate-shell-completion", "--maxmemory-policy")
+	sh.requireOutput(0, "serve --port 0 -- --generate-shell-completion", "--maxmemory-policy")
+	sh.requireOutput(0, "version", runtime.Version())
+	sh.requireOutput(0, "--version", "reside version")
 }
 
 func TestJSON(t *testing.T) {
 	sh := newShell(t)
-	s := sh.filled()
-	sh.says(0, "compare --json "+s.addr+" "+s.addr, `{"keys":8,"different":0}`)
+	s := sh.serveFilled()
+	sh.requireOutput(0, "compare --json "+s.addr+" "+s.addr, `{"keys":8,"different":0}`)
 	s.stop(syscall.SIGTERM)
 	for _, c := range [][2]string{
 		{"get data s", `{"key":"s","type":"string","value":"hello"}`}, {"keys data", `{"key":"l","type":"list","expires":"2100-01-01T00:00:00Z"}`},
@@ -281,5 +281,5 @@ func TestJSON(t *testing.T) {
 			require.True(t, json.Valid([]byte(line)), line)
 		}
 	}
-	sh.says(exitNo, "--json diff b p", `{"db":0,"key":{"base64":"/wo="},"only":"first"}`)
+	sh.requireOutput(exitNo, "--json diff b p", `{"db":0,"key":{"base64":"/wo="},"only":"first"}`)
 }

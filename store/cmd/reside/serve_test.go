@@ -45,7 +45,7 @@ func TestServeKeepsData(t *testing.T) {
 	}
 	s = sh.serve("--json")
 	require.Equal(t, `"3"`, s.do("GET a"))
-	sh.says(exitFailure, "serve --port 0 --unixsocket s", "in use")
+	sh.requireOutput(exitFailure, "serve --port 0 --unixsocket s", "in use")
 	s.stop(syscall.SIGTERM)
 	require.Contains(t, s.out.String(), `"msg":"Reside accepts connections on`)
 	require.Contains(t, s.out.String(), `"position":3`, "the store has a logger")
@@ -132,21 +132,21 @@ func TestServeRefuses(t *testing.T) {
 		"bind * -::*": "bind: 0.0.0.0 would let other machines in", "requirepass": "requirepass: missing value",
 	} {
 		sh.write("redis.conf", "\n"+line+"\n")
-		sh.says(exitUsage, "serve redis.conf --dry-run", "redis.conf:2: "+why)
+		sh.requireOutput(exitUsage, "serve redis.conf --dry-run", "redis.conf:2: "+why)
 	}
-	sh.says(exitUsage, "serve --port 0 --unixsocket s --dir data --appendfsync often", "the command line: appendfsync")
-	sh.says(exitUsage, "serve -port 1 --dry-run", "two dashes")
-	sh.says(0, "serve --bind * --requirepass s3cret --port=7000 --cluster-enabled yes --cluster-enabled no --dry-run", "0.0.0.0:7000, with a password")
+	sh.requireOutput(exitUsage, "serve --port 0 --unixsocket s --dir data --appendfsync often", "the command line: appendfsync")
+	sh.requireOutput(exitUsage, "serve -port 1 --dry-run", "two dashes")
+	sh.requireOutput(0, "serve --bind * --requirepass s3cret --port=7000 --cluster-enabled yes --cluster-enabled no --dry-run", "0.0.0.0:7000, with a password")
 	require.Len(t, sh.files("."), 2)
 }
 
 func TestServeTakesOverFromRedis(t *testing.T) {
 	sh := newShell(t)
-	sh.leftByRedis("no", "yes")
+	sh.writeRedisData("no", "yes")
 	whole := sh.read("no/dump.rdb")
 	sh.write("no/dump.rdb", whole[:len(whole)-20])
 	before := sh.files("no")
-	sh.says(exitFailure, "serve --dir no --port 0 --unixsocket s", "dump.rdb")
+	sh.requireOutput(exitFailure, "serve --dir no --port 0 --unixsocket s", "dump.rdb")
 	require.Equal(t, before, sh.files("no"))
 	sh.write("no/dump.rdb", whole)
 	for dir, keys := range map[string]string{"no": ":7", "yes": ":8"} {
@@ -196,8 +196,8 @@ func TestServeAReplicaOverTLS(t *testing.T) {
 	replica := sh.serve("redis.conf --masterauth s3cret --tls-replication yes --tls-ca-cert-file crt")
 	require.Eventually(t, func() bool { v, _ := replica.Do("GET", "k"); return v.Text == "v" }, time.Minute, 5*time.Millisecond)
 	both := "compare rediss://:s3cret@127.0.0.1:" + port + " " + replica.addr
-	sh.says(0, both+" --cacert crt", "1 keys")
-	sh.says(exitFailure, both, "certificate")
+	sh.requireOutput(0, both+" --cacert crt", "1 keys")
+	sh.requireOutput(exitFailure, both, "certificate")
 	replica.do("REPLICAOF NO ONE", "CONFIG REWRITE")
 	require.Equal(t, "replicaof no one\n", sh.read("redis.conf"))
 }
@@ -233,7 +233,7 @@ func TestScriptsLogOnlyIfAsked(t *testing.T) {
 // TestServeFromADumpInMemory: a server that keeps nothing takes a dump over, and has its options.
 func TestServeFromADumpInMemory(t *testing.T) {
 	sh := newShell(t)
-	sh.leftByRedis(".")
+	sh.writeRedisData(".")
 	sh.write("redis.conf", "save \"\"\nlog-scripts yes\ndatabases 20\nlogfile log\n")
 	s := sh.serve("redis.conf")
 	require.Equal(t, ":7", s.do("DBSIZE"))

@@ -23,7 +23,7 @@ import (
 // TestReadOnly reads what a store would mend if it were opened.
 func TestReadOnly(t *testing.T) {
 	sh := newShell(t)
-	s := sh.filled()
+	s := sh.serveFilled()
 	s.do("SAVE", "SET late 1", "SET gone 1 PX 1")
 	s.stop(syscall.SIGKILL)
 	segment := sh.find("data/*.rlog")
@@ -36,20 +36,20 @@ func TestReadOnly(t *testing.T) {
 	} {
 		require.Equal(t, want+"\n", sh.ok(line), line)
 	}
-	sh.says(exitNo, "get data gone", `key "gone" does not exist`)
-	sh.says(exitNo, "get data s --db 99", "database 99")
-	sh.says(0, "inspect data", "database 0: 8 keys\ndatabase 3: 1 keys\n")
-	sh.says(0, "verify data", "all is well")
-	sh.says(0, "log data", "late")
-	sh.says(exitNo, "check data", "torn")
+	sh.requireOutput(exitNo, "get data gone", `key "gone" does not exist`)
+	sh.requireOutput(exitNo, "get data s --db 99", "database 99")
+	sh.requireOutput(0, "inspect data", "database 0: 8 keys\ndatabase 3: 1 keys\n")
+	sh.requireOutput(0, "verify data", "all is well")
+	sh.requireOutput(0, "log data", "late")
+	sh.requireOutput(exitNo, "check data", "torn")
 	sh.ok("backup data b")
 	require.Equal(t, before, sh.files("data"))
 }
 
-// TestBesideARunningStore sees each acknowledged write, while files come and go.
-func TestBesideARunningStore(t *testing.T) {
+// TestReadWhileStoreIsRunning sees each acknowledged write, while files come and go.
+func TestReadWhileStoreIsRunning(t *testing.T) {
 	sh := newShell(t)
-	s := sh.filled()
+	s := sh.serveFilled()
 	busy := sh.dial(s.addr)
 	var rewriting sync.WaitGroup
 	defer rewriting.Wait()
@@ -70,22 +70,22 @@ func TestBackupAndRestore(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serve("--dir data --appendonly yes --databases 40")
 	sh.ok("backup data empty")
-	sh.says(0, "restore empty nothing", "restored 0 keys")
-	s.do(append(slices.Clone(everything), "SELECT 39", "SET far away")...)
+	sh.requireOutput(0, "restore empty nothing", "restored 0 keys")
+	s.do(append(slices.Clone(seedCommands), "SELECT 39", "SET far away")...)
 	for name, begin := range map[string]string{"b": "RSNAP", "b.gz": "\x1f\x8b", "b.zst": "\x28\xb5\x2f\xfd"} {
 		sh.ok("backup data " + name)
 		whole := sh.read(name)
 		require.Equal(t, begin, whole[:len(begin)])
 		sh.write("renamed", whole)
-		sh.says(0, "verify renamed", "9 keys")
-		sh.says(0, "restore renamed of-"+name, "restored 9 keys")
+		sh.requireOutput(0, "verify renamed", "9 keys")
+		sh.requireOutput(0, "restore renamed of-"+name, "restored 9 keys")
 		sh.ok("diff data of-" + name)
 		sh.write("short", whole[:len(whole)-3])
-		sh.says(exitNo, "verify short", "short")
-		sh.says(exitFailure, "restore short none", "short")
+		sh.requireOutput(exitNo, "verify short", "short")
+		sh.requireOutput(exitFailure, "restore short none", "short")
 		require.NoDirExists(t, sh.path("none"))
 	}
-	sh.says(exitFailure, "restore b data", "not empty")
+	sh.requireOutput(exitFailure, "restore b data", "not empty")
 	sh.stdin = sh.ok("backup data -")
 	sh.ok("restore - piped")
 	require.Equal(t, `"away"`, sh.serve("--dir piped --databases 40").do("SELECT 39", "GET far"))
@@ -93,7 +93,7 @@ func TestBackupAndRestore(t *testing.T) {
 
 func TestPastAndLog(t *testing.T) {
 	sh := newShell(t)
-	s := sh.filled()
+	s := sh.serveFilled()
 	s.stop(syscall.SIGKILL)
 	before := time.Now().Format(time.RFC3339Nano)
 	s = sh.serve("--dir data")
@@ -101,42 +101,42 @@ func TestPastAndLog(t *testing.T) {
 	require.Equal(t, 12, strings.Count(sh.ok("log data --json"), "\n"), "each once")
 	require.Regexp(t, `^log-\S+  12  \S+\n    .*"s".*\n$`, sh.ok("log data --after 11"))
 	for _, point := range []string{"--position 11", "--time " + before, "--base p --position 11"} {
-		sh.says(0, "past data p "+point, "position 11")
+		sh.requireOutput(0, "past data p "+point, "position 11")
 		require.Equal(t, "hello\n", sh.ok("get p s"))
 	}
-	sh.says(exitFailure, "past data p --position 13", "missing")
+	sh.requireOutput(exitFailure, "past data p --position 13", "missing")
 	s.do("CONFIG SET appendonly no", "SET s unlogged")
 	before = time.Now().Format(time.RFC3339Nano)
 	s.do("BLPOP none 0.002", "SAVE")
 	require.Equal(t, "unlogged\n", sh.ok("get data s"))
-	sh.says(exitFailure, "past data p --time "+before, "missing")
+	sh.requireOutput(exitFailure, "past data p --time "+before, "missing")
 }
 
 func flipped(s string, at int) string { return s[:at] + string([]byte{^s[at]}) + s[at+1:] }
 
 func TestFixOwnLog(t *testing.T) {
 	sh := newShell(t)
-	s := sh.filled()
-	sh.says(exitFailure, "fix data", "in use")
+	s := sh.serveFilled()
+	sh.requireOutput(exitFailure, "fix data", "in use")
 	s.stop(syscall.SIGTERM)
 	segment := sh.find("data/*.rlog")
 	whole := sh.read(segment)
 	sh.write("torn/"+filepath.Base(segment), whole+"half")
-	sh.says(exitNo, "check torn", "4 bytes")
-	sh.says(0, "fix torn", ".cut")
+	sh.requireOutput(exitNo, "check torn", "4 bytes")
+	sh.requireOutput(0, "fix torn", ".cut")
 	sh.ok("check torn")
 	sh.ok("diff data torn")
 
 	damaged := flipped(whole, strings.Index(whole, "three"))
 	sh.write(segment, damaged)
 	for _, command := range []string{"check", "verify", "inspect", "log"} {
-		sh.says(exitNo, command+" data", filepath.Base(segment))
+		sh.requireOutput(exitNo, command+" data", filepath.Base(segment))
 	}
-	sh.says(exitFailure, "get data s", "corrupt")
-	sh.says(0, "fix data", "fixed")
+	sh.requireOutput(exitFailure, "get data s", "corrupt")
+	sh.requireOutput(0, "fix data", "fixed")
 	require.Equal(t, damaged, sh.read(segment+".damaged"))
 	require.Contains(t, sh.read(segment+".cut"), "hree")
-	sh.says(0, "check data", "10 records")
+	sh.requireOutput(0, "check data", "10 records")
 
 	s = sh.serve("--dir torn")
 	require.Equal(t, `"hello"`, s.do("SAVE", "GET s"))
@@ -145,8 +145,8 @@ func TestFixOwnLog(t *testing.T) {
 	saved := sh.find("torn/*.rsnap")
 	sh.write(saved, flipped(sh.read(saved), len(sh.read(saved))-100))
 	before := sh.files("torn")
-	sh.says(exitNo, "fix torn", "restore it from a backup")
-	sh.says(exitFailure, "get torn s", filepath.Base(saved))
+	sh.requireOutput(exitNo, "fix torn", "restore it from a backup")
+	sh.requireOutput(exitFailure, "get torn s", filepath.Base(saved))
 	require.Equal(t, before, sh.files("torn"))
 }
 
@@ -162,8 +162,8 @@ func commands(lines ...string) string {
 	return string(w.Buf)
 }
 
-// theirs runs redis-check-aof, and reports whether that succeeds.
-func (sh *shell) theirs(line string) bool {
+// redisCheckAOF runs redis-check-aof, and reports whether that succeeds.
+func (sh *shell) redisCheckAOF(line string) bool {
 	cmd := exec.Command(oracle.Program(sh, "redis-check-aof"), words(line)...)
 	cmd.Dir, cmd.Stdin = sh.dir, strings.NewReader("y\n")
 	return cmd.Run() == nil
@@ -184,31 +184,31 @@ func TestCheckAndFixAsRedis(t *testing.T) {
 		name := fmt.Sprint(i, ".aof")
 		sh.write(name, data)
 		sh.write("theirs.aof", data)
-		if sh.theirs("theirs.aof") {
+		if sh.redisCheckAOF("theirs.aof") {
 			sh.ok("check " + name)
 			continue
 		}
 		sh.exits(exitNo, "check "+name)
 		sh.ok("fix " + name)
-		require.True(t, sh.theirs("--fix theirs.aof"))
+		require.True(t, sh.redisCheckAOF("--fix theirs.aof"))
 		require.Equal(t, sh.read("theirs.aof"), sh.read(name), "%q", data)
 		require.Equal(t, data, sh.read(name)+sh.read(name+".cut"))
 	}
 	sh.write("2.aof", whole)
 	sh.write("theirs.aof", whole)
-	sh.says(0, "fix 2.aof --until 1700000002", "2.aof.cut2")
-	require.True(t, sh.theirs("--truncate-to-timestamp 1700000002 theirs.aof"))
+	sh.requireOutput(0, "fix 2.aof --until 1700000002", "2.aof.cut2")
+	require.True(t, sh.redisCheckAOF("--truncate-to-timestamp 1700000002 theirs.aof"))
 	require.Equal(t, sh.read("theirs.aof"), sh.read("2.aof"))
 	sh.write("notes.txt", "milk\n")
 	sh.exits(exitNo, "fix notes.txt")
 	require.Equal(t, "milk\n", sh.read("notes.txt"))
 }
 
-// leftByRedis makes a directory with a dump of everything, and append-only data with one key more.
-func (sh *shell) leftByRedis(dirs ...string) {
+// writeRedisData makes a directory with a dump of everything, and append-only data with one key more.
+func (sh *shell) writeRedisData(dirs ...string) {
 	own := sh.TempDir()
 	r := sh.dial(oracle.StartRedis(sh, "--dir", own, "--appendonly", "yes", "--appendfsync", "always"))
-	r.do(append(slices.Clone(everything), "SAVE", "SET late 1")...)
+	r.do(append(slices.Clone(seedCommands), "SAVE", "SET late 1")...)
 	for _, dir := range dirs {
 		require.NoError(sh, os.CopyFS(sh.path(dir), os.DirFS(own)))
 	}
@@ -216,21 +216,21 @@ func (sh *shell) leftByRedis(dirs ...string) {
 
 func TestFixADirectoryOfRedis(t *testing.T) {
 	sh := newShell(t)
-	sh.leftByRedis(".")
+	sh.writeRedisData(".")
 	sh.ok("check appendonlydir")
 	last, manifest := sh.find("*/*.incr.aof"), sh.find("*/*.manifest")
 	whole := sh.read(last)
 	sh.write(last, whole+"*2\r\n")
-	sh.says(exitNo, "check "+manifest, "unfinished")
+	sh.requireOutput(exitNo, "check "+manifest, "unfinished")
 	sh.ok("fix appendonlydir")
 	require.Equal(t, whole, sh.read(last))
-	require.True(t, sh.theirs(manifest))
+	require.True(t, sh.redisCheckAOF(manifest))
 
 	sh.write(last, whole+"*2\r\n")
 	sh.write("appendonlydir/next.aof", whole)
 	sh.write(manifest, sh.read(manifest)+"file next.aof seq 9 type i\n")
 	before := sh.files(".")
-	sh.says(exitNo, "fix appendonlydir", "not the last")
-	require.False(t, sh.theirs("--fix "+manifest))
+	sh.requireOutput(exitNo, "fix appendonlydir", "not the last")
+	require.False(t, sh.redisCheckAOF("--fix "+manifest))
 	require.Equal(t, before, sh.files("."))
 }
