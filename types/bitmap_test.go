@@ -111,11 +111,11 @@ func TestBitmapsCombined(t *testing.T) {
 			"xor": {dst.Xor, func(x, y byte) byte { return x ^ y }},
 		} {
 			require.NoError(t, op.store(ctx, srcs...))
-			same(t, dst, name, func(i int) byte { return op.of(op.of(at(have[a], i), at(have[b], i)), at(have[c], i)) },
+			requireBitmap(t, dst, name, func(i int) byte { return op.of(op.of(at(have[a], i), at(have[b], i)), at(have[c], i)) },
 				max(len(have[a]), len(have[b]), len(have[c])))
 		}
 		require.NoError(t, dst.Not(ctx, maps[a]))
-		same(t, dst, "not", func(i int) byte { return ^have[a][i] }, len(have[a]))
+		requireBitmap(t, dst, "not", func(i int) byte { return ^have[a][i] }, len(have[a]))
 	}
 	require.ErrorIs(t, dst.And(ctx), store.ErrNoKeys)
 }
@@ -127,7 +127,7 @@ func at(b []byte, i int) byte {
 	return 0
 }
 
-func same(t *testing.T, b types.Bitmap, name string, want func(i int) byte, size int) {
+func requireBitmap(t *testing.T, b types.Bitmap, name string, want func(i int) byte, size int) {
 	t.Helper()
 	v, ok, err := types.String[[]byte](b).Get(t.Context())
 	require.NoError(t, err)

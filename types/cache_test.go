@@ -46,7 +46,7 @@ func cacheHas(t *testing.T, c *intCache, key int) bool {
 
 func weighValue(_, v int) int64 { return int64(v) }
 
-func TestCacheStandsBesideTheKeys(t *testing.T) {
+func TestCacheIsIndependentOfKeyspace(t *testing.T) {
 	ctx, clock, v := t.Context(), newClock(), &struct{ unencodable chan int }{}
 	s := openStore(t, store.Options{Clock: clock, MaxMemory: 1})
 	c := cacheOn(t, s, types.CacheOptions[string, any]{})
@@ -66,8 +66,8 @@ func TestCacheStandsBesideTheKeys(t *testing.T) {
 	require.ErrorIs(t, c.Set(ctx, "k", v, 0), store.ErrClosed)
 }
 
-// TestCacheIsAMapWithDeadlines makes random calls of both.
-func TestCacheIsAMapWithDeadlines(t *testing.T) {
+// TestCacheMatchesMapModel makes random calls of both.
+func TestCacheMatchesMapModel(t *testing.T) {
 	withCache(t, intOptions{TTL: time.Minute}, func(t *testing.T, c *intCache) {
 		ctx, r, values, ends := t.Context(), rand.New(rand.NewPCG(1, 2)), map[int]int{}, map[int]time.Time{}
 		for i := range 50_000 {
@@ -99,7 +99,7 @@ func TestCacheIsAMapWithDeadlines(t *testing.T) {
 	})
 }
 
-func TestCacheRefuses(t *testing.T) {
+func TestCacheRejectsInvalidInput(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
 	for _, o := range []intOptions{{MaxEntries: -1}, {TTL: -1}, {MaxWeight: 1}, {Stale: 1}, {NegativeTTL: 1}} {
 		_, err := types.NewCache(s, o)
@@ -132,7 +132,7 @@ func TestCacheKeepsItsLimits(t *testing.T) {
 	}
 }
 
-func TestCacheKeepsWhatIsUsedThroughAScan(t *testing.T) {
+func TestCacheIsScanResistant(t *testing.T) {
 	c, kept := cacheOn(t, newStore(t), intOptions{MaxEntries: 1000}), 0
 	for k := range 5000 {
 		require.NoError(t, c.Set(t.Context(), k, k, 0))
@@ -240,7 +240,7 @@ func TestCacheDoesNotWaitForASlowReader(t *testing.T) {
 	})
 }
 
-func TestCacheLetsGoOfValues(t *testing.T) {
+func TestCacheReleasesValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
 		c := cacheOn(t, s, types.CacheOptions[int, *[100]byte]{MaxEntries: 10})

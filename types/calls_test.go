@@ -14,9 +14,9 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// family is a type of handle for text with a call of each of its methods: what
+// methodSuite is a type of handle for text with a call of each of its methods: what
 // holds for all of them is tested here.
-type family[H any] struct {
+type methodSuite[H any] struct {
 	// calls may return what they find. They fit a key that is as fill makes it.
 	calls map[string]func(context.Context, H) (any, error)
 	adds  []string // the calls that make a key
@@ -26,40 +26,40 @@ type family[H any] struct {
 	state func(context.Context, H) ([]string, error)
 }
 
-func (f family[H]) test(t *testing.T) {
-	t.Run("all are here", f.areAllHere)
-	t.Run("another type", f.ofAnotherType)
-	t.Run("missing key", f.thatIsMissing)
-	t.Run("must not start", f.thatMustNotStart)
-	t.Run("codec that uses the store", f.withACodecThatUsesTheStore)
+func (f methodSuite[H]) test(t *testing.T) {
+	t.Run("all are here", f.coversAllMethods)
+	t.Run("another type", f.wrongType)
+	t.Run("missing key", f.missingKey)
+	t.Run("must not start", f.canceledOrClosed)
+	t.Run("codec that uses the store", f.withReentrantCodec)
 	t.Run("transactions", f.inTransactions)
 }
 
 // filled is a handle for a key that is filled.
-func (f family[H]) filled(t *testing.T, s *store.Store, key string, c types.Codec[string]) H {
+func (f methodSuite[H]) filled(t *testing.T, s *store.Store, key string, c types.Codec[string]) H {
 	t.Helper()
 	h := f.open(s, key, c)
 	require.NoError(t, f.fill(t.Context(), h))
 	return h
 }
 
-func (f family[H]) holds(t *testing.T, h H) []string {
+func (f methodSuite[H]) contents(t *testing.T, h H) []string {
 	t.Helper()
 	have, err := f.state(t.Context(), h)
 	require.NoError(t, err)
 	return have
 }
 
-// areAllHere finds methods that have no call.
-func (f family[H]) areAllHere(t *testing.T) {
+// coversAllMethods finds methods that have no call.
+func (f methodSuite[H]) coversAllMethods(t *testing.T) {
 	have := map[string]bool{}
 	for name := range f.calls {
 		have[name] = true
 	}
-	missing(t, reflect.TypeFor[H](), have)
+	requireAllMethodsCalled(t, reflect.TypeFor[H](), have)
 }
 
-func (f family[H]) ofAnotherType(t *testing.T) {
+func (f methodSuite[H]) wrongType(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	require.NoError(t, types.NewCounter(s, "n").Set(ctx, 1))
 	for name, call := range f.calls {
@@ -71,7 +71,7 @@ func (f family[H]) ofAnotherType(t *testing.T) {
 	require.EqualValues(t, 1, n)
 }
 
-func (f family[H]) thatIsMissing(t *testing.T) {
+func (f methodSuite[H]) missingKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	for name, call := range f.calls {
 		v, err := call(ctx, f.open(s, name, nil))
@@ -87,17 +87,17 @@ func (f family[H]) thatIsMissing(t *testing.T) {
 	}
 }
 
-func (f family[H]) thatMustNotStart(t *testing.T) {
+func (f methodSuite[H]) canceledOrClosed(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
 	h := f.filled(t, s, "k", nil)
-	before := f.holds(t, h)
+	before := f.contents(t, h)
 	for name, call := range f.calls {
 		_, err := call(ended, h)
 		require.ErrorIs(t, err, context.Canceled, name)
 	}
-	require.Equal(t, before, f.holds(t, h))
+	require.Equal(t, before, f.contents(t, h))
 	require.NoError(t, s.Close())
 	for name, call := range f.calls {
 		_, err := call(ctx, h)
@@ -105,31 +105,31 @@ func (f family[H]) thatMustNotStart(t *testing.T) {
 	}
 }
 
-// withACodecThatUsesTheStore runs every call with a codec that would wait for ever
+// withReentrantCodec runs every call with a codec that would wait for ever
 // under a lock.
-func (f family[H]) withACodecThatUsesTheStore(t *testing.T) {
+func (f methodSuite[H]) withReentrantCodec(t *testing.T) {
 	for name, call := range f.calls {
 		s, asked := newStore(t), 0
-		h := f.filled(t, s, "k", asker{s, "k", &asked})
+		h := f.filled(t, s, "k", reentrantCodec{s, "k", &asked})
 		require.Positive(t, asked)
 		_, err := call(t.Context(), h)
 		require.NoError(t, err, name)
-		f.holds(t, h)
+		f.contents(t, h)
 	}
 }
 
 // inTransactions undoes and keeps what every call changes.
-func (f family[H]) inTransactions(t *testing.T) {
+func (f methodSuite[H]) inTransactions(t *testing.T) {
 	for name, call := range f.calls {
 		s, ctx := newStore(t), t.Context()
 		h, twin := f.filled(t, s, "k", nil), f.filled(t, s, "twin", nil)
-		before := f.holds(t, h)
+		before := f.contents(t, h)
 		require.ErrorIs(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 			_, err := call(ctx, f.in(h, tx))
 			require.NoError(t, err, name)
 			return errNo
 		}), errNo)
-		require.Equal(t, before, f.holds(t, h), name)
+		require.Equal(t, before, f.contents(t, h), name)
 		var inside any
 		require.NoError(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
 			inside, err = call(ctx, f.in(h, tx))
@@ -137,13 +137,13 @@ func (f family[H]) inTransactions(t *testing.T) {
 		}), name)
 		outside, err := call(ctx, twin)
 		require.NoError(t, err, name)
-		require.Equal(t, f.holds(t, twin), f.holds(t, h), name)
+		require.Equal(t, f.contents(t, twin), f.contents(t, h), name)
 		require.Equal(t, outside, inside, name)
 	}
 }
 
-// joinErrors is whether something was found.
-func joinErrors[T any](_ T, ok bool, err error) (bool, error) { return ok, err }
+// dropValue is whether something was found.
+func dropValue[T any](_ T, ok bool, err error) (bool, error) { return ok, err }
 
 // waitShort gives up a wait at once unless it fails or finds something at once.
 func waitShort[T any](ctx context.Context, wait func(context.Context) (T, error)) (v T, err error) {
@@ -175,8 +175,8 @@ func isNothing(v any) bool {
 	return r.IsZero() || r.Kind() == reflect.Slice && r.Len() == 0
 }
 
-// missing are the methods with a context that are the type's own and have no call.
-func missing(t *testing.T, srcs reflect.Type, have map[string]bool) {
+// requireAllMethodsCalled are the methods with a context that are the type's own and have no call.
+func requireAllMethodsCalled(t *testing.T, srcs reflect.Type, have map[string]bool) {
 	t.Helper()
 	handle := srcs.Field(0).Type
 	for i := range srcs.NumMethod() {

@@ -54,15 +54,15 @@ func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	}
 	v, unread := c.decode(r.copy)
 	r.buf.free()
-	return v, unread == nil, joinErrors(err, unread)
+	return v, unread == nil, dropValue(err, unread)
 }
 
 // failed reports whether err means that the call has no result. A write on a remote store that too few replicas
 // have confirmed returns its result together with the error, because a value that it removed exists nowhere else.
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
-// joinErrors joins a and b. If one of them is nil, it returns the other without wrapping it.
-func joinErrors(a, b error) error {
+// dropValue joins a and b. If one of them is nil, it returns the other without wrapping it.
+func dropValue(a, b error) error {
 	if a == nil {
 		return b
 	} else if b == nil {

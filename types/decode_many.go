@@ -105,7 +105,7 @@ func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 		return nil, err
 	}
 	r.finish(c)
-	return withoutGaps(r.vs, r.indexes), joinErrors(err, r.err)
+	return withoutGaps(r.vs, r.indexes), dropValue(err, r.err)
 }
 
 // maybes finishes decoding and returns all values, with err and the first decoding error. A value that is missing
@@ -122,5 +122,5 @@ func (r *listDecoder[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	for _, i := range r.indexes {
 		list[i].OK = false
 	}
-	return list, joinErrors(err, r.err)
+	return list, dropValue(err, r.err)
 }

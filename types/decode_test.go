@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// readsWith holds the reads of a value to so many allocations.
-func readsWith[T any](t *testing.T, maxLen float64, v T) {
+// requireReadAllocs holds the reads of a value to so many allocations.
+func requireReadAllocs[T any](t *testing.T, maxLen float64, v T) {
 	t.Helper()
 	s, ctx := newStore(t), t.Context()
 	str, hash := types.NewString[T](s, "string"), types.NewHash[string, T](s, "hash")
@@ -24,7 +24,7 @@ func readsWith[T any](t *testing.T, maxLen float64, v T) {
 	} {
 		have, _, err := get()
 		require.NoError(t, err)
-		allocates(t, maxLen, func() { _, _, _ = get() })
+		requireMaxAllocs(t, maxLen, func() { _, _, _ = get() })
 		require.Equal(t, v, have)
 	}
 }
@@ -43,11 +43,11 @@ func TestDecodingAllocatesTheValueAlone(t *testing.T) {
 		Spot struct{ X, Y float64 }
 	}
 	one := flat{ID: 7, At: time.Unix(1, 2).UTC(), Tag: tag{1}}
-	readsWith(t, 0, one)
-	readsWith(t, 1, &one)
-	readsWith(t, 1, []flat{one, one, one})
-	readsWith(t, 0, struct{ Empty []flat }{[]flat{}})
-	readsWith(t, 2, profile{Name: "Ada", Email: strings.Repeat("a", 20_000)})
-	readsWith(t, 3, struct{ Tags []string }{[]string{"one", "two"}})
-	readsWith(t, 6, anOrder()) // three strings, a slice, and two for a map
+	requireReadAllocs(t, 0, one)
+	requireReadAllocs(t, 1, &one)
+	requireReadAllocs(t, 1, []flat{one, one, one})
+	requireReadAllocs(t, 0, struct{ Empty []flat }{[]flat{}})
+	requireReadAllocs(t, 2, profile{Name: "Ada", Email: strings.Repeat("a", 20_000)})
+	requireReadAllocs(t, 3, struct{ Tags []string }{[]string{"one", "two"}})
+	requireReadAllocs(t, 6, anOrder()) // three strings, a slice, and two for a map
 }

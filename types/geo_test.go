@@ -42,13 +42,13 @@ func geoCalls() map[string]func(context.Context, geo) (any, error) {
 			return moved, err
 		},
 		"Remove":   func(ctx context.Context, g geo) (any, error) { return g.Remove(ctx, "m") },
-		"Position": func(ctx context.Context, g geo) (any, error) { return joinErrors(g.Position(ctx, "m")) },
+		"Position": func(ctx context.Context, g geo) (any, error) { return dropValue(g.Position(ctx, "m")) },
 		"Positions": func(ctx context.Context, g geo) (any, error) {
 			list, err := g.Positions(ctx, "m")
 			return list != nil && list[0].OK, err
 		},
-		"Hash":         func(ctx context.Context, g geo) (any, error) { return joinErrors(g.Hash(ctx, "m")) },
-		"Distance":     func(ctx context.Context, g geo) (any, error) { return joinErrors(g.Distance(ctx, "m", "n")) },
+		"Hash":         func(ctx context.Context, g geo) (any, error) { return dropValue(g.Hash(ctx, "m")) },
+		"Distance":     func(ctx context.Context, g geo) (any, error) { return dropValue(g.Distance(ctx, "m", "n")) },
 		"Search":       func(ctx context.Context, g geo) (any, error) { return g.Search(ctx, types.Point{}, wide) },
 		"SearchAround": func(ctx context.Context, g geo) (any, error) { return g.SearchAround(ctx, "m", wide) },
 		"StoreSearch":  func(ctx context.Context, g geo) (any, error) { return g.StoreSearch(ctx, g, types.Point{}, wide) },
@@ -56,7 +56,7 @@ func geoCalls() map[string]func(context.Context, geo) (any, error) {
 }
 
 func TestGeoCalls(t *testing.T) {
-	family[geo]{
+	methodSuite[geo]{
 		calls: geoCalls(), adds: []string{"Add"},
 		open: types.NewGeoCodec[string], in: geo.In,
 		fill: func(ctx context.Context, g geo) error {
@@ -179,8 +179,8 @@ func TestGeoSearch(t *testing.T) {
 	require.Empty(t, list)
 }
 
-// TestGeoAtOnePlace: members at the same distance come in the order in which they are found.
-func TestGeoAtOnePlace(t *testing.T) {
+// TestGeoEqualDistanceOrder: members at the same distance come in the order in which they are found.
+func TestGeoEqualDistanceOrder(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	g := types.NewGeo[string](s, "g")
 	for _, m := range "zyxwvutsrqponmlkjihgfedcba" {

@@ -27,7 +27,7 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 		"SetWith": func(ctx context.Context, h hash) (any, error) {
 			return h.SetWith(ctx, types.HSetOptions{Expiry: types.After(time.Hour)}, pair{"f", "v"})
 		},
-		"Get":       func(ctx context.Context, h hash) (any, error) { return joinErrors(h.Get(ctx, "f")) },
+		"Get":       func(ctx context.Context, h hash) (any, error) { return dropValue(h.Get(ctx, "f")) },
 		"GetMany":   func(ctx context.Context, h hash) (any, error) { return some(h.GetMany(ctx, "f", "x")) },
 		"GetRemove": func(ctx context.Context, h hash) (any, error) { return some(h.GetRemove(ctx, "f", "x")) },
 		"GetExpire": func(ctx context.Context, h hash) (any, error) {
@@ -44,7 +44,7 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 		"AddFloat": func(ctx context.Context, h hash) (any, error) {
 			return h.AddFloat(ctx, "n", 1)
 		},
-		"Random":          func(ctx context.Context, h hash) (any, error) { return joinErrors(h.Random(ctx)) },
+		"Random":          func(ctx context.Context, h hash) (any, error) { return dropValue(h.Random(ctx)) },
 		"Sample":          func(ctx context.Context, h hash) (any, error) { return h.Sample(ctx, 3) },
 		"SampleRepeating": func(ctx context.Context, h hash) (any, error) { return h.SampleRepeating(ctx, 3) },
 		"ExpireFields": func(ctx context.Context, h hash) (any, error) {
@@ -54,7 +54,7 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 			return replies(h.ExpireFieldsAt(ctx, time.Unix(1, 0), store.Anyway, "f", "x"))
 		},
 		"PersistFields": func(ctx context.Context, h hash) (any, error) { return replies(h.PersistFields(ctx, "f", "x")) },
-		"FieldTTL":      func(ctx context.Context, h hash) (any, error) { return joinErrors(h.FieldTTL(ctx, "f")) },
+		"FieldTTL":      func(ctx context.Context, h hash) (any, error) { return dropValue(h.FieldTTL(ctx, "f")) },
 		"FieldTTLs": func(ctx context.Context, h hash) (any, error) {
 			list, err := h.FieldTTLs(ctx, "f")
 			return len(list) > 0 && list[0].OK, err
@@ -69,15 +69,15 @@ func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (a
 	}
 }
 
-func TestHashCallsAreAllHere(t *testing.T) {
+func TestHashCallsCoverAllMethods(t *testing.T) {
 	have := map[string]bool{}
 	for name := range hashCalls() {
 		have[name] = true
 	}
-	missing(t, reflect.TypeFor[types.Hash[string, string]](), have)
+	requireAllMethodsCalled(t, reflect.TypeFor[types.Hash[string, string]](), have)
 }
 
-func TestHashOfAnotherType(t *testing.T) {
+func TestHashWrongType(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	require.NoError(t, types.NewString[string](s, "text").Set(ctx, "v"))
 	for name, call := range hashCalls() {
@@ -95,7 +95,7 @@ func must[T any](v T, ok bool, err error) T {
 	return v
 }
 
-func TestHashThatIsMissing(t *testing.T) {
+func TestHashMissingKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	adds := map[string]bool{"Set": true, "SetMany": true, "SetIfAbsent": true, "SetWith": true, "Add": true, "AddFloat": true}
 	for name, call := range hashCalls() {
@@ -139,7 +139,7 @@ func TestHashCallsForNoFields(t *testing.T) {
 	require.EqualValues(t, 1, n, "no empty hash was made")
 }
 
-func TestHashCallsThatMustNotStart(t *testing.T) {
+func TestHashCanceledOrClosed(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
@@ -156,9 +156,9 @@ func TestHashCallsThatMustNotStart(t *testing.T) {
 	}
 }
 
-// TestHashWithCodecsThatUseTheStore runs every method with codecs that would wait
+// TestHashReentrantCodecs runs every method with codecs that would wait
 // for ever under a lock: both, and each beside a built-in one.
-func TestHashWithCodecsThatUseTheStore(t *testing.T) {
+func TestHashReentrantCodecs(t *testing.T) {
 	for name, call := range hashCalls() {
 		if name == "Add" || name == "AddFloat" { // numbers are not in such a codec's form
 			name, call = "Get", hashCalls()["Get"]
@@ -169,10 +169,10 @@ func TestHashWithCodecsThatUseTheStore(t *testing.T) {
 				asked := 0
 				var f, v types.Codec[string]
 				if both != 1 {
-					f = asker{s, "h", &asked}
+					f = reentrantCodec{s, "h", &asked}
 				}
 				if both != 2 {
-					v = asker{s, "h", &asked}
+					v = reentrantCodec{s, "h", &asked}
 				}
 				h := types.NewHashCodec(s, "h", f, v)
 				_, err := h.SetMany(ctx, pair{"f", "v"}, pair{"g", "w"})

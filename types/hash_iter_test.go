@@ -90,9 +90,9 @@ func TestHashIterationWithWrites(t *testing.T) {
 	require.EqualValues(t, 2000, left)
 }
 
-// TestHashIterationIsWhole has fields overwritten while they are walked: each value
+// TestHashIterationSeesNoTornValues has fields overwritten while they are walked: each value
 // is one that was written, not half of two.
-func TestHashIterationIsWhole(t *testing.T) {
+func TestHashIterationSeesNoTornValues(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	a, b := strings.Repeat("a", 32), strings.Repeat("b", 32)
 	h := newHash(t, s, "h", pair{"f", a}, pair{"g", b})
@@ -132,7 +132,7 @@ func TestHashIterationEnds(t *testing.T) {
 	} {
 		h := types.NewHash[string, string](s, "h")
 		iterationEnds(t, 2000, func(ctx context.Context) iter.Seq2[any, error] { return walk(ctx, h) })
-		other := types.NewHashCodec[string, string](s, "h", asker{s, "h", new(int)}, nil)
+		other := types.NewHashCodec[string, string](s, "h", reentrantCodec{s, "h", new(int)}, nil)
 		_, err := collect(walk(t.Context(), other))
 		require.ErrorIs(t, err, errNo, "bytes that the codec does not know")
 	}

@@ -194,12 +194,12 @@ func TestHashAllocs(t *testing.T) {
 				_, err = num.Set(ctx, i, i)
 				require.NoError(t, err)
 			}
-			allocates(t, 1, func() { _, _, _ = text.Get(ctx, "2") })
-			allocates(t, 0, func() { _, _, _ = text.Get(ctx, "x") })
-			allocates(t, 0, func() { _, _, _ = num.Get(ctx, 2) })
-			allocates(t, 0, func() { _, _ = text.Set(ctx, "2", "other value") })
-			allocates(t, 0, func() { _, _ = num.Set(ctx, 2, 3) })
-			allocates(t, 0, func() { _, _ = text.Has(ctx, "2") })
+			requireMaxAllocs(t, 1, func() { _, _, _ = text.Get(ctx, "2") })
+			requireMaxAllocs(t, 0, func() { _, _, _ = text.Get(ctx, "x") })
+			requireMaxAllocs(t, 0, func() { _, _, _ = num.Get(ctx, 2) })
+			requireMaxAllocs(t, 0, func() { _, _ = text.Set(ctx, "2", "other value") })
+			requireMaxAllocs(t, 0, func() { _, _ = num.Set(ctx, 2, 3) })
+			requireMaxAllocs(t, 0, func() { _, _ = text.Has(ctx, "2") })
 		})
 	}
 }

@@ -151,7 +151,7 @@ func TestHashGetExpire(t *testing.T) {
 	require.Empty(t, entries(t, h))
 }
 
-func TestHashExpiriesThatCannotBe(t *testing.T) {
+func TestHashInvalidExpiry(t *testing.T) {
 	_, h := fieldsOn(t)
 	ctx := t.Context()
 	for name, call := range map[string]func() error{

@@ -14,7 +14,7 @@ import (
 type hll = types.HyperLogLog[string]
 
 func TestHyperLogLogCalls(t *testing.T) {
-	family[hll]{
+	methodSuite[hll]{
 		calls: map[string]func(context.Context, hll) (any, error){
 			"Add":        func(ctx context.Context, h hll) (any, error) { return h.Add(ctx, "x") },
 			"Count":      func(ctx context.Context, h hll) (any, error) { return h.Count(ctx) },

@@ -21,7 +21,7 @@ func listCalls() map[string]func(context.Context, list) (any, error) {
 		"PushFrontIfPresent": func(ctx context.Context, l list) (any, error) { return l.PushFrontIfPresent(ctx, "m") },
 		"Push nothing":       func(ctx context.Context, l list) (any, error) { return l.PushBack(ctx) },
 		"Len":                func(ctx context.Context, l list) (any, error) { return l.Len(ctx) },
-		"Index":              func(ctx context.Context, l list) (any, error) { return joinErrors(l.Index(ctx, 1)) },
+		"Index":              func(ctx context.Context, l list) (any, error) { return dropValue(l.Index(ctx, 1)) },
 		"Range":              func(ctx context.Context, l list) (any, error) { return l.Range(ctx, 0, -1) },
 		"Set": func(ctx context.Context, l list) (any, error) {
 			err := l.Set(ctx, 0, "x")
@@ -31,19 +31,19 @@ func listCalls() map[string]func(context.Context, list) (any, error) {
 			return 0, err
 		},
 		"Trim":         func(ctx context.Context, l list) (any, error) { return 0, l.Trim(ctx, 1, 1) },
-		"InsertBefore": func(ctx context.Context, l list) (any, error) { return joinErrors(l.InsertBefore(ctx, "n", "x")) },
-		"InsertAfter":  func(ctx context.Context, l list) (any, error) { return joinErrors(l.InsertAfter(ctx, "n", "x")) },
+		"InsertBefore": func(ctx context.Context, l list) (any, error) { return dropValue(l.InsertBefore(ctx, "n", "x")) },
+		"InsertAfter":  func(ctx context.Context, l list) (any, error) { return dropValue(l.InsertAfter(ctx, "n", "x")) },
 		"Remove":       func(ctx context.Context, l list) (any, error) { return l.Remove(ctx, 0, "n") },
-		"IndexOf":      func(ctx context.Context, l list) (any, error) { return joinErrors(l.IndexOf(ctx, "n")) },
+		"IndexOf":      func(ctx context.Context, l list) (any, error) { return dropValue(l.IndexOf(ctx, "n")) },
 		"Positions": func(ctx context.Context, l list) (any, error) {
 			return l.Positions(ctx, "n", types.FindOptions{})
 		},
-		"PopBack":   func(ctx context.Context, l list) (any, error) { return joinErrors(l.PopBack(ctx)) },
-		"PopFront":  func(ctx context.Context, l list) (any, error) { return joinErrors(l.PopFront(ctx)) },
+		"PopBack":   func(ctx context.Context, l list) (any, error) { return dropValue(l.PopBack(ctx)) },
+		"PopFront":  func(ctx context.Context, l list) (any, error) { return dropValue(l.PopFront(ctx)) },
 		"PopBackN":  func(ctx context.Context, l list) (any, error) { return l.PopBackN(ctx, 2) },
 		"PopFrontN": func(ctx context.Context, l list) (any, error) { return l.PopFrontN(ctx, 2) },
 		"Move": func(ctx context.Context, l list) (any, error) {
-			return joinErrors(l.Move(ctx, l, types.Front, types.Back))
+			return dropValue(l.Move(ctx, l, types.Front, types.Back))
 		},
 		"PopFirst": func(ctx context.Context, l list) (any, error) {
 			_, vs, err := types.PopFirst(ctx, types.Front, 2, l)
@@ -68,7 +68,7 @@ func listCalls() map[string]func(context.Context, list) (any, error) {
 }
 
 func TestListCalls(t *testing.T) {
-	family[list]{
+	methodSuite[list]{
 		calls: listCalls(), adds: []string{"PushBack", "PushFront"},
 		open: types.NewListCodec[string], in: list.In,
 		fill: func(ctx context.Context, l list) error {

@@ -65,7 +65,7 @@ func TestListIteratorsWithWritesInTheBody(t *testing.T) {
 	require.Equal(t, 700, seen)
 }
 
-func TestListIteratorsThatEnd(t *testing.T) {
+func TestListIteratorsEndEarly(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	l := newList(t, s, "l", upTo(300)...)
 	for v, err := range l.All(ctx) {

@@ -20,7 +20,7 @@ func TestListPop(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, ok)
 	require.Equal(t, 1, v)
-	elements(t, l, 2)
+	requireElements(t, l, 2)
 	_, _, err = l.PopFront(ctx)
 	require.NoError(t, err)
 	_, ok, err = l.PopFront(ctx)
@@ -45,7 +45,7 @@ func TestListPopN(t *testing.T) {
 	require.Empty(t, vs)
 	_, err = l.PopBackN(ctx, -1)
 	require.ErrorIs(t, err, store.ErrCount)
-	elements(t, l, 3, 4)
+	requireElements(t, l, 3, 4)
 	vs, err = l.PopBackN(ctx, 1<<62)
 	require.NoError(t, err)
 	require.Equal(t, []int{4, 3}, vs)
@@ -81,7 +81,7 @@ func TestPopFirst(t *testing.T) {
 		_, _, err = types.WaitPopFirst(ctx, types.Back, n, a)
 		require.ErrorIs(t, err, store.ErrCount)
 	}
-	elements(t, c, 7)
+	requireElements(t, c, 7)
 }
 
 func TestListMove(t *testing.T) {
@@ -103,12 +103,12 @@ func TestListMove(t *testing.T) {
 			require.NoError(t, err)
 			require.True(t, ok)
 			require.Equal(t, c.v, v)
-			elements(t, a, c.a...)
-			elements(t, b, c.b...)
+			requireElements(t, a, c.a...)
+			requireElements(t, b, c.b...)
 			v, err = same.WaitMove(ctx, same, c.from, c.to)
 			require.NoError(t, err)
 			require.Equal(t, c.v, v)
-			elements(t, same, c.same...)
+			requireElements(t, same, c.same...)
 			_, ok, err = types.NewList[string](s, "none").Move(ctx, a, c.from, c.to)
 			require.NoError(t, err)
 			require.False(t, ok)
@@ -118,5 +118,5 @@ func TestListMove(t *testing.T) {
 	require.NoError(t, types.NewString[string](s, "text").Set(ctx, "v"))
 	_, _, err := l.Move(ctx, types.NewList[string](s, "text"), types.Front, types.Back)
 	require.ErrorIs(t, err, store.ErrWrongType)
-	elements(t, l, "v")
+	requireElements(t, l, "v")
 }

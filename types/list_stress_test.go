@@ -17,9 +17,9 @@ import (
 // on.
 const span = 1 << 20
 
-// crowd is consumers that wait with little patience, and whose waits others cancel
+// consumerPool is consumers that wait with little patience, and whose waits others cancel
 // at any moment.
-type crowd struct {
+type consumerPool struct {
 	t       *testing.T
 	taken   chan int
 	cancels []atomic.Value // of each consumer's wait, a context.CancelFunc
@@ -29,7 +29,7 @@ type crowd struct {
 
 // consume waits until stop ends. What it gets of one producer comes in the order
 // in which it was pushed.
-func (c *crowd) consume(stop context.Context, i int, wait func(context.Context) ([]int, error)) {
+func (c *consumerPool) consume(stop context.Context, i int, wait func(context.Context) ([]int, error)) {
 	last := map[int]int{}
 	for stop.Err() == nil {
 		ctx, cancel := context.WithTimeout(stop, time.Duration(rand.IntN(2000))*time.Microsecond)
@@ -54,21 +54,21 @@ func (c *crowd) consume(stop context.Context, i int, wait func(context.Context) 
 	}
 }
 
-// upset cancels somebody's wait.
-func (c *crowd) upset() {
+// cancelRandom cancels somebody's wait.
+func (c *consumerPool) cancelRandom() {
 	if cancel, ok := c.cancels[rand.IntN(len(c.cancels))].Load().(context.CancelFunc); ok {
 		cancel()
 	}
 }
 
 // produce pushes n numbers, one for each token.
-func (c *crowd) produce(l types.List[int], p, n int, tokens chan struct{}) {
+func (c *consumerPool) produce(l types.List[int], p, n int, tokens chan struct{}) {
 	for i := range n {
 		<-tokens
 		if _, err := l.PushBack(context.Background(), p*span+i); err != nil {
 			c.t.Error(err)
 		}
-		c.upset()
+		c.cancelRandom()
 	}
 }
 
@@ -107,7 +107,7 @@ func TestListWaitsLoseNothing(t *testing.T) {
 		move, move, one(moved.WaitPopFront), several(2, moved),
 		one(lists[1].WaitPopFront), several(1, lists[1], lists[2]), several(3, lists[2], lists[1], moved),
 	}
-	c := &crowd{t: t, taken: make(chan int, 8*producers), cancels: make([]atomic.Value, len(waits))}
+	c := &consumerPool{t: t, taken: make(chan int, 8*producers), cancels: make([]atomic.Value, len(waits))}
 	stop, cancel := context.WithCancel(t.Context())
 	var consumers, pushers sync.WaitGroup
 	for i, wait := range waits {
@@ -135,7 +135,7 @@ func TestListWaitsLoseNothing(t *testing.T) {
 	consumers.Wait()
 	require.Empty(t, c.taken)
 	for _, l := range append(lists[:], moved) {
-		elements(t, l)
+		requireElements(t, l)
 	}
 	require.Positive(t, c.ended.Load())
 	t.Logf("%d elements, %d waits ended by their ctx, %d served although it had ended", len(seen), c.ended.Load(), c.saved.Load())

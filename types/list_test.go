@@ -20,8 +20,8 @@ func newList[T any](t testing.TB, db store.DB, key string, vs ...T) types.List[T
 	return l
 }
 
-// elements checks what is in a list.
-func elements[T any](t testing.TB, l types.List[T], want ...T) {
+// requireElements checks what is in a list.
+func requireElements[T any](t testing.TB, l types.List[T], want ...T) {
 	t.Helper()
 	have, err := l.Range(context.Background(), 0, -1)
 	require.NoError(t, err)
@@ -53,7 +53,7 @@ func TestListPush(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c.want, n, "nothing to push")
 	}
-	elements(t, l, -3, 3, -1, 1, 0, 0, 2, -2)
+	requireElements(t, l, -3, 3, -1, 1, 0, 0, 2, -2)
 	none := types.NewList[int](s, "none")
 	_, err = none.PushBack(ctx)
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestListIndexAndSet(t *testing.T) {
 	}
 	require.NoError(t, l.Set(ctx, 1, "B"))
 	require.NoError(t, l.Set(ctx, -1, ""))
-	elements(t, l, "a", "B", "")
+	requireElements(t, l, "a", "B", "")
 	require.ErrorIs(t, types.NewList[string](s, "none").Set(ctx, 0, "x"), store.ErrNoSuchKey)
 }
 
@@ -109,7 +109,7 @@ func TestListRangeAndTrim(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.want, have)
 			require.NoError(t, l.Trim(ctx, c.first, c.last))
-			elements(t, l, c.want...)
+			requireElements(t, l, c.want...)
 			_, err = l.Delete(ctx)
 			require.NoError(t, err)
 		})
@@ -127,7 +127,7 @@ func TestListInsert(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, ok)
 	require.EqualValues(t, 5, n)
-	elements(t, l, "a", "x", "b", "y", "b")
+	requireElements(t, l, "a", "x", "b", "y", "b")
 	for _, l := range []types.List[string]{l, types.NewList[string](s, "none")} {
 		n, ok, err = l.InsertAfter(ctx, "no such", "z")
 		require.NoError(t, err)
@@ -153,7 +153,7 @@ func TestListRemove(t *testing.T) {
 			n, err := l.Remove(ctx, c.count, "x")
 			require.NoError(t, err)
 			require.Equal(t, c.removed, n)
-			elements(t, l, c.want...)
+			requireElements(t, l, c.want...)
 			_, err = l.Delete(ctx)
 			require.NoError(t, err)
 		})
@@ -214,7 +214,7 @@ func TestListOfManyTypes(t *testing.T) {
 func listRoundTrip[T any](t *testing.T, s *store.Store, a, b T) {
 	t.Helper()
 	l, ctx := newList(t, s, fmt.Sprintf("%T", a), a, b), t.Context()
-	elements(t, l, a, b)
+	requireElements(t, l, a, b)
 	for range 20 { // a map's bytes are the same every time
 		i, ok, err := l.IndexOf(ctx, a)
 		require.NoError(t, err)
@@ -227,8 +227,8 @@ func listRoundTrip[T any](t *testing.T, s *store.Store, a, b T) {
 	require.Equal(t, b, v)
 }
 
-// TestListOfSomethingElse has elements that are none of the handle's type.
-func TestListOfSomethingElse(t *testing.T) {
+// TestListDecodeErrors has elements that are none of the handle's type.
+func TestListDecodeErrors(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	text := newList(t, s, "l", "1", "x", "2", "y")
 	nums := types.NewList[int](s, "l")
@@ -242,7 +242,7 @@ func TestListOfSomethingElse(t *testing.T) {
 	_, ok, err := nums.PopBack(ctx)
 	require.Error(t, err)
 	require.False(t, ok)
-	elements(t, text, "1", "x", "2")
+	requireElements(t, text, "1", "x", "2")
 }
 
 func TestListAllocs(t *testing.T) {
@@ -250,11 +250,11 @@ func TestListAllocs(t *testing.T) {
 	ctx := context.Background()
 	text, nums := newList(t, s, "text", "first", "second"), newList(t, s, "nums", 1, 2)
 	v := "some value"
-	allocates(t, 0, func() { _, _ = text.PushFront(ctx, v) })
-	allocates(t, 1, func() { _, _, _ = text.PopFront(ctx) })
-	allocates(t, 0, func() { _, _ = nums.PushFront(ctx, 7) })
-	allocates(t, 0, func() { _, _, _ = nums.PopFront(ctx) })
-	allocates(t, 0, func() {
+	requireMaxAllocs(t, 0, func() { _, _ = text.PushFront(ctx, v) })
+	requireMaxAllocs(t, 1, func() { _, _, _ = text.PopFront(ctx) })
+	requireMaxAllocs(t, 0, func() { _, _ = nums.PushFront(ctx, 7) })
+	requireMaxAllocs(t, 0, func() { _, _, _ = nums.PopFront(ctx) })
+	requireMaxAllocs(t, 0, func() {
 		_, _ = nums.PushBack(ctx, 1, 2, 3)
 		_, _, _ = nums.PopFront(ctx)
 		_, _, _ = nums.Index(ctx, -2)

@@ -65,7 +65,7 @@ func TestListWaitEnds(t *testing.T) {
 				got := whileWaiting(wait, func(func()) { push(t, l, "v") })
 				require.NoError(t, got.err)
 				require.Equal(t, "v", got.v)
-				elements(t, l)
+				requireElements(t, l)
 				require.ErrorIs(t, whileWaiting(wait, func(func()) { _ = s.Close() }).err, store.ErrClosed)
 			})
 		})
@@ -117,7 +117,7 @@ func TestListWaitIsServedInOrder(t *testing.T) {
 			synctest.Wait()
 		}
 		push(t, l, "a", "b", "c", "d")
-		elements(t, l, "d")
+		requireElements(t, l, "d")
 		all.Wait()
 		require.Equal(t, [3]string{"a", "b", "c"}, got)
 	})
@@ -145,7 +145,7 @@ func TestListWaitMoveServesOthers(t *testing.T) {
 		all.Wait()
 		require.Equal(t, [2]string{"v", "v"}, moved)
 		for _, l := range []list{a, b, c} {
-			elements(t, l)
+			requireElements(t, l)
 		}
 	})
 }
@@ -160,7 +160,7 @@ func TestListWaitMoveWhenMemoryIsUsedUp(t *testing.T) {
 		big := strings.Repeat("x", 2<<20)
 		got := whileWaiting(wait, func(func()) { push(t, src, big) })
 		require.ErrorIs(t, got.err, store.ErrNoMemory)
-		elements(t, src, big)
+		requireElements(t, src, big)
 		got = whileWaiting(types.NewList[string](s, "other").WaitPopBack, func(cancel func()) { cancel() })
 		require.ErrorIs(t, got.err, context.Canceled, "who takes may wait")
 	})
@@ -172,7 +172,7 @@ func TestListWaitWithACodecThatUsesTheStore(t *testing.T) {
 	for name := range listWaits(list{}) {
 		synctest.Test(t, func(t *testing.T) {
 			s, asked := store.New(store.Options{}), 0
-			l := types.NewListCodec(s, "l", asker{s, "l", &asked})
+			l := types.NewListCodec(s, "l", reentrantCodec{s, "l", &asked})
 			got := whileWaiting(listWaits(l)[name], func(func()) { push(t, l, "v") })
 			require.NoError(t, got.err, name)
 			require.Equal(t, "v", got.v)
@@ -184,7 +184,7 @@ func TestListWaitWithACodecThatUsesTheStore(t *testing.T) {
 func TestWaitPopFirstDecodesWithTheListsCodec(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, asked := store.New(store.Options{}), 0
-		plain, marked := types.NewList[string](s, "plain"), types.NewListCodec(s, "marked", asker{s, "marked", &asked})
+		plain, marked := types.NewList[string](s, "plain"), types.NewListCodec(s, "marked", reentrantCodec{s, "marked", &asked})
 		var which int
 		got := whileWaiting(func(ctx context.Context) (vs []string, err error) {
 			which, vs, err = types.WaitPopFirst(ctx, types.Back, 2, plain, marked)

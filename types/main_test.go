@@ -54,27 +54,27 @@ type noTimer struct{}
 
 func (noTimer) Stop() bool { return true }
 
-// asker is a codec of strings that uses the store, which would wait for ever if it
+// reentrantCodec is a codec of strings that uses the store, which would wait for ever if it
 // ran under a lock.
-type asker struct {
+type reentrantCodec struct {
 	s     *store.Store
 	key   string
 	asked *int // how often
 }
 
-func (a asker) ask() {
+func (a reentrantCodec) ask() {
 	if _, err := a.s.Exists(context.Background(), a.key); err != nil {
 		panic(err)
 	}
 	*a.asked++
 }
 
-func (a asker) Append(dst []byte, v string) ([]byte, error) {
+func (a reentrantCodec) Append(dst []byte, v string) ([]byte, error) {
 	a.ask()
 	return append(append(dst, '<'), v...), nil
 }
 
-func (a asker) Decode(b []byte) (string, error) {
+func (a reentrantCodec) Decode(b []byte) (string, error) {
 	a.ask()
 	if len(b) == 0 || b[0] != '<' {
 		return "", errNo
@@ -82,9 +82,9 @@ func (a asker) Decode(b []byte) (string, error) {
 	return string(b[1:]), nil
 }
 
-// allocates checks how many allocations a call makes at most, but for the checked build,
+// requireMaxAllocs checks how many allocations a call makes at most, but for the checked build,
 // where readers always come together.
-func allocates(t *testing.T, maxLen float64, call func()) {
+func requireMaxAllocs(t *testing.T, maxLen float64, call func()) {
 	t.Helper()
 	if !raceEnabled && !invariants.Enabled {
 		require.LessOrEqual(t, testing.AllocsPerRun(100, call), maxLen)

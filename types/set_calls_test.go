@@ -20,9 +20,9 @@ func setCalls() map[string]func(context.Context, set) (any, error) {
 		"Len":          func(ctx context.Context, s set) (any, error) { return s.Len(ctx) },
 		"Members":      func(ctx context.Context, s set) (any, error) { return s.Members(ctx) },
 		"Move":         func(ctx context.Context, s set) (any, error) { return s.Move(ctx, s, "m") },
-		"Pop":          func(ctx context.Context, s set) (any, error) { return joinErrors(s.Pop(ctx)) },
+		"Pop":          func(ctx context.Context, s set) (any, error) { return dropValue(s.Pop(ctx)) },
 		"PopN":         func(ctx context.Context, s set) (any, error) { return s.PopN(ctx, 2) },
-		"Random":       func(ctx context.Context, s set) (any, error) { return joinErrors(s.Random(ctx)) },
+		"Random":       func(ctx context.Context, s set) (any, error) { return dropValue(s.Random(ctx)) },
 		"Sample":       func(ctx context.Context, s set) (any, error) { return s.Sample(ctx, 3) },
 		"SampleRepeating": func(ctx context.Context, s set) (any, error) {
 			return s.SampleRepeating(ctx, 3)
@@ -48,7 +48,7 @@ func none(bs []bool, err error) ([]bool, error) {
 }
 
 func TestSetCalls(t *testing.T) {
-	family[set]{
+	methodSuite[set]{
 		calls: setCalls(), adds: []string{"Add"},
 		open: types.NewSetCodec[string], in: set.In,
 		fill: func(ctx context.Context, s set) error {

@@ -41,18 +41,18 @@ func TestSetCombinations(t *testing.T) {
 			n, err := test.put(dst, ctx, test.of...)
 			require.NoError(t, err)
 			require.EqualValues(t, len(test.want), n)
-			members(t, dst, test.want...)
+			requireMembers(t, dst, test.want...)
 		})
 	}
 	n, err := a.StoreDiff(ctx, a, b)
 	require.NoError(t, err)
 	require.EqualValues(t, 2, n)
-	members(t, a, 1, 4)
+	requireMembers(t, a, 1, 4)
 	for _, put := range []func(context.Context, ...types.Set[int]) (int64, error){a.StoreInter, a.StoreUnion, a.StoreDiff} {
 		_, err := put(ctx)
 		require.ErrorIs(t, err, store.ErrNoKeys)
 	}
-	members(t, a, 1, 4)
+	requireMembers(t, a, 1, 4)
 }
 
 func TestSetInterLen(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 func TestSetIterators(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	for encoding, set := range forms(t, s) {
+	for encoding, set := range setsByEncoding(t, s) {
 		have, err := collect(set.All(ctx))
 		require.NoError(t, err)
 		all, err := set.Members(ctx)
@@ -59,9 +59,9 @@ func TestSetIteratorWithWritesInTheBody(t *testing.T) {
 	}
 }
 
-func TestSetIteratorThatEnds(t *testing.T) {
+func TestSetIteratorEndsEarly(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	set := forms(t, s)["hashtable"]
+	set := setsByEncoding(t, s)["hashtable"]
 	for _, err := range set.All(ctx) {
 		require.NoError(t, err)
 		break

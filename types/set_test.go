@@ -22,8 +22,8 @@ func newSet[T any](t testing.TB, db store.DB, key string, vs ...T) types.Set[T] 
 	return s
 }
 
-// members checks what is in a set.
-func members[T any](t testing.TB, s types.Set[T], want ...T) {
+// requireMembers checks what is in a set.
+func requireMembers[T any](t testing.TB, s types.Set[T], want ...T) {
 	t.Helper()
 	have, err := s.Members(context.Background())
 	require.NoError(t, err)
@@ -42,11 +42,11 @@ func TestSetAddAndRemove(t *testing.T) {
 	n, err = set.Add(ctx, "b", "c", "")
 	require.NoError(t, err)
 	require.EqualValues(t, 2, n)
-	members(t, set, "a", "b", "c", "")
+	requireMembers(t, set, "a", "b", "c", "")
 	n, err = set.Remove(ctx, "a", "x", "a", "")
 	require.NoError(t, err)
 	require.EqualValues(t, 2, n)
-	members(t, set, "b", "c")
+	requireMembers(t, set, "b", "c")
 	for _, change := range []func(context.Context, ...string) (int64, error){set.Add, set.Remove} {
 		n, err = change(ctx)
 		require.NoError(t, err)
@@ -86,19 +86,19 @@ func TestSetMove(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, moved)
 	}
-	members(t, a)
-	members(t, b, "x", "y")
+	requireMembers(t, a)
+	requireMembers(t, b, "x", "y")
 	moved, err := b.Move(ctx, b, "x")
 	require.NoError(t, err)
 	require.True(t, moved)
 	require.NoError(t, types.NewString[string](s, "text").Set(ctx, "v"))
 	_, err = b.Move(ctx, types.NewSet[string](s, "text"), "x")
 	require.ErrorIs(t, err, store.ErrWrongType)
-	members(t, b, "x", "y")
+	requireMembers(t, b, "x", "y")
 }
 
-// forms are sets of each of the three encodings.
-func forms(t testing.TB, s *store.Store) map[string]types.Set[string] {
+// setsByEncoding are sets of each of the three encodings.
+func setsByEncoding(t testing.TB, s *store.Store) map[string]types.Set[string] {
 	names := func(pattern string, n int) (list []string) {
 		for i := range n {
 			list = append(list, fmt.Sprintf(pattern, i))
@@ -117,7 +117,7 @@ func forms(t testing.TB, s *store.Store) map[string]types.Set[string] {
 
 func TestSetRandom(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	for encoding, set := range forms(t, s) {
+	for encoding, set := range setsByEncoding(t, s) {
 		t.Run(encoding, func(t *testing.T) {
 			all, err := set.Members(ctx)
 			require.NoError(t, err)
@@ -160,7 +160,7 @@ func TestSetRandom(t *testing.T) {
 
 func TestSetPop(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	for encoding, set := range forms(t, s) {
+	for encoding, set := range setsByEncoding(t, s) {
 		t.Run(encoding, func(t *testing.T) {
 			all, err := set.Members(ctx)
 			require.NoError(t, err)
@@ -188,7 +188,7 @@ func TestSetPop(t *testing.T) {
 func TestSetDrawsAreUniform(t *testing.T) {
 	const rounds = 20_000
 	s, ctx := newStore(t), t.Context()
-	for encoding, set := range forms(t, s) {
+	for encoding, set := range setsByEncoding(t, s) {
 		n, err := set.Len(ctx)
 		require.NoError(t, err)
 		for name, draw := range map[string]func() (string, bool, error){
@@ -232,7 +232,7 @@ func TestSetOfManyTypes(t *testing.T) {
 func setRoundTrip[T any](t *testing.T, s *store.Store, in, out T) {
 	t.Helper()
 	set, ctx := newSet(t, s, fmt.Sprintf("%T", in), in), t.Context()
-	members(t, set, in)
+	requireMembers(t, set, in)
 	are, err := set.ContainsEach(ctx, in, out)
 	require.NoError(t, err)
 	require.Equal(t, []bool{true, false}, are)
@@ -245,14 +245,14 @@ func setRoundTrip[T any](t *testing.T, s *store.Store, in, out T) {
 func TestSetAllocs(t *testing.T) {
 	s := newStore(t)
 	ctx := context.Background()
-	for _, set := range forms(t, s) {
+	for _, set := range setsByEncoding(t, s) {
 		v, _, err := set.Random(ctx)
 		require.NoError(t, err)
-		allocates(t, 0, func() { _, _ = set.Contains(ctx, v) })
-		allocates(t, 0, func() { _, _ = set.Add(ctx, v) })
-		allocates(t, 0, func() { _, _ = set.Remove(ctx, "no such") })
-		allocates(t, 0, func() { _, _ = set.Len(ctx) })
+		requireMaxAllocs(t, 0, func() { _, _ = set.Contains(ctx, v) })
+		requireMaxAllocs(t, 0, func() { _, _ = set.Add(ctx, v) })
+		requireMaxAllocs(t, 0, func() { _, _ = set.Remove(ctx, "no such") })
+		requireMaxAllocs(t, 0, func() { _, _ = set.Len(ctx) })
 	}
 	nums := newSet(t, s, "nums", 1, 2, 3)
-	allocates(t, 0, func() { _, _ = nums.Contains(ctx, 2) })
+	requireMaxAllocs(t, 0, func() { _, _ = nums.Contains(ctx, 2) })
 }

@@ -83,9 +83,9 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestShrunkenIsSmall leaves one of 10,000 elements: the memory of the others goes back, by
+// TestShrunkCollectionsFreeMemory leaves one of 10,000 elements: the memory of the others goes back, by
 // what the store says and by what Go has.
-func TestShrunkenIsSmall(t *testing.T) {
+func TestShrunkCollectionsFreeMemory(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const keys, maxLen = 20, 10 << 10
 	elements := make([]string, 10_000)

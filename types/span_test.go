@@ -50,8 +50,8 @@ func TestListRangeAllocations(t *testing.T) {
 		_, err := l.PushBack(ctx, "sixteen bytes at")
 		require.NoError(t, err)
 	}
-	allocates(t, 2, func() { _, _ = l.Range(ctx, 20, 119) }) // strings, and their bytes
-	allocates(t, 1, func() {
+	requireMaxAllocs(t, 2, func() { _, _ = l.Range(ctx, 20, 119) }) // strings, and their bytes
+	requireMaxAllocs(t, 1, func() {
 		_, _, _ = l.PopFront(ctx)
 		_, _ = l.PushBack(ctx, "sixteen bytes at")
 	})

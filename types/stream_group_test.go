@@ -92,8 +92,8 @@ func TestGroup(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrNoGroup)
 }
 
-// TestGroupMessagesThatCannotBeRead: the loop goes on behind them.
-func TestGroupMessagesThatCannotBeRead(t *testing.T) {
+// TestGroupContinuesAfterDecodeError: the loop goes on behind them.
+func TestGroupContinuesAfterDecodeError(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	x, g := groupOf(t, s, 3)
 	_, err := types.NewStream[string](s, "x").Add(ctx, "no number")
@@ -257,9 +257,9 @@ func (l *heldLog) Sync() error {
 	return l.MemoryLog.Sync()
 }
 
-// TestMessageOfASlowDisk: one that is given while the loop is about to look for what others have left is
+// TestGroupMessageWaitsForDurability: one that is given while the loop is about to look for what others have left is
 // yielded as soon as that is durable, and not before.
-func TestMessageOfASlowDisk(t *testing.T) {
+func TestGroupMessageWaitsForDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(heldLog)
 		s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: store.SyncAlways}})

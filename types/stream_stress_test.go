@@ -90,9 +90,9 @@ func TestGroupLosesNothing(t *testing.T) {
 	t.Logf("%d messages were left, %d given again", lost, again)
 }
 
-// TestGroupGivesNothingTwice is the same where nobody takes messages over: each is given once, and
+// TestGroupDeliversOnceWithoutRetry is the same where nobody takes messages over: each is given once, and
 // those that were left are pending still.
-func TestGroupGivesNothingTwice(t *testing.T) {
+func TestGroupDeliversOnceWithoutRetry(t *testing.T) {
 	const n, every = 20_000, 500
 	x, g := groupOf(t, newStore(t), 0)
 	y := &tally{given: make([][]string, n)}

@@ -60,8 +60,8 @@ func TestBitsOfTheLongestString(t *testing.T) {
 	}
 }
 
-// TestCountBitsIsASlowCount compares ranges of bits with a count of one after another.
-func TestCountBitsIsASlowCount(t *testing.T) {
+// TestCountBitsMatchesNaiveCount compares ranges of bits with a count of one after another.
+func TestCountBitsMatchesNaiveCount(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h := types.NewString[[]byte](s, "flags")
 	r := rand.New(rand.NewPCG(1, 2))
@@ -88,11 +88,11 @@ func TestSetBitAllocs(t *testing.T) {
 	_, err := h.SetBit(ctx, 1<<20, true)
 	require.NoError(t, err)
 	bit := false
-	allocates(t, 0, func() {
+	requireMaxAllocs(t, 0, func() {
 		bit = !bit
 		_, _ = h.SetBit(ctx, 12345, bit)
 	})
-	allocates(t, 0, func() { _, _ = h.CountBits(ctx, 3, 300) })
+	requireMaxAllocs(t, 0, func() { _, _ = h.CountBits(ctx, 3, 300) })
 }
 
 func BenchmarkSetBit(b *testing.B) {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-func TestOldValueIsReadAsTheHandleReads(t *testing.T) {
+func TestStringOldDecodesEventValue(t *testing.T) {
 	type user struct{ Name string }
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := store.New(store.Options{}), t.Context()

@@ -27,14 +27,14 @@ func TestReadsNeedNoLock(t *testing.T) {
 		"TinyLFU": store.New(store.Options{MaxMemory: 1 << 30, Eviction: store.AllKeysTinyLFU}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			readBesideLock(t, s, Expiry{})
-			readBesideLock(t, s.Select(3), After(time.Hour))
+			readWhileLocked(t, s, Expiry{})
+			readWhileLocked(t, s.Select(3), After(time.Hour))
 		})
 		require.NoError(t, s.Close())
 	}
 }
 
-func readBesideLock(t *testing.T, s *store.Store, life Expiry) {
+func readWhileLocked(t *testing.T, s *store.Store, life Expiry) {
 	ctx, h := t.Context(), NewString[string](s, "key")
 	_, err := h.SetWith(ctx, "1", SetOptions{Expiry: life})
 	require.NoError(t, err)
@@ -57,8 +57,8 @@ func readBesideLock(t *testing.T, s *store.Store, life Expiry) {
 	}
 }
 
-// TestNumbersAtAGlance holds what is read without a lock to what is read with it, at the edges of types.
-func TestNumbersAtAGlance(t *testing.T) {
+// TestOptimisticNumberReadsMatchLocked holds what is read without a lock to what is read with it, at the edges of types.
+func TestOptimisticNumberReadsMatchLocked(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { require.NoError(t, s.Close()) }()
 	for _, text := range []string{"", "0", "1", "2", "-1", "-0", "01", "+1", "true", "127", "128", "-128", "-129", "256", "2147483648", "9223372036854775807"} {

@@ -54,7 +54,7 @@ func TestStringUpdateRollsBack(t *testing.T) {
 	require.Equal(t, "before", got)
 }
 
-func TestAppendToIsTheCallersMemory(t *testing.T) {
+func TestAppendToCopiesValue(t *testing.T) {
 	s := store.New(store.Options{})
 	h := types.NewString[string](s, "text")
 	dst := []byte("have ")
@@ -89,15 +89,15 @@ func TestStringAllocs(t *testing.T) {
 	text, num := types.NewString[string](s, "text"), types.NewString[int](s, "num")
 	require.NoError(t, text.Set(ctx, "some value"))
 	require.NoError(t, num.Set(ctx, 7))
-	allocates(t, 1, func() { _, _, _ = text.Get(ctx) })
-	allocates(t, 0, func() { _, _, _ = num.Get(ctx) })
-	allocates(t, 0, func() { _, _, _ = types.NewString[int](s, "num").Get(ctx) })
-	allocates(t, 0, func() {
+	requireMaxAllocs(t, 1, func() { _, _, _ = text.Get(ctx) })
+	requireMaxAllocs(t, 0, func() { _, _, _ = num.Get(ctx) })
+	requireMaxAllocs(t, 0, func() { _, _, _ = types.NewString[int](s, "num").Get(ctx) })
+	requireMaxAllocs(t, 0, func() {
 		var scratch [16]byte
 		_, _, _ = text.AppendTo(ctx, scratch[:0])
 	})
-	allocates(t, 0, func() { _ = text.Set(ctx, "other value") })
-	allocates(t, 0, func() { _ = num.Set(ctx, 8) })
+	requireMaxAllocs(t, 0, func() { _ = text.Set(ctx, "other value") })
+	requireMaxAllocs(t, 0, func() { _ = num.Set(ctx, 8) })
 }
 
 func BenchmarkStringGet(b *testing.B) {

@@ -119,8 +119,8 @@ func TestTopicInTransactions(t *testing.T) {
 	}))
 }
 
-// TestSlowReaderLearnsWhatIsMissing at the place where it is, and goes on.
-func TestSlowReaderLearnsWhatIsMissing(t *testing.T) {
+// TestSlowSubscriberGetsGapError at the place where it is, and goes on.
+func TestSlowSubscriberGetsGapError(t *testing.T) {
 	s := newStore(t)
 	for name, big := range map[string]int{"many": 1, "long": 1 << 20} {
 		topic := types.NewTopic[string](s, name)

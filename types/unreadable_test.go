@@ -56,8 +56,8 @@ func ofScored[T any](scored []types.Scored[T]) (vs []T) {
 	return vs
 }
 
-// taking are the calls that remove several elements and return them.
-func taking[T comparable](ctx context.Context, m *mixed[T]) map[string]func() ([]T, error) {
+// removingCalls are the calls that remove several elements and return them.
+func removingCalls[T comparable](ctx context.Context, m *mixed[T]) map[string]func() ([]T, error) {
 	const all = 10
 	return map[string]func() ([]T, error){
 		"List.PopFrontN": func() ([]T, error) { return m.list.PopFrontN(ctx, all) },
@@ -99,18 +99,18 @@ func taking[T comparable](ctx context.Context, m *mixed[T]) map[string]func() ([
 	}
 }
 
-// TestTakenBesideUnreadable has calls that remove elements, of which one is no value of the
+// TestPopReturnsDecodableElements has calls that remove elements, of which one is no value of the
 // type: the others are returned with the error.
-func TestTakenBesideUnreadable(t *testing.T) {
-	t.Run("numbers", func(t *testing.T) { takenBeside(t, 1, 2, 3, 4) })
-	t.Run("structs", func(t *testing.T) { takenBeside(t, job{1}, job{2}, job{3}, job{4}) })
+func TestPopReturnsDecodableElements(t *testing.T) {
+	t.Run("numbers", func(t *testing.T) { checkRemovingCalls(t, 1, 2, 3, 4) })
+	t.Run("structs", func(t *testing.T) { checkRemovingCalls(t, job{1}, job{2}, job{3}, job{4}) })
 }
 
-func takenBeside[T comparable](t *testing.T, values ...T) {
-	for name := range taking(t.Context(), mix(t, values...)) {
+func checkRemovingCalls[T comparable](t *testing.T, values ...T) {
+	for name := range removingCalls(t.Context(), mix(t, values...)) {
 		t.Run(name, func(t *testing.T) {
 			m := mix(t, values...)
-			vs, err := taking(t.Context(), m)[name]()
+			vs, err := removingCalls(t.Context(), m)[name]()
 			require.ErrorIs(t, err, types.ErrDecode)
 			require.NotContains(t, err.Error(), unreadable)
 			require.ElementsMatch(t, values, vs)
@@ -118,8 +118,8 @@ func takenBeside[T comparable](t *testing.T, values ...T) {
 	}
 }
 
-// TestLoopsYieldWhatIsBefore walks up to what is no value of the type.
-func TestLoopsYieldWhatIsBefore(t *testing.T) {
+// TestIteratorsStopAtDecodeError walks up to what is no value of the type.
+func TestIteratorsStopAtDecodeError(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { yieldBefore(t, 1, 2, 3, 4, 5) })
 	t.Run("structs", func(t *testing.T) { yieldBefore(t, job{1}, job{2}, job{3}, job{4}, job{5}) })
 }
@@ -152,15 +152,15 @@ func until[E any](t *testing.T, all iter.Seq2[E, error]) (list []E) {
 	return list
 }
 
-// TestManyKeysNamesTheKey has calls for several keys, of which one holds or gets what is no value.
-func TestManyKeysNamesTheKey(t *testing.T) {
+// TestMultiKeyErrorNamesKey has calls for several keys, of which one holds or gets what is no value.
+func TestMultiKeyErrorNamesKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	require.NoError(t, types.SetMany(ctx, s, types.Pair[string, string]{Key: "a", Value: "1"}, types.Pair[string, string]{Key: "token", Value: unreadable}))
 	values, err := types.GetMany[int](ctx, s, "none", "a", "token", "a")
-	hides(t, err, types.ErrDecode)
+	requireRedacted(t, err, types.ErrDecode)
 	require.Equal(t, []types.Maybe[int]{{}, {V: 1, OK: true}, {}, {V: 1, OK: true}}, values)
 	err = types.SetMany(ctx, s, types.Pair[string, any]{Key: "a", Value: 2}, types.Pair[string, any]{Key: "token", Value: math.Sqrt})
-	hides(t, err, types.ErrEncode)
+	requireRedacted(t, err, types.ErrEncode)
 	one, _, err := types.NewString[int](s, "a").Get(ctx)
 	require.NoError(t, err)
 	require.Equal(t, 1, one)

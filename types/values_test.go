@@ -21,16 +21,16 @@ import (
 const unreadable = "hunter2"
 
 type (
-	job    struct{ ID int }
-	point  struct{ x, y int }
-	secret struct{ Text string }
-	rude   struct{}
+	job            struct{ ID int }
+	point          struct{ x, y int }
+	secret         struct{ Text string }
+	panickingCodec struct{}
 )
 
-func (s secret) MarshalBinary() ([]byte, error)    { return nil, fmt.Errorf("no secret: %s", s.Text) }
-func (s *secret) UnmarshalBinary(b []byte) error   { return fmt.Errorf("no secret: %s", b) }
-func (rude) Append([]byte, string) ([]byte, error) { panic(unreadable) }
-func (rude) Decode(b []byte) (string, error)       { panic(string(b)) }
+func (s secret) MarshalBinary() ([]byte, error)              { return nil, fmt.Errorf("no secret: %s", s.Text) }
+func (s *secret) UnmarshalBinary(b []byte) error             { return fmt.Errorf("no secret: %s", b) }
+func (panickingCodec) Append([]byte, string) ([]byte, error) { panic(unreadable) }
+func (panickingCodec) Decode(b []byte) (string, error)       { panic(string(b)) }
 
 // TestErrorsShowNoValue reads bytes that are no value of many types, and stores values that
 // their types refuse.
@@ -44,31 +44,31 @@ func TestErrorsShowNoValue(t *testing.T) {
 	} {
 		get(t, s)
 	}
-	_, _, err := types.NewStringCodec(s, "token", rude{}).Get(t.Context())
-	hides(t, err, types.ErrDecode)
+	_, _, err := types.NewStringCodec(s, "token", panickingCodec{}).Get(t.Context())
+	requireRedacted(t, err, types.ErrDecode)
 	_, _, err = types.NewCounter(s, "token").GetFloat(t.Context())
-	hides(t, err, types.ErrDecode)
-	hides(t, types.NewStringCodec(s, "token", rude{}).Set(t.Context(), unreadable), types.ErrEncode)
-	hides(t, types.NewString[secret](s, "token").Set(t.Context(), secret{unreadable}), types.ErrEncode)
-	hides(t, types.NewString[[]secret](s, "token").Set(t.Context(), []secret{{unreadable}}), types.ErrEncode)
+	requireRedacted(t, err, types.ErrDecode)
+	requireRedacted(t, types.NewStringCodec(s, "token", panickingCodec{}).Set(t.Context(), unreadable), types.ErrEncode)
+	requireRedacted(t, types.NewString[secret](s, "token").Set(t.Context(), secret{unreadable}), types.ErrEncode)
+	requireRedacted(t, types.NewString[[]secret](s, "token").Set(t.Context(), []secret{{unreadable}}), types.ErrEncode)
 }
 
 func hidesValue[T any](t *testing.T, s *store.Store) {
 	_, ok, err := types.NewString[T](s, "token").Get(t.Context())
 	require.False(t, ok)
-	hides(t, err, types.ErrDecode)
+	requireRedacted(t, err, types.ErrDecode)
 	require.ErrorContains(t, err, reflect.TypeFor[T]().String())
 }
 
-func hides(t *testing.T, err, kind error) {
+func requireRedacted(t *testing.T, err, kind error) {
 	t.Helper()
 	require.ErrorIs(t, err, kind)
 	require.ErrorContains(t, err, `key "token"`)
 	require.NotContains(t, err.Error(), unreadable)
 }
 
-// TestRefusedIsNotStored has values that would not come back as they are.
-func TestRefusedIsNotStored(t *testing.T) {
+// TestUnencodableValueIsNotStored has values that would not come back as they are.
+func TestUnencodableValueIsNotStored(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	seen := types.NewSet[point](s, "seen")
 	_, err := seen.Add(ctx, point{1, 2}, point{3, 4})
@@ -120,8 +120,8 @@ func TestStructAllocs(t *testing.T) {
 	h, v := types.NewString[order](newStore(t), "order"), anOrder()
 	require.NoError(t, h.Set(t.Context(), v))
 	ctx := t.Context()
-	allocates(t, 1, func() { _ = h.Set(ctx, v) })
-	allocates(t, 11, func() { _, _, _ = h.Get(ctx) })
+	requireMaxAllocs(t, 1, func() { _ = h.Set(ctx, v) })
+	requireMaxAllocs(t, 11, func() { _, _, _ = h.Get(ctx) })
 }
 
 // FuzzGet reads what some client may have written through handles of many types, in memory by

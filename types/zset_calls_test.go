@@ -25,17 +25,17 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 		},
 		"Incr": func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Incr(ctx, "m", 1) },
 		"IncrWith": func(ctx context.Context, z types.ZSet[string]) (any, error) {
-			return joinErrors(z.IncrWith(ctx, "m", 1, types.AddOptions{}))
+			return dropValue(z.IncrWith(ctx, "m", 1, types.AddOptions{}))
 		},
 		"Remove": func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Remove(ctx, "m") },
 		"Len":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Len(ctx) },
-		"Score":  func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.Score(ctx, "m")) },
+		"Score":  func(ctx context.Context, z types.ZSet[string]) (any, error) { return dropValue(z.Score(ctx, "m")) },
 		"Scores": func(ctx context.Context, z types.ZSet[string]) (any, error) {
 			list, err := z.Scores(ctx, "m")
 			return list != nil && list[0].OK, err
 		},
-		"Rank":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.Rank(ctx, "m")) },
-		"RevRank": func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.RevRank(ctx, "m")) },
+		"Rank":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return dropValue(z.Rank(ctx, "m")) },
+		"RevRank": func(ctx context.Context, z types.ZSet[string]) (any, error) { return dropValue(z.RevRank(ctx, "m")) },
 		"RankScore": func(ctx context.Context, z types.ZSet[string]) (any, error) {
 			_, _, ok, err := z.RankScore(ctx, "m")
 			return ok, err
@@ -52,8 +52,8 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 		"StoreRange": func(ctx context.Context, z types.ZSet[string]) (any, error) {
 			return z.StoreRange(ctx, z, types.ByRank(0, 5))
 		},
-		"PopMin":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.PopMin(ctx)) },
-		"PopMax":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.PopMax(ctx)) },
+		"PopMin":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return dropValue(z.PopMin(ctx)) },
+		"PopMax":     func(ctx context.Context, z types.ZSet[string]) (any, error) { return dropValue(z.PopMax(ctx)) },
 		"PopMinN":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.PopMinN(ctx, 2) },
 		"PopMaxN":    func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.PopMaxN(ctx, 2) },
 		"WaitPopMin": func(ctx context.Context, z types.ZSet[string]) (any, error) { return waitShort(ctx, z.WaitPopMin) },
@@ -68,7 +68,7 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 				return list, err
 			})
 		},
-		"Random":          func(ctx context.Context, z types.ZSet[string]) (any, error) { return joinErrors(z.Random(ctx)) },
+		"Random":          func(ctx context.Context, z types.ZSet[string]) (any, error) { return dropValue(z.Random(ctx)) },
 		"Sample":          func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Sample(ctx, 3) },
 		"SampleRepeating": func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.SampleRepeating(ctx, 3) },
 		"Union":           func(ctx context.Context, z types.ZSet[string]) (any, error) { return z.Union(ctx, none, z) },
@@ -84,7 +84,7 @@ func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, erro
 	}
 }
 
-func TestZSetOfAnotherType(t *testing.T) {
+func TestZSetWrongType(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	require.NoError(t, types.NewString[string](s, "text").Set(ctx, "v"))
 	for name, call := range zsetCalls() {
@@ -96,7 +96,7 @@ func TestZSetOfAnotherType(t *testing.T) {
 	require.Equal(t, "v", v)
 }
 
-func TestZSetThatIsMissing(t *testing.T) {
+func TestZSetMissingKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	adds := map[string]bool{"Add": true, "AddMany": true, "AddWith": true, "Incr": true, "IncrWith": true}
 	for name, call := range zsetCalls() {
@@ -113,7 +113,7 @@ func TestZSetThatIsMissing(t *testing.T) {
 	}
 }
 
-func TestZSetCallsThatMustNotStart(t *testing.T) {
+func TestZSetCanceledOrClosed(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
@@ -122,7 +122,7 @@ func TestZSetCallsThatMustNotStart(t *testing.T) {
 		_, err := call(ended, z)
 		require.ErrorIs(t, err, context.Canceled, name)
 	}
-	holds(t, z, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
+	requireScored(t, z, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 	require.NoError(t, s.Close())
 	for name, call := range zsetCalls() {
 		_, err := call(ctx, z)
@@ -130,14 +130,14 @@ func TestZSetCallsThatMustNotStart(t *testing.T) {
 	}
 }
 
-// TestZSetWithACodecThatUsesTheStore runs every method with a codec that would
+// TestZSetReentrantCodec runs every method with a codec that would
 // wait for ever under a lock.
-func TestZSetWithACodecThatUsesTheStore(t *testing.T) {
+func TestZSetReentrantCodec(t *testing.T) {
 	ctx := t.Context()
 	for name, call := range zsetCalls() {
 		t.Run(name, func(t *testing.T) {
 			s, asked := newStore(t), 0
-			z := types.NewZSetCodec(s, "z", asker{s, "z", &asked})
+			z := types.NewZSetCodec(s, "z", reentrantCodec{s, "z", &asked})
 			_, err := z.AddMany(ctx, scored{"m", 1}, scored{"n", 2})
 			require.NoError(t, err)
 			_, err = call(ctx, z)
@@ -165,7 +165,7 @@ func TestZSetInTransactions(t *testing.T) {
 				require.NoError(t, err)
 				return errNo
 			}), errNo)
-			holds(t, z, before...)
+			requireScored(t, z, before...)
 			_, err = call(ctx, want)
 			require.NoError(t, err)
 			require.NoError(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
@@ -174,16 +174,16 @@ func TestZSetInTransactions(t *testing.T) {
 			}))
 			after, err := want.Range(ctx, types.ByRank(0, -1))
 			require.NoError(t, err)
-			holds(t, z, after...)
+			requireScored(t, z, after...)
 		})
 	}
 }
 
-// TestZSetCallsAreAllHere finds methods that zsetCalls leaves out.
-func TestZSetCallsAreAllHere(t *testing.T) {
+// TestZSetCallsCoverAllMethods finds methods that zsetCalls leaves out.
+func TestZSetCallsCoverAllMethods(t *testing.T) {
 	have := map[string]bool{}
 	for name := range zsetCalls() {
 		have[name] = true
 	}
-	missing(t, reflect.TypeFor[types.ZSet[string]](), have)
+	requireAllMethodsCalled(t, reflect.TypeFor[types.ZSet[string]](), have)
 }

@@ -37,11 +37,11 @@ func TestZSetCombine(t *testing.T) {
 			n, err := dst.StoreUnion(ctx, c.o, a, b)
 			require.NoError(t, err)
 			require.EqualValues(t, len(c.union), n)
-			holds(t, dst, c.union...)
+			requireScored(t, dst, c.union...)
 			n, err = dst.StoreInter(ctx, c.o, a, b)
 			require.NoError(t, err)
 			require.EqualValues(t, len(c.inter), n)
-			holds(t, dst, c.inter...)
+			requireScored(t, dst, c.inter...)
 		})
 	}
 	have, err := a.Union(ctx, types.CombineOptions{})
@@ -62,7 +62,7 @@ func TestZSetDiff(t *testing.T) {
 	n, err := a.StoreDiff(ctx, a, b)
 	require.NoError(t, err, "a set may be stored into itself")
 	require.EqualValues(t, 2, n)
-	holds(t, a, scored{"x", 1}, scored{"z", 3})
+	requireScored(t, a, scored{"x", 1}, scored{"z", 3})
 	n, err = a.StoreDiff(ctx, a, a)
 	require.NoError(t, err)
 	require.Zero(t, n)
@@ -84,7 +84,7 @@ func TestZSetInterLen(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrCount)
 }
 
-func TestZSetCombineOptionsThatDoNotFit(t *testing.T) {
+func TestZSetCombineInvalidOptions(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	a := abc(t, s)
 	for _, c := range []struct {
@@ -109,7 +109,7 @@ func TestZSetCombineOptionsThatDoNotFit(t *testing.T) {
 		_, err := call()
 		require.ErrorIs(t, err, store.ErrNoKeys)
 	}
-	holds(t, a, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
+	requireScored(t, a, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 }
 
 // TestZSetCombineWithPlainSets counts the members of a Set as having the score 1.
@@ -127,5 +127,5 @@ func TestZSetCombineWithPlainSets(t *testing.T) {
 	n, err = z.StoreDiff(ctx, plain, z)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, n)
-	holds(t, z, scored{"d", 1})
+	requireScored(t, z, scored{"d", 1})
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestZSetWithoutTransactions holds random calls to those of a store where each is part of a
+// TestZSetFastPathMatchesTx holds random calls to those of a store where each is part of a
 // transaction.
-func TestZSetWithoutTransactions(t *testing.T) {
+func TestZSetFastPathMatchesTx(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := store.New(store.Options{}), store.New(store.Options{})
 	defer func() { _ = quick.Close() }()

@@ -116,7 +116,7 @@ func TestZSetIterationEnds(t *testing.T) {
 		func(z types.ZSet[string], ctx context.Context) iter.Seq2[scored, error] { return z.Scan(ctx, "") },
 	} {
 		iterationEnds(t, 1000, func(ctx context.Context) iter.Seq2[scored, error] { return walk(z, ctx) })
-		_, err := collect(walk(types.NewZSetCodec[string](s, "z", asker{s, "z", new(int)}), t.Context()))
+		_, err := collect(walk(types.NewZSetCodec[string](s, "z", reentrantCodec{s, "z", new(int)}), t.Context()))
 		require.ErrorIs(t, err, errNo, "bytes that the codec does not know")
 	}
 }
@@ -136,5 +136,5 @@ func TestZSetIterationInATransaction(t *testing.T) {
 		require.Equal(t, 300, n)
 		return errNo
 	}), errNo)
-	holds(t, z, list...)
+	requireScored(t, z, list...)
 }

@@ -25,9 +25,9 @@ func scoresOf(t *testing.T, db store.DB, key string, rnd *rand.Rand, n int) (typ
 	return z, list
 }
 
-// TestZSetRangesAgainstANaiveOne compares ranges of all kinds, small sets and big
+// TestZSetRangesMatchModel compares ranges of all kinds, small sets and big
 // ones, with what a sorted slice says.
-func TestZSetRangesAgainstANaiveOne(t *testing.T) {
+func TestZSetRangesMatchModel(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for round := range 300 {
@@ -50,7 +50,7 @@ func TestZSetRangesAgainstANaiveOne(t *testing.T) {
 		stored, err := dst.StoreRange(ctx, z, r)
 		require.NoError(t, err)
 		require.EqualValues(t, len(want), stored)
-		holds(t, dst, want...)
+		requireScored(t, dst, want...)
 		if b, ok := r.(types.BoundRange); ok {
 			count, err := z.Count(ctx, b)
 			require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestZSetRangesAgainstANaiveOne(t *testing.T) {
 			removed, err := z.RemoveRange(ctx, i)
 			require.NoError(t, err)
 			require.EqualValues(t, len(want), removed)
-			holds(t, z, slices.DeleteFunc(slices.Clone(list), func(m scored) bool { return slices.Contains(want, m) })...)
+			requireScored(t, z, slices.DeleteFunc(slices.Clone(list), func(m scored) bool { return slices.Contains(want, m) })...)
 		}
 		_, err = z.Delete(ctx)
 		require.NoError(t, err)
@@ -83,7 +83,7 @@ func naiveRange(rnd *rand.Rand, list []scored) (types.ZRange, []scored) {
 			r = r.Reverse()
 			slices.Reverse(list)
 		}
-		return r, cut(list, first, last)
+		return r, rankRange(list, first, last)
 	}
 	bounds, scores, open := [2]types.Bound{}, [2]float64{}, [2]bool{}
 	for i := range bounds {
@@ -113,8 +113,8 @@ func naiveRange(rnd *rand.Rand, list []scored) (types.ZRange, []scored) {
 	return r, want
 }
 
-// cut is the elements from first to last, which count from the end if negative.
-func cut(list []scored, first, last int) (part []scored) {
+// rankRange is the elements from first to last, which count from the end if negative.
+func rankRange(list []scored, first, last int) (part []scored) {
 	if first < 0 {
 		first = max(first+len(list), 0)
 	}
@@ -169,10 +169,10 @@ func TestZSetByMember(t *testing.T) {
 	n, err := z.RemoveRange(ctx, types.ByMember(types.InclMember("a"), types.InclMember("b")))
 	require.NoError(t, err)
 	require.EqualValues(t, 3, n)
-	holds(t, z, scored{"c", 0})
+	requireScored(t, z, scored{"c", 0})
 }
 
-func TestZSetBoundsThatAreNoNumbers(t *testing.T) {
+func TestZSetNaNBounds(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z := abc(t, s)
 	for _, r := range []types.BoundRange{
@@ -188,7 +188,7 @@ func TestZSetBoundsThatAreNoNumbers(t *testing.T) {
 		_, err = z.StoreRange(ctx, z, r)
 		require.ErrorIs(t, err, store.ErrNaN)
 	}
-	holds(t, z, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
+	requireScored(t, z, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 }
 
 // TestZSetStoreRange replaces whatever the key held.
@@ -200,7 +200,7 @@ func TestZSetStoreRange(t *testing.T) {
 	n, err := dst.StoreRange(ctx, z, types.ByRank(1, 2))
 	require.NoError(t, err)
 	require.EqualValues(t, 2, n)
-	holds(t, dst, scored{"b", 2}, scored{"c", 3})
+	requireScored(t, dst, scored{"b", 2}, scored{"c", 3})
 	n, err = dst.StoreRange(ctx, z, types.ByRank(5, 9))
 	require.NoError(t, err)
 	require.Zero(t, n)
@@ -214,7 +214,7 @@ func TestZSetRangeCostsTwoAllocations(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z, _ := scoresOf(t, s, "z", rand.New(rand.NewPCG(1, 2)), 300)
 	for _, r := range []types.ZRange{types.ByRank(10, 19), types.ByScore(types.Incl(2), types.MaxScore()).Limit(0, 10)} {
-		allocates(t, 2, func() {
+		requireMaxAllocs(t, 2, func() {
 			list, err := z.Range(ctx, r)
 			if err != nil || len(list) != 10 {
 				t.Fail()
@@ -223,9 +223,9 @@ func TestZSetRangeCostsTwoAllocations(t *testing.T) {
 	}
 }
 
-// TestZSetRangeIsTheCallers keeps ranges of members of all lengths, and takes these out of
+// TestZSetRangeCopiesMembers keeps ranges of members of all lengths, and takes these out of
 // the set, and others in.
-func TestZSetRangeIsTheCallers(t *testing.T) {
+func TestZSetRangeCopiesMembers(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	var list []scored
 	for i := range 300 {

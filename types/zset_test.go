@@ -27,8 +27,8 @@ func abc(t testing.TB, db store.DB) types.ZSet[string] {
 	return newZSet(t, db, "abc", scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 }
 
-// holds checks what is in a set.
-func holds(t testing.TB, z types.ZSet[string], want ...scored) {
+// requireScored checks what is in a set.
+func requireScored(t testing.TB, z types.ZSet[string], want ...scored) {
 	t.Helper()
 	have, err := z.Range(t.Context(), types.ByRank(0, -1))
 	require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestZSetAdd(t *testing.T) {
 	require.Zero(t, n)
 	_, err = z.AddMany(ctx, scored{"new", 1}, scored{"nan", math.NaN()})
 	require.ErrorIs(t, err, store.ErrNaN)
-	holds(t, z, scored{"b", math.Inf(-1)}, scored{"c", 1}, scored{"a", 3})
+	requireScored(t, z, scored{"b", math.Inf(-1)}, scored{"c", 1}, scored{"a", 3})
 }
 
 func TestZSetAddWith(t *testing.T) {
@@ -75,7 +75,7 @@ func TestZSetAddWith(t *testing.T) {
 			added, changed, err := z.AddWith(ctx, c.o, more...)
 			require.NoError(t, err)
 			require.Equal(t, []int64{c.added, c.changed}, []int64{added, changed})
-			holds(t, z, c.want...)
+			requireScored(t, z, c.want...)
 			_, err = z.Delete(ctx)
 			require.NoError(t, err)
 		})
@@ -111,7 +111,7 @@ func TestZSetIncr(t *testing.T) {
 	require.NoError(t, err)
 	_, err = z.Incr(ctx, "a", math.Inf(-1))
 	require.ErrorIs(t, err, store.ErrNaN)
-	holds(t, z, scored{"a", math.Inf(1)})
+	requireScored(t, z, scored{"a", math.Inf(1)})
 }
 
 func TestZSetReads(t *testing.T) {
@@ -157,7 +157,7 @@ func TestZSetRemove(t *testing.T) {
 	n, err := z.Remove(ctx, "a", "x", "c")
 	require.NoError(t, err)
 	require.EqualValues(t, 2, n)
-	holds(t, z, scored{"b", 2})
+	requireScored(t, z, scored{"b", 2})
 	_, err = z.Remove(ctx, "b")
 	require.NoError(t, err)
 	there, err := z.Exists(ctx)
@@ -199,10 +199,10 @@ func TestZSetAllocs(t *testing.T) {
 				_, err := z.Add(ctx, i, float64(i))
 				require.NoError(t, err)
 			}
-			allocates(t, 0, func() { _, _, _ = z.Score(ctx, 2) })
-			allocates(t, 0, func() { _, _, _ = z.Score(ctx, -1) })
-			allocates(t, 0, func() { _, _, _ = z.Rank(ctx, 2) })
-			allocates(t, 0, func() { _, _ = z.Add(ctx, 2, 2) })
+			requireMaxAllocs(t, 0, func() { _, _, _ = z.Score(ctx, 2) })
+			requireMaxAllocs(t, 0, func() { _, _, _ = z.Score(ctx, -1) })
+			requireMaxAllocs(t, 0, func() { _, _, _ = z.Rank(ctx, 2) })
+			requireMaxAllocs(t, 0, func() { _, _ = z.Add(ctx, 2, 2) })
 		})
 	}
 }

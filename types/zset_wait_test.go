@@ -81,7 +81,7 @@ func TestZSetWaitIsServedInOrder(t *testing.T) {
 			synctest.Wait()
 		}
 		add(t, z, scored{"a", 1}, scored{"b", 2}, scored{"c", 3}, scored{"d", 4})
-		holds(t, z, scored{"a", 1})
+		requireScored(t, z, scored{"a", 1})
 		all.Wait()
 		require.Equal(t, [3]scored{{"d", 4}, {"c", 3}, {"b", 2}}, got)
 	})
@@ -92,7 +92,7 @@ func TestZSetWaitIsServedInOrder(t *testing.T) {
 func TestZSetWaitWithACodecThatUsesTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, asked := store.New(store.Options{}), 0
-		z := types.NewZSetCodec(s, "z", asker{s, "z", &asked})
+		z := types.NewZSetCodec(s, "z", reentrantCodec{s, "z", &asked})
 		got := whileWaiting(z.WaitPopMin, func(func()) { add(t, z, scored{"m", 1}) })
 		require.NoError(t, got.err)
 		require.Equal(t, scored{"m", 1}, got.v)

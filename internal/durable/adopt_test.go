@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// sibling is an engine for Adopt with so many keys.
-func sibling(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
+// tempEngine is an engine for Adopt with so many keys.
+func tempEngine(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
 	other := e.NewTemp()
 	for i := range keys {
 		k := engine.KeyOf(fmt.Append(nil, "other ", i))
@@ -27,24 +27,24 @@ func sibling(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
 	return other
 }
 
-func (e keptEngine) requireAt(t testing.TB, want Target) {
+func (e managedEngine) requireAt(t testing.TB, want Target) {
 	require.Equal(t, want, Target{e.k.History(), e.Position()})
 }
 
-// TestAnotherLine is gone to, at a position before that of the old one, and is there when
+// TestAdoptSwitchesHistory is gone to, at a position before that of the old one, and is there when
 // the store is opened again; so is what comes behind it.
-func TestAnotherLine(t *testing.T) {
+func TestAdoptSwitchesHistory(t *testing.T) {
 	for _, off := range []bool{false, true} {
-		p := new(places)
+		p := new(backends)
 		o := p.options()
 		o.LogOff = off
-		e := openKept(t, o)
+		e := openManaged(t, o)
 		for i := range 50 {
 			require.NoError(t, e.put(t.Context(), fmt.Sprint(i)))
 		}
 		require.NoError(t, e.k.Save(t.Context()))
 		to, told := Target{replicate.NewHistory(), 10}, 0
-		require.NoError(t, Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), to, func(*engine.Tx) { told++ }))
+		require.NoError(t, Adopt(t.Context(), e.Engine, e.k, tempEngine(t, e.Engine, 3), to, func(*engine.Tx) { told++ }))
 		require.Equal(t, 1, told)
 		e.requireAt(t, to)
 		require.EqualValues(t, 3, e.Len(0))
@@ -55,7 +55,7 @@ func TestAnotherLine(t *testing.T) {
 		digest := e.digest(t)
 		e.close(t)
 
-		e = openKept(t, o)
+		e = openManaged(t, o)
 		require.Equal(t, digest, e.digest(t))
 		require.Equal(t, Target{to.History, 11}, Target{e.k.History(), e.Position()})
 		own := Target{NewPromoted(), 11}
@@ -63,26 +63,26 @@ func TestAnotherLine(t *testing.T) {
 		require.Equal(t, digest, e.digest(t))
 		e.close(t)
 
-		e = openKept(t, o)
+		e = openManaged(t, o)
 		require.Equal(t, digest, e.digest(t))
 		e.requireAt(t, own)
 		e.close(t)
 	}
 }
 
-// TestCloseKeepsAnotherLine whose snapshot nobody waited for, and what a log that has failed
+// TestClosePersistsAdoptedHistory whose snapshot nobody waited for, and what a log that has failed
 // did not take: the disk is well again.
-func TestCloseKeepsAnotherLine(t *testing.T) {
-	p := new(places)
-	e := openKept(t, p.options())
+func TestClosePersistsAdoptedHistory(t *testing.T) {
+	p := new(backends)
+	e := openManaged(t, p.options())
 	require.NoError(t, e.put(t.Context(), "old"))
 	to := Target{replicate.NewHistory(), 10}
 	ctx, cancel := context.WithCancel(t.Context())
-	err := Adopt(ctx, e.Engine, e.k, sibling(t, e.Engine, 3), to, func(*engine.Tx) { cancel() })
+	err := Adopt(ctx, e.Engine, e.k, tempEngine(t, e.Engine, 3), to, func(*engine.Tx) { cancel() })
 	require.ErrorIs(t, err, ErrNotDurable)
 	require.ErrorIs(t, err, context.Canceled)
 	e.close(t)
-	e = openKept(t, p.options())
+	e = openManaged(t, p.options())
 	e.requireAt(t, to)
 	require.EqualValues(t, 3, e.Len(0))
 
@@ -96,17 +96,17 @@ func TestCloseKeepsAnotherLine(t *testing.T) {
 	require.ErrorIs(t, e.put(t.Context(), "new"), errDisk)
 	well.Store(true)
 	e.close(t)
-	e = openKept(t, p.options())
+	e = openManaged(t, p.options())
 	require.EqualValues(t, 4, e.Len(0))
 	e.close(t)
 }
 
-// TestAllEndsBetweenSnapshotAndLog of another line: the store is opened there. With a
+// TestAdoptCrashBetweenSnapshotAndLog of another line: the store is opened there. With a
 // snapshot that says nothing of another line before it, it is not.
-func TestAllEndsBetweenSnapshotAndLog(t *testing.T) {
+func TestAdoptCrashBetweenSnapshotAndLog(t *testing.T) {
 	for name, opens := range map[string]bool{replicate.NewHistory(): true, NewPromoted(): true, newHistory(0): false} {
-		p := new(places)
-		e := openKept(t, p.options())
+		p := new(backends)
+		e := openManaged(t, p.options())
 		require.NoError(t, e.put(t.Context(), "old"))
 		p.log.fails = func(call string) error {
 			if call == "begin" {
@@ -114,7 +114,7 @@ func TestAllEndsBetweenSnapshotAndLog(t *testing.T) {
 			}
 			return nil
 		}
-		err := Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), Target{name, 10}, func(*engine.Tx) {})
+		err := Adopt(t.Context(), e.Engine, e.k, tempEngine(t, e.Engine, 3), Target{name, 10}, func(*engine.Tx) {})
 		require.ErrorIs(t, err, errDisk)
 		e.Close()
 		require.ErrorIs(t, e.k.Close(), errDisk)
@@ -134,12 +134,12 @@ func TestAllEndsBetweenSnapshotAndLog(t *testing.T) {
 	}
 }
 
-// TestReadersOfTheOldLine do not wait for what will never be durable, and those of the new
+// TestAdoptReleasesOldHistoryWaiters do not wait for what will never be durable, and those of the new
 // one wait.
-func TestReadersOfTheOldLine(t *testing.T) {
+func TestAdoptReleasesOldHistoryWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := new(places)
-		e := openKept(t, p.options())
+		p := new(backends)
+		e := openManaged(t, p.options())
 		for i := range 50 {
 			require.NoError(t, e.put(t.Context(), fmt.Sprint(i)))
 		}
@@ -152,7 +152,7 @@ func TestReadersOfTheOldLine(t *testing.T) {
 			return nil
 		}
 		held.Store(true)
-		other, adopted := sibling(t, e.Engine, 3), make(chan error)
+		other, adopted := tempEngine(t, e.Engine, 3), make(chan error)
 		go func() {
 			adopted <- Adopt(t.Context(), e.Engine, e.k, other, Target{replicate.NewHistory(), 10}, func(*engine.Tx) {})
 		}()
@@ -169,18 +169,18 @@ func TestReadersOfTheOldLine(t *testing.T) {
 	})
 }
 
-// TestAnotherLineWithoutADisk: what could not be made durable at once is later.
-func TestAnotherLineWithoutADisk(t *testing.T) {
+// TestAdoptRetriesAfterDiskError: what could not be made durable at once is later.
+func TestAdoptRetriesAfterDiskError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := new(places)
-		place := &brokenPlace{Snapshotter: &p.snaps}
+		p := new(backends)
+		place := &failingSnapshotter{Snapshotter: &p.snaps}
 		o := p.options()
 		o.Snapshots = place
-		e := openKept(t, o)
+		e := openManaged(t, o)
 		require.NoError(t, e.put(t.Context(), "old"))
 		place.broken.Store(true)
 		to := Target{replicate.NewHistory(), 10}
-		require.ErrorIs(t, Adopt(t.Context(), e.Engine, e.k, sibling(t, e.Engine, 3), to, func(*engine.Tx) {}), errDisk)
+		require.ErrorIs(t, Adopt(t.Context(), e.Engine, e.k, tempEngine(t, e.Engine, 3), to, func(*engine.Tx) {}), errDisk)
 		require.EqualValues(t, 3, e.Len(0))
 		require.ErrorIs(t, e.put(t.Context(), "new"), engine.ErrDisk)
 		place.broken.Store(false)
@@ -188,7 +188,7 @@ func TestAnotherLineWithoutADisk(t *testing.T) {
 		require.NoError(t, e.put(t.Context(), "new"))
 		digest := e.digest(t)
 		e.close(t)
-		e = openKept(t, o)
+		e = openManaged(t, o)
 		require.Equal(t, digest, e.digest(t))
 		require.Equal(t, Target{to.History, 11}, Target{e.k.History(), e.Position()})
 		e.close(t)

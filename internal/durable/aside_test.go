@@ -34,9 +34,9 @@ func TestBackupRetention(t *testing.T) {
 	}
 }
 
-// TestSetAsideIsDurable fails each call to the file system in turn. After a success the file survives a power cut.
-func TestSetAsideIsDurable(t *testing.T) {
-	e := openKept(t, new(places).options())
+// TestBackupFileIsDurable fails each call to the file system in turn. After a success the file survives a power cut.
+func TestBackupFileIsDurable(t *testing.T) {
+	e := openManaged(t, new(backends).options())
 	for i := range 50 {
 		require.NoError(t, e.put(t.Context(), fmt.Sprint(i)))
 	}

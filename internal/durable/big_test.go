@@ -47,7 +47,7 @@ func key(name string) engine.Key { return engine.KeyOf([]byte(name)) }
 
 // TestSnapshotOfBigCollectionsDuringWrites checks that a snapshot contains the collections as of its start, even if
 // they are concurrently modified, renamed or deleted.
-func TestBigCollectionsAreWrittenToMeanwhile(t *testing.T) {
+func TestSnapshotOfBigCollectionsDuringWrites(t *testing.T) {
 	n := testenv.Long(50_000, 10_000)
 	if *long {
 		n = 1_000_000

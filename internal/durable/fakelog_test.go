@@ -26,7 +26,7 @@ type fakeLog struct {
 
 type segment struct {
 	history string
-	behind  int64
+	after   int64
 	records []persist.Record
 }
 
@@ -76,14 +76,14 @@ func (l *fakeLog) Begin(history string, position int64) error {
 	if n := len(l.segments); n > 0 && !l.broken && l.segments[n-1].history == history && l.last() > position {
 		return fmt.Errorf("a segment begins behind %d, and the log is at %d", position, l.last())
 	}
-	l.segments = append(l.segments, segment{history: history, behind: position})
+	l.segments = append(l.segments, segment{history: history, after: position})
 	l.synced, l.broken = position, false
 	return nil
 }
 
 func (l *fakeLog) last() int64 {
 	s := l.segments[len(l.segments)-1]
-	return s.behind + int64(len(s.records))
+	return s.after + int64(len(s.records))
 }
 
 func (l *fakeLog) Append(records []persist.Record) error {
@@ -118,7 +118,7 @@ func (l *fakeLog) Trim(upTo int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.trimmed = upTo
-	for len(l.segments) > 1 && l.segments[1].behind <= upTo {
+	for len(l.segments) > 1 && l.segments[1].after <= upTo {
 		l.segments = l.segments[1:]
 	}
 	return nil

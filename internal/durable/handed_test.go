@@ -14,16 +14,16 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// quickFake is a fake log that keeps records before it has them, unless a test refuses
+// tailLog is a fake log that keeps records before it has them, unless a test refuses
 // them, and syncs beside other calls.
-type quickFake struct {
+type tailLog struct {
 	*fakeLog
 	refuses map[int64]bool
 	kept    []int64 // under the journal's lock, as refuses
 	turns   int
 }
 
-func (l *quickFake) Keep(r persist.Record) bool {
+func (l *tailLog) Keep(r persist.Record) bool {
 	if l.refuses[r.Position] {
 		return false
 	}
@@ -31,9 +31,9 @@ func (l *quickFake) Keep(r persist.Record) bool {
 	return true
 }
 
-func (l *quickFake) Turn() { l.turns++ }
+func (l *tailLog) Turn() { l.turns++ }
 
-func (l *quickFake) StartSync() (func() error, error) {
+func (l *tailLog) StartSync() (func() error, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	last := l.last()
@@ -48,10 +48,10 @@ func (l *quickFake) StartSync() (func() error, error) {
 	}, nil
 }
 
-// newQuick is newJournaled with such a log.
-func newQuick(t testing.TB, refuses ...int64) (*journaled, *quickFake) {
+// newTailJournaled is newJournaled with such a log.
+func newTailJournaled(t testing.TB, refuses ...int64) (*journaled, *tailLog) {
 	e := newJournaled(t, EverySecond, 0)
-	q := &quickFake{fakeLog: e.log, refuses: map[int64]bool{}}
+	q := &tailLog{fakeLog: e.log, refuses: map[int64]bool{}}
 	for _, position := range refuses {
 		q.refuses[position] = true
 	}
@@ -98,10 +98,10 @@ func TestEverySecondWritesFirst(t *testing.T) {
 	})
 }
 
-// TestKeptRecordsAreNotWaitedFor: the system has them before the log does.
-func TestKeptRecordsAreNotWaitedFor(t *testing.T) {
+// TestTailBufferedWritesDoNotWait: the system has them before the log does.
+func TestTailBufferedWritesDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, q := newQuick(t)
+		e, q := newTailJournaled(t)
 		g := newGate()
 		q.fails = g.hold("append")
 		for i := range 10 {
@@ -118,11 +118,11 @@ func TestKeptRecordsAreNotWaitedFor(t *testing.T) {
 	})
 }
 
-// TestARecordThatIsNotKept is waited for, and so are those behind it until the log has it:
+// TestRecordRejectedByTailBufferWaits is waited for, and so are those behind it until the log has it:
 // they would be lost with it.
-func TestARecordThatIsNotKept(t *testing.T) {
+func TestRecordRejectedByTailBufferWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, q := newQuick(t, 3)
+		e, q := newTailJournaled(t, 3)
 		g := newGate()
 		q.fails = g.hold("append")
 		var done [6]bool
@@ -139,11 +139,11 @@ func TestARecordThatIsNotKept(t *testing.T) {
 	})
 }
 
-// TestNothingIsKeptForOtherPolicies, and a record from before a change of the policy is
+// TestTailBufferOnlyForEverySecond, and a record from before a change of the policy is
 // waited for with the next one.
-func TestNothingIsKeptForOtherPolicies(t *testing.T) {
+func TestTailBufferOnlyForEverySecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, q := newQuick(t)
+		e, q := newTailJournaled(t)
 		e.j.policy.Store(uint32(Never))
 		require.NoError(t, e.put(t.Context(), "k"))
 		e.j.policy.Store(uint32(Always))
@@ -159,10 +159,10 @@ func TestNothingIsKeptForOtherPolicies(t *testing.T) {
 	})
 }
 
-// TestWritersGoOnBesideASync, also where each needs the log.
-func TestWritersGoOnBesideASync(t *testing.T) {
+// TestWritesContinueDuringSync, also where each needs the log.
+func TestWritesContinueDuringSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, q := newQuick(t, 1, 2, 3)
+		e, q := newTailJournaled(t, 1, 2, 3)
 		g := newGate()
 		q.fails = g.hold("beside")
 		require.NoError(t, e.put(t.Context(), "k"))
@@ -182,11 +182,11 @@ func TestWritersGoOnBesideASync(t *testing.T) {
 	})
 }
 
-// TestASyncBesideWritersThatFails is like any other: what comes behind is refused until the
+// TestBackgroundSyncErrorRejectsWrites is like any other: what comes behind is refused until the
 // log is mended.
-func TestASyncBesideWritersThatFails(t *testing.T) {
+func TestBackgroundSyncErrorRejectsWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, q := newQuick(t)
+		e, q := newTailJournaled(t)
 		var told atomic.Value
 		e.j.onFlush = func(err error) {
 			if err != nil {
@@ -207,7 +207,7 @@ func TestASyncBesideWritersThatFails(t *testing.T) {
 		require.True(t, failed, "the log was asked again, so that it knows")
 		require.ErrorIs(t, e.put(t.Context(), "k"), engine.ErrDisk)
 		e.j.onSnapshot(e.Position())
-		require.NoError(t, mend(e.j, e.Position()))
+		require.NoError(t, repairJournal(e.j, e.Position()))
 		require.NoError(t, e.put(t.Context(), "k"))
 		require.Equal(t, []int64{1, 2}, q.kept)
 	})

@@ -50,9 +50,9 @@ func TestWritersShareASync(t *testing.T) {
 	})
 }
 
-// TestNothingIsShownBeforeItIsDurable: by the policy Always a reader waits for the write
+// TestReadsWaitForDurability: by the policy Always a reader waits for the write
 // that it has seen, and for no other.
-func TestNothingIsShownBeforeItIsDurable(t *testing.T) {
+func TestReadsWaitForDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, Always, 0), newGate()
 		require.NoError(t, e.put(t.Context(), "other"))
@@ -74,8 +74,8 @@ func TestNothingIsShownBeforeItIsDurable(t *testing.T) {
 	})
 }
 
-// TestAWaitEndsWithItsContext: what becomes of the write is unknown then.
-func TestAWaitEndsWithItsContext(t *testing.T) {
+// TestAwaitCommitHonorsContext: what becomes of the write is unknown then.
+func TestAwaitCommitHonorsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, Always, 0), newGate()
 		e.log.fails = g.hold("sync")
@@ -94,9 +94,9 @@ func TestAWaitEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// TestOneSecondHolds: by the policy EverySecond no write is acknowledged while another is
+// TestEverySecondBoundsUnsyncedWrites: by the policy EverySecond no write is acknowledged while another is
 // older than a second and not durable.
-func TestOneSecondHolds(t *testing.T) {
+func TestEverySecondBoundsUnsyncedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newJournaled(t, EverySecond, 0)
 		slow := make(chan time.Duration, 1)
@@ -129,8 +129,8 @@ func TestOneSecondHolds(t *testing.T) {
 	})
 }
 
-// TestSyncOfOneWrite: a write can ask for the disk where the policy does not.
-func TestSyncOfOneWrite(t *testing.T) {
+// TestWithSyncOverridesPolicy: a write can ask for the disk where the policy does not.
+func TestWithSyncOverridesPolicy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newJournaled(t, Never, 0)
 		require.NoError(t, e.put(t.Context(), "a"))
@@ -141,9 +141,9 @@ func TestSyncOfOneWrite(t *testing.T) {
 	})
 }
 
-// TestWritersWaitForRoom: while the log is stuck the buffer stays what it may be, and
+// TestFullBufferAppliesBackpressure: while the log is stuck the buffer stays what it may be, and
 // readers go on. By the policy Never nobody waits for the log before.
-func TestWritersWaitForRoom(t *testing.T) {
+func TestFullBufferAppliesBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const room = 1000
 		e, g := newJournaled(t, Never, room), newGate()
@@ -175,9 +175,9 @@ func TestWritersWaitForRoom(t *testing.T) {
 
 var errDisk = errors.New("the disk is gone")
 
-// TestALogThatFails: the write in flight is not known to last, later ones are refused
+// TestLogFailureRejectsWrites: the write in flight is not known to last, later ones are refused
 // before they change anything, and reads go on; until a snapshot has mended it.
-func TestALogThatFails(t *testing.T) {
+func TestLogFailureRejectsWrites(t *testing.T) {
 	for _, call := range []string{"append", "sync"} {
 		synctest.Test(t, func(t *testing.T) {
 			e := newJournaled(t, Always, 0)
@@ -206,15 +206,15 @@ func TestALogThatFails(t *testing.T) {
 
 			e.j.onSnapshot(e.Position())
 			require.ErrorIs(t, e.put(t.Context(), "later"), engine.ErrDisk)
-			require.ErrorIs(t, mend(e.j, e.Position()), whenFailing(call == "sync", errDisk))
+			require.ErrorIs(t, repairJournal(e.j, e.Position()), whenFailing(call == "sync", errDisk))
 			if call == "sync" { // mending needs a sync
 				e.j.onSnapshot(e.Position())
 			}
 			fail = false
-			require.NoError(t, mend(e.j, e.Position()))
+			require.NoError(t, repairJournal(e.j, e.Position()))
 			require.NoError(t, e.put(t.Context(), "later"))
 			require.EqualValues(t, 3, e.log.syncedTo())
-			require.EqualValues(t, 2, e.log.segments[len(e.log.segments)-1].behind)
+			require.EqualValues(t, 2, e.log.segments[len(e.log.segments)-1].after)
 		})
 	}
 }
@@ -226,9 +226,9 @@ func whenFailing(is bool, err error) error {
 	return nil
 }
 
-// TestSegmentsBeginAtCuts: the log hears of a cut between the records before and behind
+// TestSegmentsBeginAtSnapshots: the log hears of a cut between the records before and behind
 // it, whatever was written when.
-func TestSegmentsBeginAtCuts(t *testing.T) {
+func TestSegmentsBeginAtSnapshots(t *testing.T) {
 	e := newJournaled(t, EverySecond, 0)
 	stop := e.keepWriting(t, 3, "k")
 	var cuts []int64
@@ -243,7 +243,7 @@ func TestSegmentsBeginAtCuts(t *testing.T) {
 	require.NoError(t, e.put(WithSync(t.Context()), "k"))
 	require.Len(t, e.log.segments, 101)
 	for i, cut := range cuts {
-		require.Equal(t, cut, e.log.segments[i+1].behind)
+		require.Equal(t, cut, e.log.segments[i+1].after)
 	}
 	require.Equal(t, e.Position(), e.log.last())
 }
@@ -263,7 +263,7 @@ func TestCloseWritesAll(t *testing.T) {
 	})
 }
 
-func mend(j *journal, position int64) error {
+func repairJournal(j *journal, position int64) error {
 	_, err := j.repair(position)
 	return err
 }

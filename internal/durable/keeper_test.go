@@ -15,58 +15,58 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// places is where a store is kept, however often it is opened.
-type places struct {
+// backends is where a store is kept, however often it is opened.
+type backends struct {
 	snaps persist.MemorySnapshots
 	log   fakeLog
 }
 
-func (p *places) options() Options {
+func (p *backends) options() Options {
 	return Options{Snapshots: &p.snaps, Log: &p.log, Policy: Always}
 }
 
-// keptEngine is an engine with its keeper.
-type keptEngine struct {
+// managedEngine is an engine with its keeper.
+type managedEngine struct {
 	*journaled
 	k *Manager
 }
 
-func openKept(t testing.TB, o Options) keptEngine {
+func openManaged(t testing.TB, o Options) managedEngine {
 	e := engine.New(engine.Options{})
 	k, err := Open(t.Context(), e, o)
 	require.NoError(t, err)
-	return keptEngine{&journaled{Engine: e, j: k.journal}, k}
+	return managedEngine{&journaled{Engine: e, j: k.journal}, k}
 }
 
 // close ends the engine and its keeper.
-func (e keptEngine) close(t testing.TB) {
+func (e managedEngine) close(t testing.TB) {
 	e.Close()
 	require.NoError(t, e.k.Close())
 }
 
-func (e keptEngine) digest(t testing.TB) string {
+func (e managedEngine) digest(t testing.TB) string {
 	d, err := e.Digest(t.Context())
 	require.NoError(t, err)
 	return d.String()
 }
 
-// again closes a store and opens it again: it has what it had.
-func (e keptEngine) again(t testing.TB, o Options) keptEngine {
+// reopen closes a store and opens it again: it has what it had.
+func (e managedEngine) reopen(t testing.TB, o Options) managedEngine {
 	digest, position := e.digest(t), e.Position()
 	e.close(t)
-	e = openKept(t, o)
+	e = openManaged(t, o)
 	require.Equal(t, digest, e.digest(t))
 	require.Equal(t, position, e.Position())
 	return e
 }
 
-// TestReopened: a store that is opened again has what it had, and its position, from
+// TestReopenRestoresState: a store that is opened again has what it had, and its position, from
 // snapshot and log.
-func TestReopened(t *testing.T) {
-	p := new(places)
+func TestReopenRestoresState(t *testing.T) {
+	p := new(backends)
 	digest, position := "", int64(0)
 	for round := range 6 {
-		e := openKept(t, p.options())
+		e := openManaged(t, p.options())
 		require.Equal(t, position, e.Position())
 		if round > 0 {
 			require.Equal(t, digest, e.digest(t))
@@ -86,19 +86,19 @@ func TestReopened(t *testing.T) {
 // TestRewriteShortensTheLog: records before a snapshot are dropped, and those behind it
 // are not.
 func TestRewriteShortensTheLog(t *testing.T) {
-	p := new(places)
-	e := openKept(t, p.options())
+	p := new(backends)
+	e := openManaged(t, p.options())
 	for i := range 10 {
 		require.NoError(t, e.put(t.Context(), fmt.Sprint(i)))
 	}
 	require.NoError(t, e.k.Save(t.Context()))
 	require.NoError(t, e.put(t.Context(), "k"))
 	require.Len(t, p.log.segments, 1)
-	require.EqualValues(t, 10, p.log.segments[0].behind)
+	require.EqualValues(t, 10, p.log.segments[0].after)
 	require.Len(t, p.log.segments[0].records, 1)
 	digest := e.digest(t)
 	e.close(t)
-	e = openKept(t, p.options())
+	e = openManaged(t, p.options())
 	require.Equal(t, digest, e.digest(t))
 	require.EqualValues(t, 1, e.k.Found().Log.Records)
 	e.close(t)
@@ -106,10 +106,10 @@ func TestRewriteShortensTheLog(t *testing.T) {
 
 // TestLogsThatGrowAreRewritten by themselves.
 func TestLogsThatGrowAreRewritten(t *testing.T) {
-	p := new(places)
+	p := new(backends)
 	o := p.options()
 	o.Config = Config{GrowthPercent: 100, GrowthMinSize: 10_000}
-	e := openKept(t, o)
+	e := openManaged(t, o)
 	require.Eventually(t, func() bool {
 		for i := range 1000 {
 			require.NoError(t, e.put(t.Context(), fmt.Sprint("key ", i%10)))
@@ -120,11 +120,11 @@ func TestLogsThatGrowAreRewritten(t *testing.T) {
 	e.close(t)
 }
 
-// TestTheLogIsSwitched off and on while writers write: what is there when it is on again
+// TestSetLogDuringWrites off and on while writers write: what is there when it is on again
 // is there after a restart.
-func TestTheLogIsSwitched(t *testing.T) {
-	p := new(places)
-	e := openKept(t, p.options())
+func TestSetLogDuringWrites(t *testing.T) {
+	p := new(backends)
+	e := openManaged(t, p.options())
 	stop := e.keepWriting(t, 2, "k")
 	for range 20 {
 		require.NoError(t, e.k.SetLog(t.Context(), false))
@@ -135,18 +135,18 @@ func TestTheLogIsSwitched(t *testing.T) {
 		require.NoError(t, e.put(t.Context(), "k"))
 	}
 	stop()
-	e = e.again(t, p.options())
+	e = e.reopen(t, p.options())
 	e.close(t)
 }
 
-// TestTimePassesWhileALogBegins: what is written meanwhile has its own time, by which a point of
+// TestRecordClocksAdvanceWhileLogStarts: what is written meanwhile has its own time, by which a point of
 // the past is found.
-func TestTimePassesWhileALogBegins(t *testing.T) {
+func TestRecordClocksAdvanceWhileLogStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, g := new(places), newGate()
+		p, g := new(backends), newGate()
 		o := p.options()
-		o.Snapshots, o.LogOff = heldPlace{&p.snaps, g}, true
-		e := openKept(t, o)
+		o.Snapshots, o.LogOff = gatedSnapshotter{&p.snaps, g}, true
+		e := openManaged(t, o)
 		go func() { assert.NoError(t, e.k.SetLog(t.Context(), true)) }()
 		synctest.Wait()
 		var want, have []int64
@@ -165,13 +165,13 @@ func TestTimePassesWhileALogBegins(t *testing.T) {
 	})
 }
 
-// heldPlace is a place where snapshots wait for a gate.
-type heldPlace struct {
+// gatedSnapshotter is a place where snapshots wait for a gate.
+type gatedSnapshotter struct {
 	persist.Snapshotter
 	gate
 }
 
-func (h heldPlace) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (h gatedSnapshotter) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	<-h.open
 	return h.Snapshotter.Create(ctx, about)
 }
@@ -180,11 +180,11 @@ func (h heldPlace) Create(ctx context.Context, about persist.Snapshot) (persist.
 // store that rests has nothing to wake up for.
 func TestRulesTakeSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := new(places)
+		p := new(backends)
 		o := p.options()
 		o.LogOff = true
 		o.Config.Rules = []Rule{{time.Hour, 1}, {time.Minute, 100}}
-		e := openKept(t, o)
+		e := openManaged(t, o)
 		saves := func() int64 { return e.k.Status().Save.Count }
 		time.Sleep(100 * time.Hour)
 		require.Zero(t, saves())
@@ -205,7 +205,7 @@ func TestRulesTakeSnapshots(t *testing.T) {
 		require.EqualValues(t, 3, saves())
 		require.NoError(t, e.put(t.Context(), "at the end"))
 		e.close(t)
-		again := openKept(t, o)
+		again := openManaged(t, o)
 		found, err := again.get(t.Context(), "at the end")
 		require.NoError(t, err)
 		require.True(t, found, "Close saves")
@@ -213,34 +213,34 @@ func TestRulesTakeSnapshots(t *testing.T) {
 	})
 }
 
-// brokenPlace is a place for snapshots that fails while it is told to.
-type brokenPlace struct {
+// failingSnapshotter is a place for snapshots that fails while it is told to.
+type failingSnapshotter struct {
 	persist.Snapshotter
 	broken atomic.Bool
 }
 
-func (b *brokenPlace) fail() error {
+func (b *failingSnapshotter) fail() error {
 	if b.broken.Load() {
 		return errDisk
 	}
 	return nil
 }
 
-func (b *brokenPlace) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
+func (b *failingSnapshotter) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if err := b.fail(); err != nil {
 		return nil, err
 	}
 	return b.Snapshotter.Create(ctx, about)
 }
 
-// TestASnapshotThatFails refuses writes until one succeeds, as Redis does.
-func TestASnapshotThatFails(t *testing.T) {
+// TestSnapshotFailureRejectsWrites refuses writes until one succeeds, as Redis does.
+func TestSnapshotFailureRejectsWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := new(places)
-		place := &brokenPlace{Snapshotter: &p.snaps}
+		p := new(backends)
+		place := &failingSnapshotter{Snapshotter: &p.snaps}
 		place.broken.Store(true)
 		o := Options{Snapshots: place, Config: Config{Rules: []Rule{{time.Minute, 1}}}}
-		e := openKept(t, o)
+		e := openManaged(t, o)
 		require.NoError(t, e.put(t.Context(), "k"))
 		time.Sleep(2 * time.Minute)
 		require.ErrorIs(t, e.put(t.Context(), "k"), engine.ErrSnapshotFailed)
@@ -262,15 +262,15 @@ func TestASnapshotThatFails(t *testing.T) {
 	})
 }
 
-// TestALogIsMended by itself once the disk is well, and nothing that was acknowledged, or
+// TestLogRecoversAutomatically by itself once the disk is well, and nothing that was acknowledged, or
 // stands in memory, is lost.
-func TestALogIsMended(t *testing.T) {
+func TestLogRecoversAutomatically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := new(places)
-		place := &brokenPlace{Snapshotter: &p.snaps}
+		p := new(backends)
+		place := &failingSnapshotter{Snapshotter: &p.snaps}
 		o := p.options()
 		o.Snapshots = place
-		e := openKept(t, o)
+		e := openManaged(t, o)
 		require.NoError(t, e.put(t.Context(), "before"))
 		place.broken.Store(true)
 		p.log.fails = func(string) error { return place.fail() }
@@ -284,7 +284,7 @@ func TestALogIsMended(t *testing.T) {
 		require.NoError(t, e.DiskError())
 		digest := e.digest(t)
 		e.close(t)
-		e = openKept(t, o)
+		e = openManaged(t, o)
 		require.Equal(t, digest, e.digest(t))
 		for _, name := range []string{"before", "in flight", "after"} {
 			found, err := e.get(t.Context(), name)
@@ -295,9 +295,9 @@ func TestALogIsMended(t *testing.T) {
 	})
 }
 
-// TestRestoreWhileWritersWrite: the new content is there in one moment, for good.
-func TestRestoreWhileWritersWrite(t *testing.T) {
-	from := openKept(t, Options{})
+// TestRestoreDuringWrites: the new content is there in one moment, for good.
+func TestRestoreDuringWrites(t *testing.T) {
+	from := openManaged(t, Options{})
 	for i := range 100 {
 		require.NoError(t, from.put(t.Context(), fmt.Sprint("new ", i)))
 	}
@@ -306,8 +306,8 @@ func TestRestoreWhileWritersWrite(t *testing.T) {
 	require.NoError(t, err)
 	from.close(t)
 
-	p := new(places)
-	e := openKept(t, p.options())
+	p := new(backends)
+	e := openManaged(t, p.options())
 	stop := e.keepWriting(t, 2, "old ")
 	for range 10 {
 		in, err := backup.Open(t.Context())
@@ -318,7 +318,7 @@ func TestRestoreWhileWritersWrite(t *testing.T) {
 		require.True(t, found)
 	}
 	stop()
-	e = e.again(t, p.options())
+	e = e.reopen(t, p.options())
 	digest, position := e.digest(t), e.Position()
 	require.NoError(t, e.k.Reload(t.Context()))
 	require.Equal(t, digest, e.digest(t))
@@ -326,13 +326,13 @@ func TestRestoreWhileWritersWrite(t *testing.T) {
 	e.close(t)
 }
 
-// TestFinishLetsNoWriteIn: what is acknowledged is in the last snapshot.
-func TestFinishLetsNoWriteIn(t *testing.T) {
+// TestFinishBlocksWrites: what is acknowledged is in the last snapshot.
+func TestFinishBlocksWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := new(places)
+		p := new(backends)
 		o := p.options()
 		o.LogOff = true
-		e := openKept(t, o)
+		e := openManaged(t, o)
 		require.NoError(t, e.put(t.Context(), "before"))
 		require.NoError(t, e.k.Finish(t.Context(), SaveLast, false))
 		acknowledged := false
@@ -342,7 +342,7 @@ func TestFinishLetsNoWriteIn(t *testing.T) {
 		e.close(t)
 		synctest.Wait()
 		require.False(t, acknowledged)
-		e = openKept(t, o)
+		e = openManaged(t, o)
 		for name, want := range map[string]bool{"before": true, "after": false} {
 			found, err := e.get(t.Context(), name)
 			require.NoError(t, err)
@@ -352,11 +352,11 @@ func TestFinishLetsNoWriteIn(t *testing.T) {
 	})
 }
 
-// TestASaveThatWasWaitedFor: its caller hears that it has failed, and nobody is refused.
-func TestASaveThatWasWaitedFor(t *testing.T) {
-	p := new(places)
-	place := &brokenPlace{Snapshotter: &p.snaps}
-	e := openKept(t, Options{Snapshots: place, Config: Config{Rules: []Rule{{time.Hour, 1}}}})
+// TestExplicitSaveErrorDoesNotRejectWrites: its caller hears that it has failed, and nobody is refused.
+func TestExplicitSaveErrorDoesNotRejectWrites(t *testing.T) {
+	p := new(backends)
+	place := &failingSnapshotter{Snapshotter: &p.snaps}
+	e := openManaged(t, Options{Snapshots: place, Config: Config{Rules: []Rule{{time.Hour, 1}}}})
 	place.broken.Store(true)
 	require.ErrorIs(t, e.k.Save(t.Context()), errDisk)
 	require.NoError(t, e.put(t.Context(), "k"))

@@ -105,7 +105,7 @@ func TestMissing(t *testing.T) {
 	})
 }
 
-func TestNamesAreOfTheDirectory(t *testing.T) {
+func TestNamesOutsideDirectoryAreInvalid(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		put(t, d, "a", "")
 		wrong := []string{"", ".", "..", "../a", "/a", "b/a", "a\x00"}
@@ -208,7 +208,7 @@ func TestTruncate(t *testing.T) {
 	})
 }
 
-func TestOpenFilesStay(t *testing.T) {
+func TestOpenFilesSurviveRemoval(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		if mayNotRemoveOpenFiles {
 			t.Skip("this system does not remove open files")
@@ -267,9 +267,9 @@ func TestLock(t *testing.T) {
 	})
 }
 
-// TestAtOnce is for the race detector: files are made, read beside a writer, listed and
+// TestConcurrentUse is for the race detector: files are made, read beside a writer, listed and
 // removed from many goroutines.
-func TestAtOnce(t *testing.T) {
+func TestConcurrentUse(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		put(t, d, "shared", "0123456789")
 		shared := open(t, d, "shared")

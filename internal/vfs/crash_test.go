@@ -85,8 +85,8 @@ func TestRename(t *testing.T) {
 	require.Equal(t, set("a=old b=new", "a=new b=new", "a=new", "a=old b=next", "a=new b=next"), crashes(t, m))
 }
 
-// TestTail counts what becomes of bytes that were not synced.
-func TestTail(t *testing.T) {
+// TestUnsyncedTailOutcomes counts what becomes of bytes that were not synced.
+func TestUnsyncedTailOutcomes(t *testing.T) {
 	m := vfs.NewMem()
 	synced, more := strings.Repeat("s", 700), strings.Repeat("m", 9000)
 	put(t, m, "a", synced)
@@ -124,8 +124,8 @@ func kindOf(tail, meant string) string {
 	return "garbage"
 }
 
-// TestTornAnywhere: a write of a few bytes ends at any of them.
-func TestTornAnywhere(t *testing.T) {
+// TestWriteTearsAtAnyByte: a write of a few bytes ends at any of them.
+func TestWriteTearsAtAnyByte(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "")
 	require.NoError(t, m.Sync())
@@ -136,8 +136,8 @@ func TestTornAnywhere(t *testing.T) {
 	}
 }
 
-// TestTruncated: until a Sync the old bytes may be there again.
-func TestTruncated(t *testing.T) {
+// TestUnsyncedTruncate: until a Sync the old bytes may be there again.
+func TestUnsyncedTruncate(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "0123456789")
 	require.NoError(t, m.Sync())
@@ -158,8 +158,8 @@ func TestTruncated(t *testing.T) {
 	require.Equal(t, set("a=0123abc"), crashes(t, m))
 }
 
-// TestSyncIsOfOneFile: a Sync says nothing about others, nor about the directory.
-func TestSyncIsOfOneFile(t *testing.T) {
+// TestSyncAffectsOneFile: a Sync says nothing about others, nor about the directory.
+func TestSyncAffectsOneFile(t *testing.T) {
 	m := vfs.NewMem()
 	for _, name := range []string{"a", "b"} {
 		_, err := m.Create(name)
@@ -221,8 +221,8 @@ func TestKill(t *testing.T) {
 	require.Contains(t, crashes(t, after), "a=hello", "but it is not durable")
 }
 
-// TestDown: nothing that the dead program does can be seen.
-func TestDown(t *testing.T) {
+// TestCallsFailAfterCrash: nothing that the dead program does can be seen.
+func TestCallsFailAfterCrash(t *testing.T) {
 	ends := map[string]func(*vfs.Mem) *vfs.Mem{
 		"kill":  (*vfs.Mem).Kill,
 		"crash": func(m *vfs.Mem) *vfs.Mem { return m.Crash(rand.New(rand.NewPCG(1, 0))) },

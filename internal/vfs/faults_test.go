@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// tour calls every method once and more, and returns the first error of each call.
-func tour(d vfs.FS) (errs []error) {
+// callAll calls every method once and more, and returns the first error of each call.
+func callAll(d vfs.FS) (errs []error) {
 	did := func(err error) bool {
 		errs = append(errs, err)
 		return err == nil
@@ -45,8 +45,8 @@ func tour(d vfs.FS) (errs []error) {
 	return errs
 }
 
-// tourOps is what tour calls when nothing fails.
-func tourOps() []string {
+// callAllOps is what tour calls when nothing fails.
+func callAllOps() []string {
 	return strings.Split("1 lock LOCK,2 create a,3 write a (5 bytes),4 sync a,5 close a,6 sync directory .,"+
 		"7 open a,8 read a (2 bytes),9 read at a (2 bytes),10 size a,11 truncate a,12 close a,13 list .,14 rename a,15 remove b,16 unlock LOCK", ",")
 }
@@ -54,7 +54,7 @@ func tourOps() []string {
 func TestFaultsCount(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		faults := vfs.NewFaults(d)
-		require.Len(t, tour(faults), 16)
+		require.Len(t, callAll(faults), 16)
 		require.Equal(t, 16, faults.Calls())
 		var seen []string
 		faults.Inject(func(c vfs.Call) error {
@@ -62,10 +62,10 @@ func TestFaultsCount(t *testing.T) {
 			return nil
 		})
 		require.Zero(t, faults.Calls())
-		for _, err := range tour(faults) {
+		for _, err := range callAll(faults) {
 			require.NoError(t, err)
 		}
-		require.Equal(t, tourOps(), seen)
+		require.Equal(t, callAllOps(), seen)
 	})
 }
 
@@ -75,7 +75,7 @@ func TestFailAt(t *testing.T) {
 		faults := vfs.NewFaults(d)
 		for n := 1; ; n++ {
 			faults.Inject(vfs.FailAt(n, syscall.EIO))
-			errs := tour(faults)
+			errs := callAll(faults)
 			if faults.Calls() < n {
 				break
 			}
@@ -101,7 +101,7 @@ func TestFailAt(t *testing.T) {
 func TestFailFrom(t *testing.T) {
 	faults := vfs.NewFaults(vfs.NewMem())
 	faults.Inject(vfs.FailFrom(4, syscall.EIO))
-	for i, err := range tour(faults) {
+	for i, err := range callAll(faults) {
 		require.Equal(t, i >= 3, err != nil, "%d: %v", i+1, err)
 	}
 	require.Greater(t, faults.Calls(), 4)
@@ -112,8 +112,8 @@ func TestFailFrom(t *testing.T) {
 func TestFailOps(t *testing.T) {
 	faults := vfs.NewFaults(vfs.NewMem())
 	faults.Inject(vfs.Fail(syscall.EROFS, vfs.OpWrite, vfs.OpTruncate))
-	for i, err := range tour(faults) {
-		call := tourOps()[i]
+	for i, err := range callAll(faults) {
+		call := callAllOps()[i]
 		if strings.Contains(call, "write") || strings.Contains(call, "truncate") {
 			require.ErrorIs(t, err, syscall.EROFS, call)
 		} else {
@@ -228,7 +228,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 		copies = append(copies, m.Clone())
 		return nil
 	})
-	tour(faults)
+	callAll(faults)
 	require.Len(t, copies, faults.Calls())
 	require.Equal(t, "LOCK= a=", dump(t, copies[2]))
 	require.Equal(t, "LOCK= a=hello", dump(t, copies[3]))

@@ -44,9 +44,9 @@ func TestGate(t *testing.T) {
 	require.NoError(t, f.Sync(), "the gate stays open")
 }
 
-// TestGateKeepsItsWord: what a held call was told counts, also if the gate is opened at
+// TestGateReleaseWinsOverOpen: what a held call was told counts, also if the gate is opened at
 // once.
-func TestGateKeepsItsWord(t *testing.T) {
+func TestGateReleaseWinsOverOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for range 100 {
 			faults := vfs.NewFaults(vfs.NewMem())
@@ -64,8 +64,8 @@ func TestGateKeepsItsWord(t *testing.T) {
 	})
 }
 
-// TestGateInABubble: who is held is idle, so that virtual time goes on.
-func TestGateInABubble(t *testing.T) {
+// TestGateWithSynctest: who is held is idle, so that virtual time goes on.
+func TestGateWithSynctest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faults := vfs.NewFaults(vfs.NewMem())
 		gate := vfs.NewGate(vfs.OpSyncDir)

@@ -53,8 +53,8 @@ func TestMappedFile(t *testing.T) {
 	require.NoError(t, done.Close())
 }
 
-// TestAMappedFileThatIsCutShort is no end of the process; what else goes wrong is seen.
-func TestAMappedFileThatIsCutShort(t *testing.T) {
+// TestGuardedSurvivesTruncatedMapping is no end of the process; what else goes wrong is seen.
+func TestGuardedSurvivesTruncatedMapping(t *testing.T) {
 	memory, path := mapFile(t, 1<<20)
 	require.NoError(t, os.Truncate(path, 0))
 	require.False(t, vfs.Guarded(func() { copy(memory[100_000:], make([]byte, 50_000)) }))

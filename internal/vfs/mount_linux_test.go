@@ -59,8 +59,8 @@ func TestFullDisk(t *testing.T) {
 	require.Equal(t, "\x00\x00end", content(t, d, "a"))
 }
 
-// TestFullOfFiles: there is room for bytes, but not for a name.
-func TestFullOfFiles(t *testing.T) {
+// TestOutOfInodes: there is room for bytes, but not for a name.
+func TestOutOfInodes(t *testing.T) {
 	d, err := vfs.OS(mountTmpfs(t))
 	require.NoError(t, err)
 	for i := 0; err == nil && i < 100; i++ {
@@ -153,10 +153,10 @@ func (d disk) afterPowerCut(t *testing.T) vfs.FS {
 	return found
 }
 
-// TestSyncIsReal sees that what Sync says is so: right after it the power is cut. What
+// TestSyncSurvivesPowerCutOnExt4 sees that what Sync says is so: right after it the power is cut. What
 // no Sync followed would reach the disk seconds later, so a Sync that did nothing would
 // be found out.
-func TestSyncIsReal(t *testing.T) {
+func TestSyncSurvivesPowerCutOnExt4(t *testing.T) {
 	disk := newDisk(t)
 	d, err := vfs.OS(filepath.Join(disk.dir, "x"))
 	require.NoError(t, err)

@@ -33,7 +33,7 @@ func TestOSMakesTheDirectory(t *testing.T) {
 	require.Equal(t, "hello", content(t, d, "a"), "the process went elsewhere")
 }
 
-func TestOSWhereThereIsAFile(t *testing.T) {
+func TestOSRejectsFilePath(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	for _, dir := range []string{file, filepath.Join(file, "b")} {
@@ -42,8 +42,8 @@ func TestOSWhereThereIsAFile(t *testing.T) {
 	}
 }
 
-// TestOSKnowsFilesOnly: directories below are not its business.
-func TestOSKnowsFilesOnly(t *testing.T) {
+// TestOSIgnoresSubdirectories: directories below are not its business.
+func TestOSIgnoresSubdirectories(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "below"), 0o700))
 	d, err := vfs.OS(dir)
@@ -88,7 +88,7 @@ func TestOSWithoutDirectorySync(t *testing.T) {
 	require.NoError(t, d.Sync())
 }
 
-func TestOSDirectoryIsGone(t *testing.T) {
+func TestOSRemovedDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "x")
 	d, err := vfs.OS(dir)
 	require.NoError(t, err)

@@ -14,9 +14,9 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// TestRenameKeepsWhoMayRead: another program's user can read a file that was replaced
+// TestRenameKeepsModeAndOwner: another program's user can read a file that was replaced
 // if it could before.
-func TestRenameKeepsWhoMayRead(t *testing.T) {
+func TestRenameKeepsModeAndOwner(t *testing.T) {
 	dir := t.TempDir()
 	d, err := vfs.OS(dir)
 	require.NoError(t, err)

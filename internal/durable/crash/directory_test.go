@@ -94,9 +94,9 @@ func TestADirectoryWithLeftovers(t *testing.T) {
 	require.DirExists(t, filepath.Join(dir, "folder.rlog"))
 }
 
-// TestFilesOfALaterVersion are told from damage, and left as they are, whether they are
+// TestNewerVersionIsNotCorruption are told from damage, and left as they are, whether they are
 // repaired or not.
-func TestFilesOfALaterVersion(t *testing.T) {
+func TestNewerVersionIsNotCorruption(t *testing.T) {
 	for _, prefix := range []string{"log-", "snapshot-"} {
 		dir, _ := usedDir(t)
 		for name, content := range filesOf(t, dir) {
@@ -119,8 +119,8 @@ func TestFilesOfALaterVersion(t *testing.T) {
 	}
 }
 
-// TestTheDirectoryOfAnotherProcess is its own until it is killed.
-func TestTheDirectoryOfAnotherProcess(t *testing.T) {
+// TestDirectoryLockedByAnotherProcess is its own until it is killed.
+func TestDirectoryLockedByAnotherProcess(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimDir+"="+dir, victimPolicy+"=1", victimSeed+"=1")
@@ -140,8 +140,8 @@ func TestTheDirectoryOfAnotherProcess(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestWithoutItsSnapshot a log that goes on from it is not taken for all there is.
-func TestWithoutItsSnapshot(t *testing.T) {
+// TestLogWithoutSnapshotIsAGap a log that goes on from it is not taken for all there is.
+func TestLogWithoutSnapshotIsAGap(t *testing.T) {
 	dir, _ := usedDir(t)
 	names, err := filepath.Glob(filepath.Join(dir, "snapshot-*"))
 	require.NoError(t, err)

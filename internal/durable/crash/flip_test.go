@@ -16,12 +16,12 @@ import (
 // tail. What is opened is always what was there at its position. The short version flips
 // one bit of each byte.
 func TestEveryFlippedBit(t *testing.T) {
-	w := newWorld(t, durable.Options{Policy: durable.Always})
+	w := newSimulation(t, durable.Options{Policy: durable.Always})
 	w.open()
 	for c := range change(3) {
 		require.NoError(t, w.write(t.Context(), c))
 	}
-	require.NoError(t, w.store.keeper.Save(t.Context()))
+	require.NoError(t, w.store.manager.Save(t.Context()))
 	for c := range change(8) {
 		require.NoError(t, w.write(t.Context(), 3+c))
 	}
@@ -48,7 +48,7 @@ func TestEveryFlippedBit(t *testing.T) {
 
 // flip opens a directory with one bit flipped, and returns 1 if the end of the log was
 // taken for torn.
-func (w *world) flip(d *vfs.Mem, name string, content []byte, bit int, last int64) (torn int) {
+func (w *simulation) flip(d *vfs.Mem, name string, content []byte, bit int, last int64) (torn int) {
 	w.t.Helper()
 	content[bit/8] ^= 1 << (bit % 8)
 	replaceFile(w.t, d, name, content)
@@ -61,7 +61,7 @@ func (w *world) flip(d *vfs.Mem, name string, content []byte, bit int, last int6
 		require.LessOrEqual(w.t, damage.Offset, int64(bit/8), "it is known no later")
 		return 0
 	}
-	found := s.keeper.Found().Log
+	found := s.manager.Found().Log
 	require.Positive(w.t, found.Torn, "bit %d of %s was not seen", bit, name)
 	require.Equal(w.t, last, found.Lost, "only the last record can be torn")
 	require.Equal(w.t, last-1, s.Position())

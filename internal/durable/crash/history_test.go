@@ -20,7 +20,7 @@ type history struct {
 	floor   int64            // up to here all was acknowledged as durable
 
 	digests []string // of the content at each position, as far as it was asked for
-	again   *engine.Engine
+	model   *engine.Engine
 }
 
 // ack is a write that returned without an error.
@@ -31,7 +31,7 @@ type ack struct {
 
 func newHistory() *history { return &history{changes: map[int64]change{}} }
 
-func (h *history) note(position int64, c change) {
+func (h *history) record(position int64, c change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.changes[position] = c
@@ -62,16 +62,16 @@ func (h *history) last() int64 {
 
 // digest is that of the content at a position. Every position up to there was noted.
 func (h *history) digest(t testing.TB, position int64) string {
-	if h.again == nil {
-		h.again = engine.New(engine.Options{Seed: 1})
-		h.digests = []string{digestOf(t, h.again)}
+	if h.model == nil {
+		h.model = engine.New(engine.Options{Seed: 1})
+		h.digests = []string{digestOf(t, h.model)}
 	}
 	for next := int64(len(h.digests)); next <= position; next++ {
 		c, ok := h.changes[next]
 		require.True(t, ok, "no change was noted at position %d", next)
-		apply(t, h.again, c)
-		require.Equal(t, next, h.again.Position(), "a change is one position")
-		h.digests = append(h.digests, digestOf(t, h.again))
+		apply(t, h.model, c)
+		require.Equal(t, next, h.model.Position(), "a change is one position")
+		h.digests = append(h.digests, digestOf(t, h.model))
 	}
 	return h.digests[position]
 }
@@ -88,9 +88,9 @@ func digestOf(t testing.TB, e *engine.Engine) string {
 	return d.String()
 }
 
-// cut makes the history one that ends at a position: that is where a store was
+// truncate makes the history one that ends at a position: that is where a store was
 // recovered.
-func (h *history) cut(position int64) {
+func (h *history) truncate(position int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for p := range h.changes {
@@ -114,15 +114,15 @@ func (h *history) copy(position int64) *history {
 	return c
 }
 
-// promise is the same history with another floor; it is not to be written to.
-func (h *history) promise(floor int64) *history {
-	return &history{changes: h.changes, digests: h.digests, again: h.again, floor: floor}
+// withFloor is the same history with another floor; it is not to be written to.
+func (h *history) withFloor(floor int64) *history {
+	return &history{changes: h.changes, digests: h.digests, model: h.model, floor: floor}
 }
 
 func (h *history) close() {
-	if h.again != nil {
-		h.again.Close()
-		h.again, h.digests = nil, nil
+	if h.model != nil {
+		h.model.Close()
+		h.model, h.digests = nil, nil
 	}
 }
 

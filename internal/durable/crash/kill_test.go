@@ -32,14 +32,14 @@ var (
 // transaction is ever there in part, and none is missing that was acknowledged.
 func TestKilledProcesses(t *testing.T) {
 	seed := testenv.SeedOr(t, *killSeed)
-	for name, v := range map[string]victims{"always": {policy: store.SyncAlways, most: 400}, "everysec": {policy: store.SyncEverySecond, most: 10_000}} {
+	for name, v := range map[string]victims{"always": {policy: store.SyncAlways, maxAcks: 400}, "everysec": {policy: store.SyncEverySecond, maxAcks: 10_000}} {
 		t.Run(name, func(t *testing.T) {
 			v.t, v.dir, v.found = t, t.TempDir(), make([]int, writersOfAVictim)
 			v.rng = rand.New(rand.NewPCG(seed, uint64(v.policy)))
 			for i := range *kills {
 				v.round(fmt.Sprintf("kill %d", i))
 			}
-			v.look("in the end")
+			v.verify("in the end")
 			require.Positive(t, v.acked, "there was load")
 			require.Positive(t, v.kept(), "and some of it was written")
 			t.Logf("%d transactions were acknowledged, %d kept", v.acked, v.kept())
@@ -49,14 +49,14 @@ func TestKilledProcesses(t *testing.T) {
 
 // victims are processes that are killed, and the directory that they use.
 type victims struct {
-	t      *testing.T
-	dir    string
-	policy store.Sync
-	rng    *rand.Rand
-	found  []int // by writer: how many transactions it has made
-	acks   []killAck
-	acked  int
-	most   int // acknowledgements of a process
+	t       *testing.T
+	dir     string
+	policy  store.Sync
+	rng     *rand.Rand
+	found   []int // by writer: how many transactions it has made
+	acks    []killAck
+	acked   int
+	maxAcks int // acknowledgements of a process
 }
 
 func (v *victims) kept() (n int) {
@@ -77,7 +77,7 @@ func (v *victims) round(name string) {
 	require.NoError(v.t, err)
 	require.NoError(v.t, cmd.Start())
 	acks := make(chan []killAck)
-	go v.listen(out, 1+v.rng.IntN(v.most), cmd.Process.Kill, acks)
+	go v.listen(out, 1+v.rng.IntN(v.maxAcks), cmd.Process.Kill, acks)
 	if v.rng.IntN(2) == 0 { // or after so many acknowledgements
 		<-time.After(time.Duration(v.rng.IntN(200)) * time.Millisecond)
 		_ = cmd.Process.Kill() // it may be dead already
@@ -86,7 +86,7 @@ func (v *victims) round(name string) {
 	require.ErrorContains(v.t, cmd.Wait(), "killed", name)
 	v.acked += len(got)
 	if v.acks = append(v.acks, got...); v.rng.IntN(3) > 0 { // or the next one finds it so
-		v.look(name)
+		v.verify(name)
 	}
 }
 
@@ -110,8 +110,8 @@ func (v *victims) listen(out io.Reader, most int, kill func() error, acks chan<-
 	acks <- got
 }
 
-// look opens what a process left behind.
-func (v *victims) look(name string) {
+// verify opens what a process left behind.
+func (v *victims) verify(name string) {
 	v.t.Helper()
 	s, err := store.Open(v.dir, store.Options{Durability: store.Durability{Sync: v.policy}})
 	require.NoError(v.t, err, name)

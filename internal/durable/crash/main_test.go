@@ -47,7 +47,7 @@ var long = flag.Bool("long", false, "run the tests with random numbers with 50 t
 
 func TestMain(m *testing.M) {
 	if os.Getenv(victimDir) != "" {
-		if err := beVictim(); err != nil {
+		if err := runVictim(); err != nil {
 			fmt.Fprintln(os.Stderr, "a process that was to be killed ends:", err)
 			os.Exit(1)
 		}
@@ -68,5 +68,5 @@ func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	}
 }
 
-// rest lets virtual time pass. Nothing else makes it.
-func rest(d time.Duration) { time.Sleep(d) }
+// sleep lets virtual time pass. Nothing else makes it.
+func sleep(d time.Duration) { time.Sleep(d) }

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// moment is a disk as it was when a call was made, and what was promised by then.
-type moment struct {
+// crashPoint is a disk as it was when a call was made, and what was promised by then.
+type crashPoint struct {
 	call  vfs.Call
 	disk  *vfs.Mem
 	acks  []ack
@@ -20,27 +20,27 @@ type moment struct {
 	now   time.Time
 }
 
-// moments are those that were kept to be looked at when all changes are noted.
-type moments struct {
+// crashPoints are those that were kept to be looked at when all changes are noted.
+type crashPoints struct {
 	mu   sync.Mutex
-	all  []moment
+	all  []crashPoint
 	over bool // no more are kept
 }
 
-// keep keeps the moment of a call. What was promised is looked at first: more may be
+// capture keeps the moment of a call. What was promised is looked at first: more may be
 // durable by the time that the disk is copied, never less.
-func (w *world) keep(c vfs.Call) {
+func (w *simulation) capture(c vfs.Call) {
 	acks, floor := w.past.acknowledged()
-	m := moment{call: c, acks: acks, floor: floor, now: time.Now(), disk: w.disk.Clone()}
-	w.moments.mu.Lock()
-	defer w.moments.mu.Unlock()
-	if !w.moments.over {
-		w.moments.all = append(w.moments.all, m)
+	m := crashPoint{call: c, acks: acks, floor: floor, now: time.Now(), disk: w.disk.Clone()}
+	w.points.mu.Lock()
+	defer w.points.mu.Unlock()
+	if !w.points.over {
+		w.points.all = append(w.points.all, m)
 	}
 }
 
 // take returns the moments that were kept, and keeps none any more if that is over.
-func (m *moments) take(over bool) []moment {
+func (m *crashPoints) take(over bool) []crashPoint {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := m.all
@@ -57,22 +57,22 @@ func changes(op vfs.Op) bool {
 	return true
 }
 
-// survive looks at what a power cut, or the end of the process, leaves at each moment
+// checkCrashPoints looks at what a power cut, or the end of the process, leaves at each moment
 // that was kept. Nobody writes. With deep, it is looked at what power cuts leave of a
 // recovery, too, now and then.
-func (w *world) survive(rng *rand.Rand, deep bool) {
+func (w *simulation) checkCrashPoints(rng *rand.Rand, deep bool) {
 	w.t.Helper()
-	for _, m := range w.moments.take(false) {
-		w.survives(m, m.disk.Clone().Crash(rng), deep && rng.IntN(20) == 0, rng)
+	for _, m := range w.points.take(false) {
+		w.checkRecovery(m, m.disk.Clone().Crash(rng), deep && rng.IntN(20) == 0, rng)
 		if rng.IntN(4) == 0 {
-			w.survives(w.killed(m), m.disk.Kill(), false, rng)
+			w.checkRecovery(w.killed(m), m.disk.Kill(), false, rng)
 		}
 	}
 }
 
 // killed is a moment of which the power does not fail: by the policy EverySecond the system
 // has all that was acknowledged, too, if the log was on throughout.
-func (w *world) killed(m moment) moment {
+func (w *simulation) killed(m crashPoint) crashPoint {
 	if w.o.Policy == durable.EverySecond && w.epoch.Load() == 0 {
 		for _, a := range m.acks {
 			m.floor = max(m.floor, a.position)
@@ -81,17 +81,17 @@ func (w *world) killed(m moment) moment {
 	return m
 }
 
-// survives opens what is left of a moment. With deep it goes on from there, and the power
+// checkRecovery opens what is left of a moment. With deep it goes on from there, and the power
 // is cut again at each call of the recovery and of what follows.
-func (w *world) survives(m moment, left *vfs.Mem, deep bool, rng *rand.Rand) {
+func (w *simulation) checkRecovery(m crashPoint, left *vfs.Mem, deep bool, rng *rand.Rand) {
 	w.t.Helper()
 	w.t.Logf("at call %v, with %d acknowledged, %d of them for good", m.call, len(m.acks), m.floor) // shown when it fails
-	c := &world{t: w.t, o: w.o, whole: w.whole, past: w.past.promise(m.floor), moments: new(moments)}
+	c := &simulation{t: w.t, o: w.o, lockAll: w.lockAll, past: w.past.withFloor(m.floor), points: new(crashPoints)}
 	c.use(left)
 	if deep {
 		c.on(func(call vfs.Call) error {
 			if changes(call.Op) {
-				c.keep(call)
+				c.capture(call)
 			}
 			return nil
 		})
@@ -99,39 +99,39 @@ func (w *world) survives(m moment, left *vfs.Mem, deep bool, rng *rand.Rand) {
 	s, err := open(w.t.Context(), c.faults, w.o, w.clock)
 	require.NoError(w.t, err)
 	w.check(s, m.floor)
-	w.lost(m, s.Position())
+	w.checkLossWindow(m, s.Position())
 	if deep {
-		recovering := c.moments.take(false)
+		recovering := c.points.take(false)
 		c.store, c.past = s, w.past.copy(s.Position())
-		c.goOn(rng)
-		w.recovered(recovering, rng)
-		c.survive(rng, false)
+		c.useAndClose(rng)
+		w.checkRecoveryPoints(recovering, rng)
+		c.checkCrashPoints(rng, false)
 		c.past.close()
 		return
 	}
 	require.NoError(w.t, s.close())
 }
 
-// recovered looks at moments of a recovery: they promise what the recovered world did.
-func (w *world) recovered(all []moment, rng *rand.Rand) {
+// checkRecoveryPoints looks at moments of a recovery: they promise what the recovered world did.
+func (w *simulation) checkRecoveryPoints(all []crashPoint, rng *rand.Rand) {
 	for _, m := range all {
-		w.survives(m, m.disk.Clone().Crash(rng), false, rng)
+		w.checkRecovery(m, m.disk.Clone().Crash(rng), false, rng)
 	}
 }
 
-// goOn uses a store that was recovered, to its end.
-func (w *world) goOn(rng *rand.Rand) {
+// useAndClose uses a store that was recovered, to its end.
+func (w *simulation) useAndClose(rng *rand.Rand) {
 	for range 3 {
 		require.NoError(w.t, w.write(w.t.Context(), change(rng.Uint64())))
 	}
-	require.NoError(w.t, w.store.keeper.Save(w.t.Context()))
+	require.NoError(w.t, w.store.manager.Save(w.t.Context()))
 	require.NoError(w.t, w.write(w.t.Context(), change(rng.Uint64())))
 	w.close()
 }
 
-// lost checks that what is missing of what was acknowledged may be missing: by the policy
+// checkLossWindow checks that what is missing of what was acknowledged may be missing: by the policy
 // EverySecond it is no more than a second's.
-func (w *world) lost(m moment, found int64) {
+func (w *simulation) checkLossWindow(m crashPoint, found int64) {
 	w.t.Helper()
 	if w.o.Policy != durable.EverySecond {
 		return
@@ -147,7 +147,7 @@ func (w *world) lost(m moment, found int64) {
 		last = a.at
 	}
 	require.LessOrEqual(w.t, last.Sub(first), time.Second, "what is lost was acknowledged within a second")
-	if w.quick && !first.IsZero() {
+	if w.fastDisk && !first.IsZero() {
 		require.LessOrEqual(w.t, m.now.Sub(first), time.Second, "and not more than a second ago")
 	}
 }

@@ -114,9 +114,9 @@ func TestAReadOnlyMount(t *testing.T) {
 	require.EqualValues(t, 2, v.Position)
 }
 
-// TestADiskWithoutRoomForAMargin: the store goes on with write calls, says no error for it,
+// TestDiskTooSmallForTailBuffer: the store goes on with write calls, says no error for it,
 // and has what it has acknowledged when it is killed.
-func TestADiskWithoutRoomForAMargin(t *testing.T) {
+func TestDiskTooSmallForTailBuffer(t *testing.T) {
 	dir := filepath.Join(mountTmpfs(t, "size=1m"), "store")
 	s, err := store.Open(dir, store.Options{})
 	require.NoError(t, err)

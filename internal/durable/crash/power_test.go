@@ -18,10 +18,10 @@ import (
 // it is cut once more while the store recovers.
 func TestPowerCutAtEveryCall(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
-		w := newWorld(t, durable.Options{Policy: durable.Always})
+		w := newSimulation(t, durable.Options{Policy: durable.Always})
 		w.on(func(c vfs.Call) error {
 			if changes(c.Op) {
-				w.keep(c)
+				w.capture(c)
 			}
 			return nil
 		})
@@ -29,19 +29,19 @@ func TestPowerCutAtEveryCall(t *testing.T) {
 		for range 60 {
 			w.step(rng)
 		}
-		w.survive(rng, true)
+		w.checkCrashPoints(rng, true)
 		w.on(nil)
 		w.end()
 	})
 }
 
 // step is something that a program does with its store.
-func (w *world) step(rng *rand.Rand) {
+func (w *simulation) step(rng *rand.Rand) {
 	switch n := rng.IntN(20); {
 	case n < 16:
 		require.NoError(w.t, w.write(w.t.Context(), change(rng.Uint64())))
 	case n < 18:
-		require.NoError(w.t, w.store.keeper.Save(w.t.Context()))
+		require.NoError(w.t, w.store.manager.Save(w.t.Context()))
 	default:
 		w.close()
 		w.open()
@@ -55,8 +55,8 @@ func TestPowerCutsUnderLoad(t *testing.T) {
 	for name, policy := range map[string]durable.Policy{"always": durable.Always, "never": durable.Never} {
 		t.Run(name, func(t *testing.T) {
 			seeds(t, 8, func(t *testing.T, rng *rand.Rand) {
-				w := newWorld(t, durable.Options{Policy: policy, Config: durable.Config{GrowthPercent: 100, GrowthMinSize: 20_000}})
-				w.asks = rng.IntN(2) == 0
+				w := newSimulation(t, durable.Options{Policy: policy, Config: durable.Config{GrowthPercent: 100, GrowthMinSize: 20_000}})
+				w.someSync = rng.IntN(2) == 0
 				for range 4 {
 					w.load(rng)
 				}
@@ -68,7 +68,7 @@ func TestPowerCutsUnderLoad(t *testing.T) {
 }
 
 // load opens the store and uses it until the power is cut.
-func (w *world) load(rng *rand.Rand) {
+func (w *simulation) load(rng *rand.Rand) {
 	w.on(nil)
 	w.open()
 	left := w.cutPower(rand.New(rand.NewPCG(rng.Uint64(), 0)))
@@ -83,13 +83,13 @@ func (w *world) load(rng *rand.Rand) {
 	for _, err := range failed {
 		require.ErrorIs(w.t, err, vfs.ErrCrashed)
 	}
-	w.survive(rng, false)
+	w.checkCrashPoints(rng, false)
 	w.use(left())
 }
 
 // cutPower cuts the power at some call, or kills the process. The function that it
 // returns is what is left then.
-func (w *world) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
+func (w *simulation) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 	var mu sync.Mutex
 	var after *vfs.Mem
 	n := 5 + rng.IntN(250)
@@ -97,7 +97,7 @@ func (w *world) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 		mu.Lock()
 		takes := w.pause(rng)
 		mu.Unlock()
-		rest(takes)
+		sleep(takes)
 		mu.Lock()
 		defer mu.Unlock()
 		switch n--; {
@@ -107,7 +107,7 @@ func (w *world) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 		case n == 0:
 			after = w.disk.Crash(rng)
 		case rng.IntN(15) == 0 && changes(c.Op):
-			w.keep(c)
+			w.capture(c)
 		}
 		return nil
 	})
@@ -116,7 +116,7 @@ func (w *world) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 
 // pause is how long a writer rests. By the policy Always the disk makes it wait, by others
 // nothing would: time would not pass.
-func (w *world) pause(rng *rand.Rand) time.Duration {
+func (w *simulation) pause(rng *rand.Rand) time.Duration {
 	if w.o.Policy == durable.Always {
 		return 0
 	}
@@ -124,27 +124,27 @@ func (w *world) pause(rng *rand.Rand) time.Duration {
 }
 
 // saver takes snapshots until the disk is gone.
-func (w *world) saver() {
+func (w *simulation) saver() {
 	rng := rand.New(rand.NewPCG(0, 0))
-	for w.store.keeper.Status().LogErr == nil {
-		err := w.store.keeper.Save(w.t.Context())
+	for w.store.manager.Status().LogErr == nil {
+		err := w.store.manager.Save(w.t.Context())
 		if err != nil && !errors.Is(err, durable.ErrSaving) && !errors.Is(err, vfs.ErrCrashed) {
 			w.t.Error(err)
 		}
-		rest(w.pause(rng))
+		sleep(w.pause(rng))
 	}
 }
 
 // reader reads until the disk is gone. By the policy Always what it was shown is durable.
-func (w *world) reader() {
+func (w *simulation) reader() {
 	rng := rand.New(rand.NewPCG(0, 0))
-	for n := 0; w.store.keeper.Status().LogErr == nil; n++ {
+	for n := 0; w.store.manager.Status().LogErr == nil; n++ {
 		position, err := w.read(w.t.Context(), key("last", n%8))
 		if err != nil {
 			w.t.Error(err)
 		}
-		rest(w.pause(rng))
-		if w.store.keeper.Status().LogErr == nil && w.o.Policy == durable.Always {
+		sleep(w.pause(rng))
+		if w.store.manager.Status().LogErr == nil && w.o.Policy == durable.Always {
 			w.past.mu.Lock()
 			w.past.floor = max(w.past.floor, position)
 			w.past.mu.Unlock()

@@ -30,16 +30,16 @@ func backupOf(t testing.TB, first change) (place *persist.MemorySnapshots, diges
 }
 
 // restore replaces the content of the store.
-func (w *world) restore(from *persist.MemorySnapshots) error {
+func (w *simulation) restore(from *persist.MemorySnapshots) error {
 	in, err := from.Open(w.t.Context())
 	require.NoError(w.t, err)
 	defer func() { require.NoError(w.t, in.Close()) }()
-	return durable.Restore(w.t.Context(), w.store.Engine, w.store.keeper, in)
+	return durable.Restore(w.t.Context(), w.store.Engine, w.store.manager, in)
 }
 
 // restoring is a world with some content that is about to get another one.
-func restoring(t *testing.T, rng *rand.Rand) (w *world, before string) {
-	w = newWorld(t, durable.Options{Policy: durable.Always})
+func restoring(t *testing.T, rng *rand.Rand) (w *simulation, before string) {
+	w = newSimulation(t, durable.Options{Policy: durable.Always})
 	w.open()
 	for range 5 {
 		require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
@@ -55,7 +55,7 @@ func TestPowerCutsWhileRestoring(t *testing.T) {
 		w, before := restoring(t, rng)
 		w.on(func(c vfs.Call) error {
 			if changes(c.Op) {
-				w.keep(c)
+				w.capture(c)
 			}
 			return nil
 		})
@@ -64,23 +64,23 @@ func TestPowerCutsWhileRestoring(t *testing.T) {
 		w.on(nil)
 		end := w.disk.Clone()
 		found := map[string]int{}
-		for _, m := range w.moments.take(true) {
+		for _, m := range w.points.take(true) {
 			for range 3 {
-				found[w.foundIn(m.disk.Clone().Crash(rng))]++
+				found[w.recoveredDigest(m.disk.Clone().Crash(rng))]++
 			}
 		}
 		require.Len(t, found, 2)
 		require.Positive(t, found[before])
 		require.Positive(t, found[after])
 		for range 10 {
-			require.Equal(t, after, w.foundIn(end.Clone().Crash(rng)))
+			require.Equal(t, after, w.recoveredDigest(end.Clone().Crash(rng)))
 		}
 		require.NoError(t, w.store.close())
 	})
 }
 
-// foundIn is the digest of what a directory has.
-func (w *world) foundIn(d vfs.FS) string {
+// recoveredDigest is the digest of what a directory has.
+func (w *simulation) recoveredDigest(d vfs.FS) string {
 	s, err := open(w.t.Context(), d, w.o, w.clock)
 	require.NoError(w.t, err)
 	digest := digestOf(w.t, s.Engine)
@@ -88,9 +88,9 @@ func (w *world) foundIn(d vfs.FS) string {
 	return digest
 }
 
-// TestRestoringOnADiskThatFails at each call: an error says which content there is, and
+// TestRestoreWithDiskErrors at each call: an error says which content there is, and
 // that one is there when the store is opened again.
-func TestRestoringOnADiskThatFails(t *testing.T) {
+func TestRestoreWithDiskErrors(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
 		backup, after := backupOf(t, change(rng.Uint64()))
 		for at, more := 1, true; more; at++ {
@@ -109,25 +109,25 @@ func TestRestoringOnADiskThatFails(t *testing.T) {
 			}
 			require.Equal(t, want, digestOf(t, w.store.Engine))
 			w.faults.Inject(nil)
-			rest(time.Minute)
+			sleep(time.Minute)
 			require.NoError(t, w.store.Admit(t.Context()))
 			require.Equal(t, want, digestOf(t, w.store.Engine))
-			require.Equal(t, want, w.foundIn(w.disk.Clone().Crash(rng)), "it is durable, by itself")
+			require.Equal(t, want, w.recoveredDigest(w.disk.Clone().Crash(rng)), "it is durable, by itself")
 			require.NoError(t, w.store.close())
-			require.Equal(t, want, w.foundIn(w.disk))
+			require.Equal(t, want, w.recoveredDigest(w.disk))
 		}
 	})
 }
 
-// TestKillsWhileRestoringBesideAMargin: what was acknowledged last is with the system alone when
+// TestKillDuringRestoreWithTailBuffer: what was acknowledged last is with the system alone when
 // the disk fails at each call of Restore, or the process is killed there. All of the old content
 // is left, or all of the new one.
-func TestKillsWhileRestoringBesideAMargin(t *testing.T) {
+func TestKillDuringRestoreWithTailBuffer(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
 		backup, after := backupOf(t, change(rng.Uint64()))
 		found := map[bool]int{}
 		for at, more := 1, true; more; at++ {
-			w, dir := besideMargin(t)
+			w, dir := newTailBufferSimulation(t)
 			for range 5 {
 				require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
 			}
@@ -135,7 +135,7 @@ func TestKillsWhileRestoringBesideAMargin(t *testing.T) {
 			w.faults.Inject(vfs.FailFrom(at, errDisk))
 			err := w.restore(backup)
 			more = w.faults.Calls() >= at
-			left := w.foundIn(copyOf(t, dir))
+			left := w.recoveredDigest(copyOf(t, dir))
 			switch {
 			case err == nil:
 				require.Equal(t, after, left)
@@ -146,10 +146,10 @@ func TestKillsWhileRestoringBesideAMargin(t *testing.T) {
 			}
 			found[left == after]++
 			w.faults.Inject(nil)
-			rest(time.Minute)
+			sleep(time.Minute)
 			require.NoError(t, w.store.Admit(t.Context()))
 			now := digestOf(t, w.store.Engine)
-			require.Equal(t, now, w.foundIn(copyOf(t, dir)), "it is durable, by itself")
+			require.Equal(t, now, w.recoveredDigest(copyOf(t, dir)), "it is durable, by itself")
 			require.NoError(t, w.store.close())
 		}
 		require.Positive(t, found[false])
@@ -157,8 +157,8 @@ func TestKillsWhileRestoringBesideAMargin(t *testing.T) {
 	})
 }
 
-// besideMargin is a world on a real disk, whose log has a margin.
-func besideMargin(t *testing.T) (w *world, dir string) {
+// newTailBufferSimulation is a world on a real disk, whose log has a margin.
+func newTailBufferSimulation(t *testing.T) (w *simulation, dir string) {
 	dir = t.TempDir()
 	d, err := vfs.OS(dir)
 	require.NoError(t, err)
@@ -166,7 +166,7 @@ func besideMargin(t *testing.T) (w *world, dir string) {
 	if !ok {
 		t.Skip("this system maps no files")
 	}
-	w = newWorld(t, durable.Options{Policy: durable.EverySecond})
+	w = newSimulation(t, durable.Options{Policy: durable.EverySecond})
 	w.faults = vfs.NewFaults(d)
 	w.store, err = open(t.Context(), struct {
 		vfs.FS

@@ -12,17 +12,17 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// TestOneSecond: by the policy EverySecond the power is cut at any moment, at calls and
+// TestEverySecondLossWindow: by the policy EverySecond the power is cut at any moment, at calls and
 // between them. What is lost was acknowledged within one second, the last one if the disk
 // is quick; also when its calls take seconds, and while it is saved.
-func TestOneSecond(t *testing.T) {
+func TestEverySecondLossWindow(t *testing.T) {
 	for name, slow := range map[string]bool{"quick": false, "slow": true} {
 		t.Run(name, func(t *testing.T) {
 			seeds(t, 8, func(t *testing.T, rng *rand.Rand) {
-				w := newWorld(t, durable.Options{Policy: durable.EverySecond})
-				w.quick = !slow
+				w := newSimulation(t, durable.Options{Policy: durable.EverySecond})
+				w.fastDisk = !slow
 				w.open()
-				w.on(w.takesTime(slow, rand.New(rand.NewPCG(rng.Uint64(), 0))))
+				w.on(w.slowCalls(slow, rand.New(rand.NewPCG(rng.Uint64(), 0))))
 				stop := make(chan struct{})
 				var all sync.WaitGroup
 				looks := rand.New(rand.NewPCG(rng.Uint64(), 1))
@@ -31,11 +31,11 @@ func TestOneSecond(t *testing.T) {
 				for _, err := range w.writers(t.Context(), 3, 100, change(rng.Uint64()), pause) {
 					require.NoError(t, err)
 				}
-				rest(time.Duration(rng.IntN(2000)) * time.Millisecond) // it rests
+				sleep(time.Duration(rng.IntN(2000)) * time.Millisecond) // it rests
 				close(stop)
 				all.Wait()
 				w.on(nil)
-				w.survive(rng, false)
+				w.checkCrashPoints(rng, false)
 				require.NotEmpty(t, w.past.acks)
 				w.end()
 			})
@@ -43,8 +43,8 @@ func TestOneSecond(t *testing.T) {
 	}
 }
 
-// takesTime lets calls take time, and keeps moments of some.
-func (w *world) takesTime(slow bool, rng *rand.Rand) vfs.Fault {
+// slowCalls lets calls take time, and keeps moments of some.
+func (w *simulation) slowCalls(slow bool, rng *rand.Rand) vfs.Fault {
 	var mu sync.Mutex
 	return func(c vfs.Call) error {
 		mu.Lock()
@@ -54,23 +54,23 @@ func (w *world) takesTime(slow bool, rng *rand.Rand) vfs.Fault {
 		}
 		mu.Unlock()
 		if look {
-			w.keep(c)
+			w.capture(c)
 		}
-		rest(takes)
+		sleep(takes)
 		return nil
 	}
 }
 
 // watch keeps moments between calls, and saves now and then.
-func (w *world) watch(stop <-chan struct{}, rng *rand.Rand) {
+func (w *simulation) watch(stop <-chan struct{}, rng *rand.Rand) {
 	for {
 		select {
 		case <-stop:
 			return
 		case <-time.After(time.Duration(rng.IntN(400)) * time.Millisecond):
 		}
-		if w.keep(vfs.Call{}); rng.IntN(10) == 0 {
-			if err := w.store.keeper.Save(w.t.Context()); err != nil {
+		if w.capture(vfs.Call{}); rng.IntN(10) == 0 {
+			if err := w.store.manager.Save(w.t.Context()); err != nil {
 				w.t.Error(err)
 			}
 		}

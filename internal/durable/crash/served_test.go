@@ -50,16 +50,16 @@ func TestKilledServers(t *testing.T) {
 			told, sent := 0, 0
 			for i := range *kills {
 				name := fmt.Sprintf("kill %d", i)
-				var r served
+				var r clientState
 				serveAndKill(t, dir, policy, rng, func(address string, c int, rng *rand.Rand) { r.use(t, address, c, rng) })
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err, name)
 				for c := range clientsOfAVictim {
 					n, _, err := clientCounter(s, c).Get(t.Context())
 					require.NoError(t, err)
-					require.GreaterOrEqual(t, n, r.told[c].Load(), "%s: client %d", name, c)
-					require.LessOrEqual(t, n, r.most[c].Load(), "%s: client %d", name, c)
-					told, sent = told+int(r.told[c].Load()), sent+1
+					require.GreaterOrEqual(t, n, r.acked[c].Load(), "%s: client %d", name, c)
+					require.LessOrEqual(t, n, r.sent[c].Load(), "%s: client %d", name, c)
+					told, sent = told+int(r.acked[c].Load()), sent+1
 					_, err = types.NewCounter(s, fmt.Sprint("client", c)).Add(t.Context(), -n)
 					require.NoError(t, err)
 				}
@@ -71,9 +71,9 @@ func TestKilledServers(t *testing.T) {
 	}
 }
 
-// served is what clients of a server know.
-type served struct {
-	told, most [clientsOfAVictim]atomic.Int64 // what a reply showed, and what was asked for
+// clientState is what clients of a server know.
+type clientState struct {
+	acked, sent [clientsOfAVictim]atomic.Int64 // what a reply showed, and what was asked for
 }
 
 // serveAndKill starts a server, lets clients use it, and kills it at some moment.
@@ -98,7 +98,7 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 }
 
 // use is a client: it increments its counter, in pipelines, and looks at that of another.
-func (r *served) use(t *testing.T, address string, c int, rng *rand.Rand) {
+func (r *clientState) use(t *testing.T, address string, c int, rng *rand.Rand) {
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", address)
 	if err != nil {
 		return // it is dead already
@@ -107,7 +107,7 @@ func (r *served) use(t *testing.T, address string, c int, rng *rand.Rand) {
 	replies, other := bufio.NewReader(conn), (c+1)%clientsOfAVictim
 	for {
 		n := 1 + rng.IntN(20)
-		r.most[c].Add(int64(n))
+		r.sent[c].Add(int64(n))
 		if _, err := io.WriteString(conn, strings.Repeat(fmt.Sprintf("INCR client%d\r\n", c), n)+fmt.Sprintf("INCRBY client%d 0\r\n", other)); err != nil {
 			return
 		}
@@ -122,9 +122,9 @@ func (r *served) use(t *testing.T, address string, c int, rng *rand.Rand) {
 				return
 			}
 			if i == n {
-				raise(&r.told[other], shown)
+				raise(&r.acked[other], shown)
 			} else {
-				raise(&r.told[c], shown)
+				raise(&r.acked[c], shown)
 			}
 		}
 	}

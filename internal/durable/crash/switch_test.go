@@ -15,25 +15,25 @@ import (
 
 // switchLog switches the log off, and after a while on again. Once it is on, all that was
 // acknowledged is durable.
-func (w *world) switchLog(off func()) error {
+func (w *simulation) switchLog(off func()) error {
 	w.epoch.Add(1)
-	if err := w.store.keeper.SetLog(w.t.Context(), false); err != nil {
+	if err := w.store.manager.SetLog(w.t.Context(), false); err != nil {
 		return err
 	}
 	off()
-	if err := w.store.keeper.SetLog(w.t.Context(), true); err != nil {
-		if w.store.keeper.LogOn() {
+	if err := w.store.manager.SetLog(w.t.Context(), true); err != nil {
+		if w.store.manager.LogOn() {
 			w.t.Error("it is on, and SetLog says that it is not: ", err)
 		}
 		return err
 	}
-	w.past.settle()
+	w.past.markDurable()
 	w.epoch.Add(1)
 	return nil
 }
 
-// settle notes that all that was acknowledged is durable.
-func (h *history) settle() {
+// markDurable notes that all that was acknowledged is durable.
+func (h *history) markDurable() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, a := range h.acks {
@@ -45,8 +45,8 @@ func (h *history) settle() {
 // it was on is never missing, and what came while it was off is not in part.
 func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 	seeds(t, 6, func(t *testing.T, rng *rand.Rand) {
-		w := newWorld(t, durable.Options{Policy: durable.Always})
-		w.whole = true
+		w := newSimulation(t, durable.Options{Policy: durable.Always})
+		w.lockAll = true
 		w.open()
 		looks := rand.New(rand.NewPCG(rng.Uint64(), 0))
 		var mu sync.Mutex
@@ -54,7 +54,7 @@ func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			if changes(c.Op) && rng.IntN(8) == 0 {
-				w.keep(c)
+				w.capture(c)
 			}
 			return nil
 		})
@@ -66,7 +66,7 @@ func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 				if err := w.switchLog(func() { w.whileOff(looks) }); err != nil {
 					t.Error(err)
 				}
-				rest(time.Duration(looks.IntN(20)) * time.Millisecond)
+				sleep(time.Duration(looks.IntN(20)) * time.Millisecond)
 			}
 			close(stop)
 		})
@@ -76,12 +76,12 @@ func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 					if err := w.write(ctx, n); err != nil {
 						t.Error(err)
 					}
-					rest(time.Millisecond) // without a log nothing makes it wait
+					sleep(time.Millisecond) // without a log nothing makes it wait
 				}
 			})
 		}
 		all.Wait()
-		w.survive(rand.New(rand.NewPCG(1, 1)), false)
+		w.checkCrashPoints(rand.New(rand.NewPCG(1, 1)), false)
 		w.on(nil)
 		w.end()
 	})
@@ -97,24 +97,24 @@ func closed(c <-chan struct{}) bool {
 }
 
 // whileOff saves, or not.
-func (w *world) whileOff(rng *rand.Rand) {
-	w.keep(vfs.Call{})
-	rest(time.Duration(rng.IntN(20)) * time.Millisecond)
+func (w *simulation) whileOff(rng *rand.Rand) {
+	w.capture(vfs.Call{})
+	sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
 	if rng.IntN(3) == 0 {
-		if err := w.store.keeper.Save(w.t.Context()); err != nil {
+		if err := w.store.manager.Save(w.t.Context()); err != nil {
 			w.t.Error(err)
 		}
 	}
-	w.keep(vfs.Call{})
+	w.capture(vfs.Call{})
 }
 
-// TestWhatIsWrittenWhileTheLogBegins is not waited for. When SetLog has returned it is
+// TestWritesDuringSetLogBecomeDurable is not waited for. When SetLog has returned it is
 // durable all the same, also if nobody writes any more.
-func TestWhatIsWrittenWhileTheLogBegins(t *testing.T) {
+func TestWritesDuringSetLogBecomeDurable(t *testing.T) {
 	for _, policy := range []durable.Policy{durable.Always, durable.EverySecond} {
 		seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
-			w := newWorld(t, durable.Options{Policy: policy})
-			w.whole = true
+			w := newSimulation(t, durable.Options{Policy: policy})
+			w.lockAll = true
 			w.open()
 			opening, wrote := false, 0
 			w.on(func(c vfs.Call) error {
@@ -131,19 +131,19 @@ func TestWhatIsWrittenWhileTheLogBegins(t *testing.T) {
 			opening = false
 			require.Positive(t, wrote)
 			for range 10 {
-				w.keep(vfs.Call{})
+				w.capture(vfs.Call{})
 			}
-			w.survive(rng, false)
+			w.checkCrashPoints(rng, false)
 			w.end()
 		})
 	}
 }
 
-// TestWaitingWhileTheLogBegins: who asks for the disk waits for it.
-func TestWaitingWhileTheLogBegins(t *testing.T) {
+// TestWaitDurableDuringSetLog: who asks for the disk waits for it.
+func TestWaitDurableDuringSetLog(t *testing.T) {
 	seeds(t, 1, func(t *testing.T, rng *rand.Rand) {
-		w := newWorld(t, durable.Options{Policy: durable.EverySecond})
-		w.whole = true
+		w := newSimulation(t, durable.Options{Policy: durable.EverySecond})
+		w.lockAll = true
 		w.open()
 		var all sync.WaitGroup
 		opening := false
@@ -152,17 +152,17 @@ func TestWaitingWhileTheLogBegins(t *testing.T) {
 				opening = false
 				all.Go(func() {
 					p := w.store.Position()
-					if err := w.store.keeper.WaitDurable(t.Context(), p); err != nil {
+					if err := w.store.manager.WaitDurable(t.Context(), p); err != nil {
 						t.Error(err)
 					}
 					w.past.mu.Lock()
 					w.past.floor = max(w.past.floor, p)
 					w.past.mu.Unlock()
 					for range 10 {
-						w.keep(vfs.Call{})
+						w.capture(vfs.Call{})
 					}
 				})
-				rest(time.Second)
+				sleep(time.Second)
 			}
 			return nil
 		})
@@ -171,15 +171,15 @@ func TestWaitingWhileTheLogBegins(t *testing.T) {
 			opening = true
 		}))
 		all.Wait()
-		w.survive(rng, false)
+		w.checkCrashPoints(rng, false)
 		w.on(nil)
 		w.end()
 	})
 }
 
-// TestTheLogIsSwitchedOnADiskThatFails at each call: whatever SetLog says, when the disk
+// TestSetLogWithDiskErrors at each call: whatever SetLog says, when the disk
 // is well the store takes writes, and none is lost.
-func TestTheLogIsSwitchedOnADiskThatFails(t *testing.T) {
+func TestSetLogWithDiskErrors(t *testing.T) {
 	for name, failing := range map[string]int{"once": 1, "long": 1 << 30} {
 		t.Run(name, func(t *testing.T) {
 			seeds(t, 1, func(t *testing.T, rng *rand.Rand) {
@@ -193,8 +193,8 @@ func TestTheLogIsSwitchedOnADiskThatFails(t *testing.T) {
 }
 
 func switchAndFail(t *testing.T, rng *rand.Rand, at, failing int) bool {
-	w := newWorld(t, durable.Options{Policy: durable.Always})
-	w.whole = true
+	w := newSimulation(t, durable.Options{Policy: durable.Always})
+	w.lockAll = true
 	w.open()
 	begun := false
 	w.mayFail = func() bool { return begun }
@@ -205,10 +205,10 @@ func switchAndFail(t *testing.T, rng *rand.Rand, at, failing int) bool {
 		return nil
 	})
 	for range 3 {
-		w.writeAnyway(rng)
-		w.excuse(w.switchLog(func() {
+		w.writeWithFaults(rng)
+		w.requireInjected(w.switchLog(func() {
 			err := w.write(t.Context(), change(rng.Uint64()))
-			w.excuse(err)
+			w.requireInjected(err)
 			if err != nil {
 				require.ErrorIs(t, err, durable.ErrDisk)
 			}
@@ -216,15 +216,15 @@ func switchAndFail(t *testing.T, rng *rand.Rand, at, failing int) bool {
 	}
 	w.faults.Inject(nil)
 	t.Logf("failed at call %d", at)
-	rest(time.Minute)
+	sleep(time.Minute)
 	w.mayFail = func() bool { return false }
-	require.NoError(t, w.store.keeper.SetLog(t.Context(), true))
-	w.past.settle()
+	require.NoError(t, w.store.manager.SetLog(t.Context(), true))
+	w.past.markDurable()
 	if w.epoch.Load()%2 == 1 {
 		w.epoch.Add(1)
 	}
-	w.survives(moment{disk: w.disk, acks: w.past.acks, floor: w.past.floor}, w.disk.Clone().Crash(rng), false, rng)
-	w.heals(rng)
+	w.checkRecovery(crashPoint{disk: w.disk, acks: w.past.acks, floor: w.past.floor}, w.disk.Clone().Crash(rng), false, rng)
+	w.checkSelfRecovery(rng)
 	w.past.close()
 	return begun
 }

@@ -18,7 +18,7 @@ const (
 	victimDir    = "CRASH_TEST_DIR"
 	victimPolicy = "CRASH_TEST_POLICY"
 	victimSeed   = "CRASH_TEST_SEED"
-	victimWork   = "CRASH_TEST_WORK" // see beVictim
+	victimWork   = "CRASH_TEST_WORK" // see runVictim
 )
 
 const (
@@ -45,9 +45,9 @@ func pair(field string, n int) types.Pair[string, int] {
 	return types.Pair[string, int]{Key: field, Value: n}
 }
 
-// beVictim is what a process does until it is killed: it writes, or it is a server; or
+// runVictim is what a process does until it is killed: it writes, or it is a server; or
 // until it returns.
-func beVictim() error {
+func runVictim() error {
 	policy, err := strconv.Atoi(os.Getenv(victimPolicy))
 	if err != nil {
 		return err

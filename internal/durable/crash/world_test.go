@@ -18,14 +18,14 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// kept is a store that is open: an engine and its keeper.
-type kept struct {
+// managedStore is a store that is open: an engine and its keeper.
+type managedStore struct {
 	*engine.Engine
-	keeper *durable.Manager
+	manager *durable.Manager
 }
 
 // open opens the store of a directory. Without a clock it has that of the system.
-func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) (*kept, error) {
+func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) (*managedStore, error) {
 	log := appendlog.Open(d, appendlog.Options{SegmentSize: segmentOf(o.Policy)})
 	o.Snapshots, o.Log = snapshot.Dir(d, snapshot.Options{}), log
 	e := engine.New(engine.Options{Seed: 1, Clock: clock})
@@ -34,7 +34,7 @@ func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) 
 		e.Close()
 		return nil, errors.Join(err, log.Close())
 	}
-	return &kept{e, k}, nil
+	return &managedStore{e, k}, nil
 }
 
 // segmentOf is how many bytes a segment of the log has. Each is synced at its end: where
@@ -47,37 +47,37 @@ func segmentOf(p durable.Policy) int64 {
 }
 
 // close ends the use of a store. After a power cut it fails, of course.
-func (s *kept) close() error {
+func (s *managedStore) close() error {
 	s.Close()
-	return s.keeper.Close()
+	return s.manager.Close()
 }
 
-// world is a disk, the store on it, and what is known of that.
-type world struct {
-	t       testing.TB
-	o       durable.Options
-	clock   engine.Clock
-	asks    bool // some writes ask for the disk, whatever the policy is
-	quick   bool // its disk is quick, and never fails
-	whole   bool // transactions have the whole store: then positions are known without a log too
-	disk    *vfs.Mem
-	faults  *vfs.Faults
-	store   *kept
-	past    *history
-	moments *moments
-	mayFail func() bool
-	epoch   atomic.Int64              // even while the log is on
-	onCall  atomic.Pointer[vfs.Fault] // has its say in each call, from many goroutines
+// simulation is a disk, the store on it, and what is known of that.
+type simulation struct {
+	t        testing.TB
+	o        durable.Options
+	clock    engine.Clock
+	someSync bool // some writes ask for the disk, whatever the policy is
+	fastDisk bool // its disk is quick, and never fails
+	lockAll  bool // transactions have the whole store: then positions are known without a log too
+	disk     *vfs.Mem
+	faults   *vfs.Faults
+	store    *managedStore
+	past     *history
+	points   *crashPoints
+	mayFail  func() bool
+	epoch    atomic.Int64              // even while the log is on
+	onCall   atomic.Pointer[vfs.Fault] // has its say in each call, from many goroutines
 }
 
-func newWorld(t testing.TB, o durable.Options) *world {
-	w := &world{t: t, o: o, past: newHistory(), moments: new(moments)}
+func newSimulation(t testing.TB, o durable.Options) *simulation {
+	w := &simulation{t: t, o: o, past: newHistory(), points: new(crashPoints)}
 	w.use(vfs.NewMem())
 	return w
 }
 
 // use makes the world go on with a disk, on which nothing is open yet.
-func (w *world) use(m *vfs.Mem) {
+func (w *simulation) use(m *vfs.Mem) {
 	w.disk, w.faults = m, vfs.NewFaults(m)
 	w.faults.Inject(func(c vfs.Call) error {
 		if f := w.onCall.Load(); f != nil && *f != nil {
@@ -88,20 +88,20 @@ func (w *world) use(m *vfs.Mem) {
 }
 
 // on lets a function have its say in each call from now on. nil is none.
-func (w *world) on(f vfs.Fault) { w.onCall.Store(&f) }
+func (w *simulation) on(f vfs.Fault) { w.onCall.Store(&f) }
 
 // open opens the store, which has to be one of its past.
-func (w *world) open() {
+func (w *simulation) open() {
 	w.t.Helper()
 	s, err := open(w.t.Context(), w.faults, w.o, w.clock)
 	require.NoError(w.t, err)
 	w.store = s
 	w.check(s, w.past.floor)
-	w.past.cut(s.Position())
+	w.past.truncate(s.Position())
 }
 
 // check holds what was recovered to the past.
-func (w *world) check(s *kept, floor int64) {
+func (w *simulation) check(s *managedStore, floor int64) {
 	w.t.Helper()
 	p := s.Position()
 	require.GreaterOrEqual(w.t, p, floor, "what was acknowledged is there: %v", w.past)
@@ -110,28 +110,28 @@ func (w *world) check(s *kept, floor int64) {
 }
 
 // write makes a change, and notes what becomes of it.
-func (w *world) write(ctx context.Context, c change) error {
+func (w *simulation) write(ctx context.Context, c change) error {
 	s, epoch := w.store, w.epoch.Load()
 	always := w.o.Policy == durable.Always
-	if w.asks && c%8 == 0 {
+	if w.someSync && c%8 == 0 {
 		ctx, always = durable.WithSync(ctx), true
 	}
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
-	tx := s.Begin(c.keys(), w.whole, false)
+	tx := s.Begin(c.keys(), w.lockAll, false)
 	position := int64(0)
-	if w.whole {
+	if w.lockAll {
 		position = tx.Position() + 1
 	}
 	if err := c.run(tx); err != nil {
 		w.t.Error(err)
 	}
 	m := tx.Commit()
-	if !w.whole {
+	if !w.lockAll {
 		position = m.Position
 	}
-	w.past.note(position, c)
+	w.past.record(position, c)
 	if err := s.AwaitCommit(ctx, m); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (w *world) write(ctx context.Context, c change) error {
 }
 
 // read reads a key, and returns the position that it may have seen.
-func (w *world) read(ctx context.Context, k engine.Key) (int64, error) {
+func (w *simulation) read(ctx context.Context, k engine.Key) (int64, error) {
 	tx := w.store.BeginKey(k)
 	if _, err := tx.Lookup(k); err != nil {
 		w.t.Error(err)
@@ -150,7 +150,7 @@ func (w *world) read(ctx context.Context, k engine.Key) (int64, error) {
 }
 
 // close ends the use of the store. Nothing that was acknowledged may be lost by it.
-func (w *world) close() {
+func (w *simulation) close() {
 	w.t.Helper()
 	last := w.store.Position()
 	require.NoError(w.t, w.store.close())
@@ -158,14 +158,14 @@ func (w *world) close() {
 }
 
 // end is close, and that of the world.
-func (w *world) end() {
+func (w *simulation) end() {
 	w.close()
 	w.past.close()
 }
 
 // writers lets so many goroutines write at once until one of their calls fails, which is
 // returned, or each has made so many changes.
-func (w *world) writers(ctx context.Context, n, changes int, first change, pause func(*rand.Rand) time.Duration) []error {
+func (w *simulation) writers(ctx context.Context, n, changes int, first change, pause func(*rand.Rand) time.Duration) []error {
 	var all sync.WaitGroup
 	failed := make([]error, n)
 	for i := range n {
@@ -176,7 +176,7 @@ func (w *world) writers(ctx context.Context, n, changes int, first change, pause
 					return
 				}
 				if pause != nil {
-					rest(pause(rng))
+					sleep(pause(rng))
 				}
 			}
 		})
