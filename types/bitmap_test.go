@@ -46,7 +46,7 @@ func TestBitmap(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrTooLong)
 }
 
-// setBits are the places of all bits that are set.
+// setBits returns the offsets of all set bits in b.
 func setBits(t *testing.T, b types.Bitmap) (all []int64) {
 	t.Helper()
 	ctx := t.Context()
@@ -84,7 +84,7 @@ func TestNextClear(t *testing.T) {
 	require.False(t, ok)
 }
 
-// TestBitmapsCombined compares the operations with the same on single bits.
+// TestBitmapsCombined compares And, Or, Xor and Not with a bytewise computation.
 func TestBitmapsCombined(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	r := rand.New(rand.NewPCG(1, 2))

@@ -66,7 +66,7 @@ func TestCacheIsIndependentOfKeyspace(t *testing.T) {
 	require.ErrorIs(t, c.Set(ctx, "k", v, 0), store.ErrClosed)
 }
 
-// TestCacheMatchesMapModel makes random calls of both.
+// TestCacheMatchesMapModel applies random operations to a cache and to a map with expiration times.
 func TestCacheMatchesMapModel(t *testing.T) {
 	withCache(t, intOptions{TTL: time.Minute}, func(t *testing.T, c *intCache) {
 		ctx, r, values, ends := t.Context(), rand.New(rand.NewPCG(1, 2)), map[int]int{}, map[int]time.Time{}
@@ -148,7 +148,8 @@ func TestCacheIsScanResistant(t *testing.T) {
 	require.Greater(t, kept, 280)
 }
 
-// TestCacheUnderLoad: each value that came has gone once, or is there; and no writer reads an older value than his last.
+// TestCacheUnderLoad checks that each stored value is either removed exactly once or still cached, and that no
+// writer reads a value older than its last write.
 func TestCacheUnderLoad(t *testing.T) {
 	withCache(t, intOptions{MaxEntries: 600, MaxWeight: 3000, Weigh: func(_, v int) int64 { return int64(v%9 + 1) }}, func(t *testing.T, c *intCache) {
 		events, replies := c.Events(t.Context()), map[int]int{}

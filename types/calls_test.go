@@ -14,12 +14,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// methodSuite is a type of handle for text with a call of each of its methods: what
-// holds for all of them is tested here.
+// A methodSuite tests the properties that all methods of a handle type H must have.
 type methodSuite[H any] struct {
-	// calls may return what they find. They fit a key that is as fill makes it.
+	// calls has one call per method, valid on a key set up by fill. Lookups return their result.
 	calls map[string]func(context.Context, H) (any, error)
-	adds  []string // the calls that make a key
+	adds  []string // the calls that create a missing key
 	open  func(db store.DB, key string, c types.Codec[string]) H
 	in    func(h H, tx store.DB) H
 	fill  func(context.Context, H) error
@@ -35,7 +34,7 @@ func (f methodSuite[H]) test(t *testing.T) {
 	t.Run("transactions", f.inTransactions)
 }
 
-// filled is a handle for a key that is filled.
+// filled returns a handle for key after populating it with f.fill.
 func (f methodSuite[H]) filled(t *testing.T, s *store.Store, key string, c types.Codec[string]) H {
 	t.Helper()
 	h := f.open(s, key, c)
@@ -50,7 +49,7 @@ func (f methodSuite[H]) contents(t *testing.T, h H) []string {
 	return have
 }
 
-// coversAllMethods finds methods that have no call.
+// coversAllMethods checks that f.calls has an entry for every method.
 func (f methodSuite[H]) coversAllMethods(t *testing.T) {
 	have := map[string]bool{}
 	for name := range f.calls {
@@ -105,8 +104,7 @@ func (f methodSuite[H]) canceledOrClosed(t *testing.T) {
 	}
 }
 
-// withReentrantCodec runs every call with a codec that would wait for ever
-// under a lock.
+// withReentrantCodec runs every call with a codec that would deadlock if it ran under a lock.
 func (f methodSuite[H]) withReentrantCodec(t *testing.T) {
 	for name, call := range f.calls {
 		s, asked := newStore(t), 0
@@ -118,7 +116,7 @@ func (f methodSuite[H]) withReentrantCodec(t *testing.T) {
 	}
 }
 
-// inTransactions undoes and keeps what every call changes.
+// inTransactions checks the rollback and the commit of every call.
 func (f methodSuite[H]) inTransactions(t *testing.T) {
 	for name, call := range f.calls {
 		s, ctx := newStore(t), t.Context()
@@ -142,15 +140,15 @@ func (f methodSuite[H]) inTransactions(t *testing.T) {
 	}
 }
 
-// dropValue is whether something was found.
+// dropValue returns ok and err, discarding the value.
 func dropValue[T any](_ T, ok bool, err error) (bool, error) { return ok, err }
 
-// waitShort gives up a wait at once unless it fails or finds something at once.
+// waitShort calls wait with a short timeout, and treats the timeout as an empty result.
 func waitShort[T any](ctx context.Context, wait func(context.Context) (T, error)) (v T, err error) {
 	if ctx.Err() != nil {
 		return wait(ctx)
 	}
-	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond) // a busy machine takes a while
+	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond) // allow for a busy machine
 	defer cancel()
 	if v, err = wait(short); err == context.DeadlineExceeded {
 		err = nil
@@ -158,7 +156,7 @@ func waitShort[T any](ctx context.Context, wait func(context.Context) (T, error)
 	return v, err
 }
 
-// collect is what an iterator yields, up to its error.
+// collect returns the elements that seq yields before its first error, and that error.
 func collect[E any](seq func(func(E, error) bool)) (list []E, err error) {
 	for e, err := range seq {
 		if err != nil {
@@ -169,13 +167,14 @@ func collect[E any](seq func(func(E, error) bool)) (list []E, err error) {
 	return list, nil
 }
 
-// isNothing reports whether a call found nothing.
+// isNothing reports whether v is a zero value or an empty slice.
 func isNothing(v any) bool {
 	r := reflect.ValueOf(v)
 	return r.IsZero() || r.Kind() == reflect.Slice && r.Len() == 0
 }
 
-// requireAllMethodsCalled are the methods with a context that are the type's own and have no call.
+// requireAllMethodsCalled checks that have contains every method of the handle type srcs that takes a context,
+// except those of the embedded handle.
 func requireAllMethodsCalled(t *testing.T, srcs reflect.Type, have map[string]bool) {
 	t.Helper()
 	handle := srcs.Field(0).Type
@@ -189,13 +188,13 @@ func requireAllMethodsCalled(t *testing.T, srcs reflect.Type, have map[string]bo
 	}
 }
 
-// waited is what came of a call that waits.
+// waited holds the result of a blocking call.
 type waited[T any] struct {
 	v   T
 	err error
 }
 
-// whileWaiting starts a call, runs do once it waits, and returns what came of it.
+// whileWaiting starts wait, calls do once it has blocked, and returns its result.
 func whileWaiting[T any](wait func(context.Context) (T, error), do func(cancel func())) waited[T] {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

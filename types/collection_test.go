@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// samples draws from a collection of three elements in every way.
+// samples checks the random sampling methods of a collection with three elements.
 func samples[E comparable](t *testing.T, all []E, random func(context.Context) (E, bool, error), sample, repeating func(context.Context, int64) ([]E, error)) {
 	t.Helper()
 	ctx := t.Context()
@@ -45,7 +45,7 @@ func samples[E comparable](t *testing.T, all []E, random func(context.Context) (
 	require.ErrorIs(t, err, store.ErrCount)
 }
 
-// iterationEnds shows what ends a loop over n elements: its body, or its context.
+// iterationEnds checks that a break or a canceled context stops an iteration over n elements.
 func iterationEnds[E any](t *testing.T, n int, walk func(context.Context) iter.Seq2[E, error]) {
 	t.Helper()
 	for _, err := range walk(t.Context()) {

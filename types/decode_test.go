@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// requireReadAllocs holds the reads of a value to so many allocations.
+// requireReadAllocs checks that reading v from a string or a hash makes at most maxLen allocations.
 func requireReadAllocs[T any](t *testing.T, maxLen float64, v T) {
 	t.Helper()
 	s, ctx := newStore(t), t.Context()
@@ -29,7 +29,7 @@ func requireReadAllocs[T any](t *testing.T, maxLen float64, v T) {
 	}
 }
 
-// tag reads itself, as a UUID does.
+// tag implements its own binary encoding, as a UUID type does.
 type tag [4]byte
 
 func (g tag) MarshalBinary() ([]byte, error)  { return g[:], nil }

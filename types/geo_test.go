@@ -23,7 +23,7 @@ var (
 	paris   = place{Member: "Paris", At: types.Point{Lon: 2.3522, Lat: 48.8566}}
 )
 
-// newCities is a key with three cities.
+// newCities creates a geospatial index with three cities.
 func newCities(t testing.TB, db store.DB) geo {
 	t.Helper()
 	g := types.NewGeo[string](db, "cities")
@@ -179,7 +179,8 @@ func TestGeoSearch(t *testing.T) {
 	require.Empty(t, list)
 }
 
-// TestGeoEqualDistanceOrder: members at the same distance come in the order in which they are found.
+// TestGeoEqualDistanceOrder checks that members at the same distance are returned in the order in which they are
+// found.
 func TestGeoEqualDistanceOrder(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	g := types.NewGeo[string](s, "g")
@@ -194,7 +195,7 @@ func TestGeoEqualDistanceOrder(t *testing.T) {
 	}
 }
 
-// TestGeoOfNumbers: members of any type, some of which cannot be read.
+// TestGeoOfNumbers checks that Search returns the decodable members together with ErrDecode.
 func TestGeoOfNumbers(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	_, err := types.NewGeo[string](s, "g").Add(ctx, place{Member: "7"}, place{Member: "x"})
@@ -205,7 +206,7 @@ func TestGeoOfNumbers(t *testing.T) {
 	require.Equal(t, 7, list[0].Member)
 }
 
-// BenchmarkGeoSearch finds the ten nearest of 100,000 places.
+// BenchmarkGeoSearch searches an index of 100,000 locations.
 func BenchmarkGeoSearch(b *testing.B) {
 	s, ctx := newStore(b), b.Context()
 	g := types.NewGeo[int](s, "g")

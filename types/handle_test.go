@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestHandlesFitRegisters: five words would go through memory whenever one is handed on.
+// TestHandlesFitRegisters checks that handles are at most four words. Larger values are passed through memory.
 func TestHandlesFitRegisters(t *testing.T) {
 	const maxLen = 4 * unsafe.Sizeof(uintptr(0))
 	if unsafe.Sizeof(uintptr(0)) < 8 {

@@ -12,8 +12,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// hashCalls is a call of every method of Hash that takes a context. Those that find
-// something return it.
+// hashCalls returns a call for every Hash method that takes a context. Lookups return their result.
 func hashCalls() map[string]func(context.Context, types.Hash[string, string]) (any, error) {
 	type hash = types.Hash[string, string]
 	some := func(list []types.Maybe[string], err error) (any, error) { return len(list) > 0 && list[0].OK, err }
@@ -87,7 +86,7 @@ func TestHashWrongType(t *testing.T) {
 	require.EqualValues(t, "v", must(types.NewString[string](s, "text").GetDelete(ctx)))
 }
 
-// must is a value that is there.
+// must returns v, and panics if ok is false or err is not nil.
 func must[T any](v T, ok bool, err error) T {
 	if !ok || err != nil {
 		panic(err)
@@ -112,7 +111,7 @@ func TestHashMissingKey(t *testing.T) {
 	}
 }
 
-// TestHashCallsForNoFields do nothing and fail in no way.
+// TestHashCallsForNoFields checks that calls without fields succeed and have no effect.
 func TestHashCallsForNoFields(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h := newHash(t, s, "h", pair{"f", "v"})
@@ -156,11 +155,11 @@ func TestHashCanceledOrClosed(t *testing.T) {
 	}
 }
 
-// TestHashReentrantCodecs runs every method with codecs that would wait
-// for ever under a lock: both, and each beside a built-in one.
+// TestHashReentrantCodecs calls every method with field and value codecs, alone and together, that would deadlock
+// if they ran under a lock.
 func TestHashReentrantCodecs(t *testing.T) {
 	for name, call := range hashCalls() {
-		if name == "Add" || name == "AddFloat" { // numbers are not in such a codec's form
+		if name == "Add" || name == "AddFloat" { // these methods bypass the codec's encoding
 			name, call = "Get", hashCalls()["Get"]
 		}
 		for both := range 3 {
@@ -186,7 +185,7 @@ func TestHashReentrantCodecs(t *testing.T) {
 	}
 }
 
-// TestHashInTransactions undoes and keeps every change.
+// TestHashInTransactions checks the rollback and the commit of every method.
 func TestHashInTransactions(t *testing.T) {
 	for name, call := range hashCalls() {
 		t.Run(name, func(t *testing.T) {
@@ -210,7 +209,7 @@ func TestHashInTransactions(t *testing.T) {
 	}
 }
 
-// state is what a hash holds: values, and when they expire.
+// state returns the value and expiration time of each field of h.
 func state(t *testing.T, h types.Hash[string, string]) map[string]string {
 	t.Helper()
 	fields := map[string]string{}

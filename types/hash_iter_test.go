@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// numbered is a hash of n fields.
+// numbered creates a hash with n fields and returns it with its entries.
 func numbered(t *testing.T, db store.DB, n int) (types.Hash[string, string], []pair) {
 	list := make([]pair, n)
 	for i := range list {
@@ -53,8 +53,8 @@ func byField(list []pair) map[string]string {
 	return m
 }
 
-// TestHashIterationWithWrites changes the hash in the loop's body: what is there
-// all the time comes at least once, while the hash grows and shrinks.
+// TestHashIterationWithWrites grows and shrinks the hash in the loop body. Every field that exists throughout must
+// be yielded at least once.
 func TestHashIterationWithWrites(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h, list := numbered(t, s, 2000)
@@ -64,7 +64,7 @@ func TestHashIterationWithWrites(t *testing.T) {
 		seen[p.Key] = p.Value
 		for i := range 5 {
 			if len(p.Key) > len("f0000") {
-				break // new fields bring no more
+				break // only original fields add new ones
 			}
 			_, err = h.Set(ctx, fmt.Sprintf("new%d %s", i, p.Key), "")
 			require.NoError(t, err)
@@ -90,8 +90,7 @@ func TestHashIterationWithWrites(t *testing.T) {
 	require.EqualValues(t, 2000, left)
 }
 
-// TestHashIterationSeesNoTornValues has fields overwritten while they are walked: each value
-// is one that was written, not half of two.
+// TestHashIterationSeesNoTornValues overwrites fields concurrently with the iteration.
 func TestHashIterationSeesNoTornValues(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	a, b := strings.Repeat("a", 32), strings.Repeat("b", 32)
@@ -120,7 +119,7 @@ func TestHashIterationSeesNoTornValues(t *testing.T) {
 	<-done
 }
 
-// TestHashIterationEnds shows what ends a loop.
+// TestHashIterationEnds checks that a break, cancellation or a decoding error ends the iteration.
 func TestHashIterationEnds(t *testing.T) {
 	s := newStore(t)
 	_, _ = numbered(t, s, 2000)

@@ -13,7 +13,7 @@ import (
 
 type pair = types.Pair[string, string]
 
-// newHash makes a hash of the pairs.
+// newHash creates a hash with the given entries.
 func newHash(t testing.TB, db store.DB, key string, pairs ...pair) types.Hash[string, string] {
 	t.Helper()
 	h := types.NewHash[string, string](db, key)
@@ -158,7 +158,6 @@ func TestHashAdd(t *testing.T) {
 	require.Equal(t, "2.75", v)
 }
 
-// TestHashOfManyTypes keeps fields and values of other types than strings.
 func TestHashOfManyTypes(t *testing.T) {
 	type id uint16
 	type point struct{ X, Y int }

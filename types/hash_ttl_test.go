@@ -12,14 +12,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// fieldsOn is a hash of a, b, c on a store with a clock.
+// fieldsOn returns a fake clock and a hash with the fields a, b and c in a store that uses it.
 func fieldsOn(t *testing.T) (*clock, types.Hash[string, string]) {
 	c := newClock()
 	s := openStore(t, store.Options{Clock: c})
 	return c, newHash(t, s, "h", pair{"a", "1"}, pair{"b", "2"}, pair{"c", "3"})
 }
 
-// ttl is how long a field has to live, -1 if it is missing or lives for ever.
+// ttl returns the TTL of field, or -1 if the field is missing or has no TTL.
 func ttl(t *testing.T, h types.Hash[string, string], field string) time.Duration {
 	t.Helper()
 	d, ok, err := h.FieldTTL(t.Context(), field)
@@ -105,7 +105,7 @@ func TestHashPersistFields(t *testing.T) {
 	require.Equal(t, time.Duration(-1), ttl(t, h, "a"))
 }
 
-// TestHashWritesAndDeadlines shows which writes keep a field's deadline.
+// TestHashWritesAndDeadlines checks which calls keep, set or clear a field's TTL.
 func TestHashWritesAndDeadlines(t *testing.T) {
 	c, h := fieldsOn(t)
 	ctx := t.Context()

@@ -34,7 +34,7 @@ func TestHyperLogLogCalls(t *testing.T) {
 	}.test(t)
 }
 
-// TestHyperLogLogInView: what only reads does not fail because it could keep the estimate.
+// TestHyperLogLogInView checks that Count works in a read-only transaction, where it cannot cache the estimate.
 func TestHyperLogLogInView(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h := types.NewHyperLogLog[int](s, "seen")

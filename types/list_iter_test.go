@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// upTo are the numbers below n.
+// upTo returns the integers from 0 to n-1.
 func upTo(n int) []int {
 	list := make([]int, n)
 	for i := range list {
@@ -35,8 +35,8 @@ func TestListIterators(t *testing.T) {
 	}
 }
 
-// TestListIteratorsWithWritesInTheBody replaces every element and pushes at the end
-// that the loop runs to: it meets what was pushed.
+// TestListIteratorsWithWritesInTheBody replaces and pushes elements during the loop, and checks that elements
+// pushed ahead of the iterator are yielded.
 func TestListIteratorsWithWritesInTheBody(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	l, seen := newList(t, s, "l", upTo(300)...), 0

@@ -13,22 +13,19 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// span is more than any producer pushes: producer p pushes p*span, p*span+1 and so
-// on.
+// span exceeds the number of values per producer. Producer p pushes p*span, p*span+1 and so on.
 const span = 1 << 20
 
-// consumerPool is consumers that wait with little patience, and whose waits others cancel
-// at any moment.
+// A consumerPool is a set of consumers whose blocking pops have short timeouts and are canceled at random.
 type consumerPool struct {
 	t       *testing.T
 	taken   chan int
-	cancels []atomic.Value // of each consumer's wait, a context.CancelFunc
-	ended   atomic.Int64   // waits that ended with their ctx
-	saved   atomic.Int64   // waits that got an element although ctx had ended
+	cancels []atomic.Value // context.CancelFunc of each consumer's current wait
+	ended   atomic.Int64   // waits ended by their ctx
+	saved   atomic.Int64   // waits that got an element although ctx was done
 }
 
-// consume waits until stop ends. What it gets of one producer comes in the order
-// in which it was pushed.
+// consume calls wait until stop is done, and checks that each producer's values arrive in order.
 func (c *consumerPool) consume(stop context.Context, i int, wait func(context.Context) ([]int, error)) {
 	last := map[int]int{}
 	for stop.Err() == nil {
@@ -54,7 +51,7 @@ func (c *consumerPool) consume(stop context.Context, i int, wait func(context.Co
 	}
 }
 
-// cancelRandom cancels somebody's wait.
+// cancelRandom cancels the wait of a random consumer.
 func (c *consumerPool) cancelRandom() {
 	if cancel, ok := c.cancels[rand.IntN(len(c.cancels))].Load().(context.CancelFunc); ok {
 		cancel()
@@ -72,9 +69,8 @@ func (c *consumerPool) produce(l types.List[int], p, n int, tokens chan struct{}
 	}
 }
 
-// TestListWaitsLoseNothing has several waiters on several lists, some of whom move
-// what they get to another list, deadlines of up to 2 ms, and cancels at the
-// moment of a push: every element comes out once, and in order.
+// TestListWaitsLoseNothing checks that every element is popped exactly once and in order, with concurrent blocking
+// pops and moves, timeouts of up to 2 ms, and cancellations that race with pushes.
 func TestListWaitsLoseNothing(t *testing.T) {
 	const producers = 3
 	each := 20_000 / producers
@@ -127,7 +123,7 @@ func TestListWaitsLoseNothing(t *testing.T) {
 		seen[v] = true
 		select {
 		case tokens <- struct{}{}:
-		default: // nobody has more to push
+		default: // all producers have finished
 		}
 	}
 	pushers.Wait()
@@ -141,7 +137,7 @@ func TestListWaitsLoseNothing(t *testing.T) {
 	t.Logf("%d elements, %d waits ended by their ctx, %d served although it had ended", len(seen), c.ended.Load(), c.saved.Load())
 }
 
-// within is what comes through a channel in reasonable time.
+// within receives from ch, and fails the test after 20 seconds.
 func within[T any](t *testing.T, ch <-chan T) T {
 	t.Helper()
 	select {

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// newList makes a list of the elements.
+// newList creates a list with the elements vs.
 func newList[T any](t testing.TB, db store.DB, key string, vs ...T) types.List[T] {
 	t.Helper()
 	l := types.NewList[T](db, key)
@@ -20,7 +20,7 @@ func newList[T any](t testing.TB, db store.DB, key string, vs ...T) types.List[T
 	return l
 }
 
-// requireElements checks what is in a list.
+// requireElements checks that l has exactly the elements want, in order.
 func requireElements[T any](t testing.TB, l types.List[T], want ...T) {
 	t.Helper()
 	have, err := l.Range(context.Background(), 0, -1)
@@ -196,7 +196,6 @@ func TestListPositions(t *testing.T) {
 	}
 }
 
-// TestListOfManyTypes keeps elements of other types than strings.
 func TestListOfManyTypes(t *testing.T) {
 	type id uint16
 	type point struct{ X, Y int }
@@ -215,7 +214,7 @@ func listRoundTrip[T any](t *testing.T, s *store.Store, a, b T) {
 	t.Helper()
 	l, ctx := newList(t, s, fmt.Sprintf("%T", a), a, b), t.Context()
 	requireElements(t, l, a, b)
-	for range 20 { // a map's bytes are the same every time
+	for range 20 { // a map must encode to the same bytes every time
 		i, ok, err := l.IndexOf(ctx, a)
 		require.NoError(t, err)
 		require.True(t, ok)
@@ -227,7 +226,7 @@ func listRoundTrip[T any](t *testing.T, s *store.Store, a, b T) {
 	require.Equal(t, b, v)
 }
 
-// TestListDecodeErrors has elements that are none of the handle's type.
+// TestListDecodeErrors reads a list with elements that are not of the handle's type.
 func TestListDecodeErrors(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	text := newList(t, s, "l", "1", "x", "2", "y")

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain fails the run if a test leaks a goroutine.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var errNo = errors.New("no")
@@ -27,8 +27,7 @@ func openStore(t testing.TB, o store.Options) *store.Store {
 	return s
 }
 
-// clock is a clock that a test moves. It calls nobody: what expires does so when it
-// is looked at.
+// clock is a manually advanced clock. Its timers never fire, so keys expire only on access.
 type clock struct {
 	mu  sync.Mutex
 	now time.Time
@@ -54,12 +53,11 @@ type noTimer struct{}
 
 func (noTimer) Stop() bool { return true }
 
-// reentrantCodec is a codec of strings that uses the store, which would wait for ever if it
-// ran under a lock.
+// reentrantCodec is a string codec that calls the store, and so would deadlock if it ran under a lock.
 type reentrantCodec struct {
 	s     *store.Store
 	key   string
-	asked *int // how often
+	asked *int // number of calls
 }
 
 func (a reentrantCodec) ask() {
@@ -82,8 +80,8 @@ func (a reentrantCodec) Decode(b []byte) (string, error) {
 	return string(b[1:]), nil
 }
 
-// requireMaxAllocs checks how many allocations a call makes at most, but for the checked build,
-// where readers always come together.
+// requireMaxAllocs checks that call makes at most maxLen allocations. It does nothing in race and invariants
+// builds, which allocate more.
 func requireMaxAllocs(t *testing.T, maxLen float64, call func()) {
 	t.Helper()
 	if !raceEnabled && !invariants.Enabled {

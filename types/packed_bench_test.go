@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// order is a value as programs have them.
+// order is a typical application value.
 type order struct {
 	ID      int64
 	Name    string
@@ -83,7 +83,7 @@ func BenchmarkStructOfScalarsGet(b *testing.B) {
 	}
 }
 
-// BenchmarkStructClone is the least that BenchmarkStructGet can take: the same allocations, without a store.
+// BenchmarkStructClone is the lower bound for BenchmarkStructGet: it makes the same allocations without a store.
 func BenchmarkStructClone(b *testing.B) {
 	v := anOrder()
 	b.ReportAllocs()

@@ -57,7 +57,7 @@ func BenchmarkPlain(b *testing.B) {
 	b.Run("made/small", func(b *testing.B) { benchMade(b, small{1, "Ada"}) })
 }
 
-// BenchmarkElements sets a field and a member again and again.
+// BenchmarkElements repeatedly overwrites one hash field and one sorted set member.
 func BenchmarkElements(b *testing.B) {
 	s := store.New(store.Options{})
 	ctx := context.Background()

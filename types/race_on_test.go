@@ -2,5 +2,5 @@
 
 package types_test
 
-// raceEnabled is true under the race detector, where pools forget on purpose.
+// raceEnabled is true under the race detector, which makes sync.Pool drop items at random.
 const raceEnabled = true

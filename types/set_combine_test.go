@@ -73,7 +73,7 @@ func TestSetInterLen(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrCount)
 }
 
-// TestSetAsASortedSet has a set take part where sorted sets are combined.
+// TestSetAsASortedSet checks that a Set can be an operand of a sorted set union.
 func TestSetAsASortedSet(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z := newZSet(t, s, "z", scored{"a", 2}, scored{"b", 3})

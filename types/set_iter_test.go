@@ -33,8 +33,8 @@ func TestSetIterators(t *testing.T) {
 	require.Empty(t, have)
 }
 
-// TestSetIteratorWithWritesInTheBody grows the set tenfold and takes every yielded
-// member out: all that were there from the start are met.
+// TestSetIteratorWithWritesInTheBody grows the set tenfold and removes each yielded member. All original members
+// must be yielded.
 func TestSetIteratorWithWritesInTheBody(t *testing.T) {
 	const n = 500
 	s, ctx := newStore(t), t.Context()

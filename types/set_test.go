@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// newSet makes a set of the members.
+// newSet creates a set with the members vs.
 func newSet[T any](t testing.TB, db store.DB, key string, vs ...T) types.Set[T] {
 	t.Helper()
 	s := types.NewSet[T](db, key)
@@ -22,7 +22,7 @@ func newSet[T any](t testing.TB, db store.DB, key string, vs ...T) types.Set[T] 
 	return s
 }
 
-// requireMembers checks what is in a set.
+// requireMembers checks that s has exactly the members want.
 func requireMembers[T any](t testing.TB, s types.Set[T], want ...T) {
 	t.Helper()
 	have, err := s.Members(context.Background())
@@ -97,7 +97,7 @@ func TestSetMove(t *testing.T) {
 	requireMembers(t, b, "x", "y")
 }
 
-// setsByEncoding are sets of each of the three encodings.
+// setsByEncoding returns one set for each of the three encodings.
 func setsByEncoding(t testing.TB, s *store.Store) map[string]types.Set[string] {
 	names := func(pattern string, n int) (list []string) {
 		for i := range n {
@@ -184,7 +184,7 @@ func TestSetPop(t *testing.T) {
 	}
 }
 
-// TestSetDrawsAreUniform draws often: the frequencies fit equal chances.
+// TestSetDrawsAreUniform applies a chi-squared test to Random and Pop.
 func TestSetDrawsAreUniform(t *testing.T) {
 	const rounds = 20_000
 	s, ctx := newStore(t), t.Context()
@@ -215,7 +215,6 @@ func TestSetDrawsAreUniform(t *testing.T) {
 	}
 }
 
-// TestSetOfManyTypes keeps members of other types than strings.
 func TestSetOfManyTypes(t *testing.T) {
 	type id uint16
 	type point struct{ X, Y int }

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// shrinking fills a collection with elements, and removes some.
+// shrinking holds the functions that add and remove elements for one collection type.
 type shrinking struct {
 	name      string
 	add, take func(ctx context.Context, s *store.Store, key string, elements []string) error
@@ -74,7 +74,7 @@ func removeFields(ctx context.Context, s *store.Store, key string, elements []st
 	return err
 }
 
-// heap is how much memory is in use, when that of pools is given back.
+// heap returns the live heap size, after collecting twice to empty the pools.
 func heap() int64 {
 	runtime.GC()
 	runtime.GC()
@@ -83,8 +83,8 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestShrunkCollectionsFreeMemory leaves one of 10,000 elements: the memory of the others goes back, by
-// what the store says and by what Go has.
+// TestShrunkCollectionsFreeMemory removes all but one of 10,000 elements and checks both the store's accounting and
+// the Go heap.
 func TestShrunkCollectionsFreeMemory(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const keys, maxLen = 20, 10 << 10

@@ -10,13 +10,12 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestListRangeSharesNothingWithTheStore: what a range has given stays as it was when
-// elements are written over, and who writes to it changes neither the list nor what stands
-// beside it.
+// TestListRangeSharesNothingWithTheStore checks that writes to the list do not alter a returned range, and that
+// writes to a returned element alter neither the list nor adjacent elements.
 func TestListRangeSharesNothingWithTheStore(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	l, want := types.NewList[string](s, "l"), []string{}
-	for i := range 3000 { // of several blocks, with empty and long ones between
+	for i := range 3000 { // several blocks, including empty and long elements
 		want = append(want, strings.Repeat("x", i%7+i%1000/999*400))
 	}
 	_, err := l.PushBack(ctx, want...)

@@ -19,14 +19,13 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// storedForm is a value with the bytes that every version stores it as: what is in
-// somebody's store is found and read by the next version, too.
+// A storedForm checks the stored encoding of a value, which must not change between versions.
 type storedForm struct {
 	name  string
 	check func(t *testing.T, s *store.Store)
 }
 
-// form holds a value to its bytes, both ways.
+// form returns a storedForm that checks that v encodes to b and b decodes to v.
 func form[T any](name string, v T, b string) storedForm {
 	return storedForm{name, func(t *testing.T, s *store.Store) {
 		raw, h := types.NewString[string](s, name), types.NewString[T](s, name)
@@ -78,7 +77,7 @@ type (
 		*StoredMore
 		Name string
 	}
-	// StoredMore is exported, as a pointer to it is embedded.
+	// StoredMore is exported because it is embedded by pointer.
 	StoredMore struct{ More []string }
 	storedNode struct {
 		V    int

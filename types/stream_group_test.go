@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// groupOf makes a group that is given the numbers from 0 to n-1, in its stream.
+// groupOf creates a stream with the numbers 0 to n-1 and a consumer group that starts at its beginning.
 func groupOf(t *testing.T, s *store.Store, n int) (types.Stream[int], types.Group[int]) {
 	t.Helper()
 	x := types.NewStream[int](s, "x")
@@ -30,7 +30,7 @@ func groupOf(t *testing.T, s *store.Store, n int) (types.Stream[int], types.Grou
 	return x, g
 }
 
-// receive returns the next n messages of a consumer, who acknowledges those that done picks.
+// receive returns the next n messages for consumer, and acknowledges those for which done returns true.
 func receive(t *testing.T, g types.Group[int], consumer string, n int, done func(v int) bool) (got []int) {
 	t.Helper()
 	for m, err := range g.Messages(t.Context(), consumer) {
@@ -92,7 +92,6 @@ func TestGroup(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrNoGroup)
 }
 
-// TestGroupContinuesAfterDecodeError: the loop goes on behind them.
 func TestGroupContinuesAfterDecodeError(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	x, g := groupOf(t, s, 3)
@@ -124,7 +123,7 @@ func TestGroupContinuesAfterDecodeError(t *testing.T) {
 	require.Empty(t, all)
 }
 
-// TestGroupInTransaction: the acknowledgement lasts as long as what was done.
+// TestGroupInTransaction checks that an acknowledgment commits and rolls back with its transaction.
 func TestGroupInTransaction(t *testing.T) {
 	s := newStore(t)
 	_, g := groupOf(t, s, 1)
@@ -160,8 +159,8 @@ func TestGroupInTransaction(t *testing.T) {
 	}), store.ErrEmpty)
 }
 
-// TestGroupRetry: what somebody has had for a minute others take over, but not for ever, and not
-// what he still works on.
+// TestGroupRetry checks that other consumers claim a message after a minute of idleness, up to the delivery limit,
+// unless its consumer calls Keep.
 func TestGroupRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
@@ -205,7 +204,8 @@ func TestGroupRetry(t *testing.T) {
 	})
 }
 
-// TestGroupLoopEnds: a loop that waits hears that the group has gone, or the store.
+// TestGroupLoopEnds checks that a blocked Messages loop gets an error when the group, the stream or the store goes
+// away.
 func TestGroupLoopEnds(t *testing.T) {
 	for name, end := range map[string]struct {
 		end  func(s *store.Store, g types.Group[int]) error
@@ -244,7 +244,7 @@ func TestGroupLoopEnds(t *testing.T) {
 	}
 }
 
-// heldLog is a log that makes nothing durable while it is held.
+// heldLog is a log whose Sync blocks while hold is set.
 type heldLog struct {
 	persist.MemoryLog
 	hold atomic.Pointer[chan struct{}]
@@ -257,8 +257,8 @@ func (l *heldLog) Sync() error {
 	return l.MemoryLog.Sync()
 }
 
-// TestGroupMessageWaitsForDurability: one that is given while the loop is about to look for what others have left is
-// yielded as soon as that is durable, and not before.
+// TestGroupMessageWaitsForDurability checks that a message delivered just before the retry timer fires is yielded
+// as soon as it is durable, and no earlier.
 func TestGroupMessageWaitsForDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(heldLog)

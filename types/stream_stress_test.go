@@ -14,10 +14,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// tally is who was given which number.
+// tally records which consumers received each message.
 type tally struct {
 	mu    sync.Mutex
-	given [][]string // the consumers of each
+	given [][]string // consumers, by message
 	done  int        // acknowledged
 }
 
@@ -35,8 +35,8 @@ func (y *tally) finish(all func()) {
 	}
 }
 
-// TestGroupLosesNothing has ten consumers share 20,000 messages out. Some are cut off in the midst of
-// one, again and again: no message is lost, and only those that were left are given twice.
+// TestGroupLosesNothing distributes 20,000 messages to ten consumers, some of which repeatedly quit without
+// acknowledging. Every message must be acknowledged exactly once, and abandoned messages must be redelivered.
 func TestGroupLosesNothing(t *testing.T) {
 	const n = 20_000
 	x := types.NewStream[int](newStore(t), "x")
@@ -49,7 +49,7 @@ func TestGroupLosesNothing(t *testing.T) {
 	var consumers sync.WaitGroup
 	for i := range left {
 		consumers.Go(func() {
-			for life := 0; ctx.Err() == nil; life++ { // each with a name of its own
+			for life := 0; ctx.Err() == nil; life++ { // each restart uses a new name
 				name := fmt.Sprintf("%d-%d", i, life)
 				for m, err := range g.Messages(ctx, name) {
 					if err != nil {
@@ -90,8 +90,8 @@ func TestGroupLosesNothing(t *testing.T) {
 	t.Logf("%d messages were left, %d given again", lost, again)
 }
 
-// TestGroupDeliversOnceWithoutRetry is the same where nobody takes messages over: each is given once, and
-// those that were left are pending still.
+// TestGroupDeliversOnceWithoutRetry checks that each message is delivered exactly once and that abandoned messages
+// stay pending.
 func TestGroupDeliversOnceWithoutRetry(t *testing.T) {
 	const n, every = 20_000, 500
 	x, g := groupOf(t, newStore(t), 0)

@@ -94,7 +94,7 @@ func TestStreamOfOtherTypes(t *testing.T) {
 	}
 }
 
-// TestStreamFollow: who follows gets what is there, and what comes.
+// TestStreamFollow checks that Follow yields existing entries and then new entries.
 func TestStreamFollow(t *testing.T) {
 	s := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -41,7 +41,7 @@ func TestBitsOfAString(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrTooLong)
 }
 
-// TestBitsOfTheLongestString: the last bit that there is, in 512 MiB.
+// TestBitsOfTheLongestString sets and counts the last bit of a 512 MiB string.
 func TestBitsOfTheLongestString(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h := types.NewString[[]byte](s, "flags")
@@ -60,7 +60,6 @@ func TestBitsOfTheLongestString(t *testing.T) {
 	}
 }
 
-// TestCountBitsMatchesNaiveCount compares ranges of bits with a count of one after another.
 func TestCountBitsMatchesNaiveCount(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h := types.NewString[[]byte](s, "flags")

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestReadsNeedNoLock reads a key whose stripe somebody else has, in every kind of store.
+// TestReadsNeedNoLock reads a key while its stripe is locked, in every kind of store.
 func TestReadsNeedNoLock(t *testing.T) {
 	logged, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{
 		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways,
@@ -57,7 +57,7 @@ func readWhileLocked(t *testing.T, s *store.Store, life Expiry) {
 	}
 }
 
-// TestOptimisticNumberReadsMatchLocked holds what is read without a lock to what is read with it, at the edges of types.
+// TestOptimisticNumberReadsMatchLocked compares both read paths at the limits of the numeric types.
 func TestOptimisticNumberReadsMatchLocked(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { require.NoError(t, s.Close()) }()

@@ -131,7 +131,7 @@ func BenchmarkStringMadeForOneGet(b *testing.B) {
 	}
 }
 
-// BenchmarkHandle makes a handle, beside hashing its key.
+// BenchmarkHandle compares creating a handle with only hashing its key.
 func BenchmarkHandle(b *testing.B) {
 	s, key := store.New(store.Options{}), strings.Repeat("k", 16)
 	b.Run("hash", func(b *testing.B) {

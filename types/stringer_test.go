@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestHandlesPrintTheirKey, and nothing of what it holds or of the store.
+// TestHandlesPrintTheirKey also checks that formatting a handle reveals neither its value nor the store.
 func TestHandlesPrintTheirKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	name := types.NewString[string](s, "name")

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// take reads messages until there are n, or an error ends the loop.
+// take collects values and errors from messages until it has n in total or the sequence ends.
 func take[T any](messages iter.Seq2[T, error], n int) (list []T, errs []error) {
 	for v, err := range messages {
 		if err != nil {
@@ -76,8 +76,8 @@ func TestTopics(t *testing.T) {
 	require.Equal(t, []types.Published[int]{{"sensor:a", 1}, {"sensor:b", 3}}, list)
 }
 
-// TestTopicInTransactions: what is published there is sent with the commit, or never, and not twice if the
-// function has to run again.
+// TestTopicInTransactions checks that a message is sent once on commit, even if the transaction restarts, and never
+// on rollback.
 func TestTopicInTransactions(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	news := types.NewTopic[string](s, "news")
@@ -95,9 +95,9 @@ func TestTopicInTransactions(t *testing.T) {
 		if _, err := news.In(tx).Publish(ctx, "in"); err != nil {
 			return err
 		}
-		publish(t, news, 1, "before") // by somebody else, meanwhile
+		publish(t, news, 1, "before") // outside the transaction
 		if runs == 1 {
-			return engine.ErrRestart // as if a key could not be had
+			return engine.ErrRestart // simulate a lock conflict
 		}
 		return nil
 	}))
@@ -119,7 +119,8 @@ func TestTopicInTransactions(t *testing.T) {
 	}))
 }
 
-// TestSlowSubscriberGetsGapError at the place where it is, and goes on.
+// TestSlowSubscriberGetsGapError checks that the error is yielded where messages were dropped, and that the
+// subscription continues.
 func TestSlowSubscriberGetsGapError(t *testing.T) {
 	s := newStore(t)
 	for name, big := range map[string]int{"many": 1, "long": 1 << 20} {
@@ -140,7 +141,7 @@ func TestSlowSubscriberGetsGapError(t *testing.T) {
 				missing = gap.Lost
 			case read == 0:
 				require.Equal(t, strings.Repeat("x", big), v)
-				publish(t, topic, 1, strings.Repeat("z", big)) // for which there is room again
+				publish(t, topic, 1, strings.Repeat("z", big)) // the queue has space again
 				read++
 			default:
 				require.NoError(t, err)
@@ -155,7 +156,7 @@ func TestSlowSubscriberGetsGapError(t *testing.T) {
 	}
 }
 
-// TestMessageOfAnotherType is an error, and the loop goes on.
+// TestMessageOfAnotherType checks that an undecodable message yields an error and that the loop continues.
 func TestMessageOfAnotherType(t *testing.T) {
 	s := newStore(t)
 	numbers := types.NewTopic[int](s, "n").Subscribe(t.Context())
@@ -170,7 +171,7 @@ func TestMessageOfAnotherType(t *testing.T) {
 	require.ErrorContains(t, err, `topic "n": cannot encode`)
 }
 
-// TestSubscriptionEnds with its context, which is told, or the store.
+// TestSubscriptionEnds checks the final error when the context is canceled or the store is closed.
 func TestSubscriptionEnds(t *testing.T) {
 	s := newStore(t)
 	topic := types.NewTopic[string](s, "t")

@@ -12,8 +12,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// mixed has the same values in a collection of each type, in their order where there is one,
-// with one that is no T behind the second.
+// mixed holds the same values in a collection of each type, with an undecodable element after the second value.
 type mixed[T comparable] struct {
 	s      *store.Store
 	values []T
@@ -56,7 +55,7 @@ func ofScored[T any](scored []types.Scored[T]) (vs []T) {
 	return vs
 }
 
-// removingCalls are the calls that remove several elements and return them.
+// removingCalls returns the calls that remove and return several elements.
 func removingCalls[T comparable](ctx context.Context, m *mixed[T]) map[string]func() ([]T, error) {
 	const all = 10
 	return map[string]func() ([]T, error){
@@ -99,8 +98,8 @@ func removingCalls[T comparable](ctx context.Context, m *mixed[T]) map[string]fu
 	}
 }
 
-// TestPopReturnsDecodableElements has calls that remove elements, of which one is no value of the
-// type: the others are returned with the error.
+// TestPopReturnsDecodableElements checks that if one removed element cannot be decoded, the others are returned
+// with the error.
 func TestPopReturnsDecodableElements(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { checkRemovingCalls(t, 1, 2, 3, 4) })
 	t.Run("structs", func(t *testing.T) { checkRemovingCalls(t, job{1}, job{2}, job{3}, job{4}) })
@@ -118,7 +117,7 @@ func checkRemovingCalls[T comparable](t *testing.T, values ...T) {
 	}
 }
 
-// TestIteratorsStopAtDecodeError walks up to what is no value of the type.
+// TestIteratorsStopAtDecodeError checks that the elements before the undecodable one are yielded.
 func TestIteratorsStopAtDecodeError(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { yieldBefore(t, 1, 2, 3, 4, 5) })
 	t.Run("structs", func(t *testing.T) { yieldBefore(t, job{1}, job{2}, job{3}, job{4}, job{5}) })
@@ -138,7 +137,7 @@ func yieldBefore[T comparable](t *testing.T, a, b, c, d, e T) {
 	require.Equal(t, []int{1}, until(t, types.NewSet[int](m.s, "more").All(ctx)), "a small set of texts is in its order")
 }
 
-// until is what a loop yields before its error, which it ends with.
+// until returns the elements that all yields, and requires it to end with ErrDecode.
 func until[E any](t *testing.T, all iter.Seq2[E, error]) (list []E) {
 	t.Helper()
 	var last error
@@ -152,7 +151,7 @@ func until[E any](t *testing.T, all iter.Seq2[E, error]) (list []E) {
 	return list
 }
 
-// TestMultiKeyErrorNamesKey has calls for several keys, of which one holds or gets what is no value.
+// TestMultiKeyErrorNamesKey checks that GetMany and SetMany name the key whose value cannot be decoded or encoded.
 func TestMultiKeyErrorNamesKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	require.NoError(t, types.SetMany(ctx, s, types.Pair[string, string]{Key: "a", Value: "1"}, types.Pair[string, string]{Key: "token", Value: unreadable}))
@@ -166,7 +165,7 @@ func TestMultiKeyErrorNamesKey(t *testing.T) {
 	require.Equal(t, 1, one)
 }
 
-// TestEmptyIsNotMissing has an empty element in collections, small and large.
+// TestEmptyIsNotMissing checks that small and large collections preserve empty elements.
 func TestEmptyIsNotMissing(t *testing.T) {
 	for _, size := range []int{0, 1000} {
 		m, ctx := mix[string](t), t.Context()

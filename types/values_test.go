@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// unreadable is stored where it does not belong, and stands in no error.
+// unreadable is an undecodable stored value that must never appear in an error message.
 const unreadable = "hunter2"
 
 type (
@@ -32,8 +32,7 @@ func (s *secret) UnmarshalBinary(b []byte) error             { return fmt.Errorf
 func (panickingCodec) Append([]byte, string) ([]byte, error) { panic(unreadable) }
 func (panickingCodec) Decode(b []byte) (string, error)       { panic(string(b)) }
 
-// TestErrorsShowNoValue reads bytes that are no value of many types, and stores values that
-// their types refuse.
+// TestErrorsShowNoValue checks that encoding and decoding errors for many types do not contain the value.
 func TestErrorsShowNoValue(t *testing.T) {
 	s := newStore(t)
 	require.NoError(t, types.NewString[string](s, "token").Set(t.Context(), unreadable+"\x00"))
@@ -67,7 +66,7 @@ func requireRedacted(t *testing.T, err, kind error) {
 	require.NotContains(t, err.Error(), unreadable)
 }
 
-// TestUnencodableValueIsNotStored has values that would not come back as they are.
+// TestUnencodableValueIsNotStored checks that values that would not survive a round trip are rejected.
 func TestUnencodableValueIsNotStored(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	seen := types.NewSet[point](s, "seen")
@@ -89,7 +88,7 @@ func TestUnencodableValueIsNotStored(t *testing.T) {
 	require.NoError(t, err, "struct{} has one value")
 }
 
-// TestTimesAreInUTC has the same time alone and in other values.
+// TestTimesAreInUTC checks that times are decoded in UTC, both alone and inside a struct.
 func TestTimesAreInUTC(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	at := time.Date(2026, 1, 1, 12, 0, 0, 5, time.FixedZone("there", 3600))
@@ -104,7 +103,7 @@ func TestTimesAreInUTC(t *testing.T) {
 	require.Equal(t, at.UTC(), b.At)
 }
 
-// TestNumbersInAny have one type, whatever their size.
+// TestNumbersInAny checks that integers of any size decode into an interface as int64.
 func TestNumbersInAny(t *testing.T) {
 	h, ctx := types.NewHash[string, any](newStore(t), "h"), t.Context()
 	for _, n := range []int{5, 500, 50_000, 5_000_000_000, -5, -500} {
@@ -124,17 +123,16 @@ func TestStructAllocs(t *testing.T) {
 	requireMaxAllocs(t, 11, func() { _, _, _ = h.Get(ctx) })
 }
 
-// FuzzGet reads what some client may have written through handles of many types, in memory by
-// its length.
+// FuzzGet decodes arbitrary stored bytes as many types, and checks that memory use is bounded by their length.
 func FuzzGet(f *testing.F) {
-	f.Add([]byte("\xdc\x10\x00" + strings.Repeat("\xc0", 4096))) // a nil can be a large array
+	f.Add([]byte("\xdc\x10\x00" + strings.Repeat("\xc0", 4096))) // a nil can decode to a large array
 	f.Add([]byte("\xdd\xff\xff\xff\xff"))
 	f.Add([]byte("\x81\xa4Next\xdf\xff\xff\xff\xff"))
 	s := newStore(f)
 	raw := types.NewString[[]byte](s, "k")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		require.NoError(t, raw.Set(t.Context(), b))
-		maxLen := uint64(40<<20 + 200*len(b)) // see package msgpack: types can be large, and their zero values short
+		maxLen := uint64(40<<20 + 200*len(b)) // see package msgpack: large types can have short encodings
 		reads[any](t, s, maxLen)
 		reads[order](t, s, maxLen)
 		reads[[]storedPairs](t, s, maxLen)
@@ -147,8 +145,8 @@ func FuzzGet(f *testing.F) {
 	})
 }
 
-// reads reads the key, which takes so many bytes of memory at most. What is a value is refused,
-// or comes back with the same bytes.
+// reads decodes the key "k" as T and checks that it allocates less than maxLen bytes. A decoded value must either
+// fail to encode or have a stable encoding.
 func reads[T any](t *testing.T, s *store.Store, maxLen uint64) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

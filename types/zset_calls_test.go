@@ -11,8 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// zsetCalls is a call of every method of ZSet that takes a context. Those that
-// find something return it.
+// zsetCalls returns a call for every ZSet method that takes a context. Lookups return their result.
 func zsetCalls() map[string]func(context.Context, types.ZSet[string]) (any, error) {
 	none := types.CombineOptions{}
 	byScore, byMember := types.ByScore(types.MinScore(), types.MaxScore()), types.ByMember(types.MinMember(), types.MaxMember())
@@ -130,8 +129,7 @@ func TestZSetCanceledOrClosed(t *testing.T) {
 	}
 }
 
-// TestZSetReentrantCodec runs every method with a codec that would
-// wait for ever under a lock.
+// TestZSetReentrantCodec calls every method with a codec that would deadlock if it ran under a lock.
 func TestZSetReentrantCodec(t *testing.T) {
 	ctx := t.Context()
 	for name, call := range zsetCalls() {
@@ -152,7 +150,7 @@ func TestZSetReentrantCodec(t *testing.T) {
 	}
 }
 
-// TestZSetInTransactions undoes and keeps every change.
+// TestZSetInTransactions checks the rollback and the commit of every method.
 func TestZSetInTransactions(t *testing.T) {
 	for name, call := range zsetCalls() {
 		t.Run(name, func(t *testing.T) {
@@ -179,7 +177,6 @@ func TestZSetInTransactions(t *testing.T) {
 	}
 }
 
-// TestZSetCallsCoverAllMethods finds methods that zsetCalls leaves out.
 func TestZSetCallsCoverAllMethods(t *testing.T) {
 	have := map[string]bool{}
 	for name := range zsetCalls() {

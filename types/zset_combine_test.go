@@ -112,7 +112,7 @@ func TestZSetCombineInvalidOptions(t *testing.T) {
 	requireScored(t, a, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 }
 
-// TestZSetCombineWithPlainSets counts the members of a Set as having the score 1.
+// TestZSetCombineWithPlainSets checks that the members of a Set have the score 1.
 func TestZSetCombineWithPlainSets(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z, plain := abc(t, s), types.NewSet[string](s, "plain")

@@ -14,8 +14,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestZSetFastPathMatchesTx holds random calls to those of a store where each is part of a
-// transaction.
+// TestZSetFastPathMatchesTx compares random direct calls with the same calls inside transactions.
 func TestZSetFastPathMatchesTx(t *testing.T) {
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := store.New(store.Options{}), store.New(store.Options{})

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// tied is a set of n members in two groups with one score each.
+// tied creates a sorted set of n members with two distinct scores, and returns it with its members in order.
 func tied(t *testing.T, db store.DB, n int) (types.ZSet[string], []scored) {
 	list := make([]scored, n)
 	for i := range list {
@@ -52,8 +52,8 @@ func TestZSetIterators(t *testing.T) {
 	}
 }
 
-// TestZSetIteratorsWithWrites changes the set in the loop's body: what keeps its
-// score comes exactly once, in order.
+// TestZSetIteratorsWithWrites modifies the set in the loop body. Members whose score is unchanged must be yielded
+// exactly once, in order.
 func TestZSetIteratorsWithWrites(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	for _, walk := range []func(types.ZSet[string], context.Context) iter.Seq2[scored, error]{types.ZSet[string].All, types.ZSet[string].Backward} {
@@ -62,12 +62,12 @@ func TestZSetIteratorsWithWrites(t *testing.T) {
 		at := 0
 		for m, err := range walk(z, ctx) {
 			require.NoError(t, err)
-			if len(m.Member) > len("m0000") { // one of those that come and go
+			if len(m.Member) > len("m0000") { // a temporary member
 				continue
 			}
 			have = append(have, m)
 			at++
-			// Members come and go before, at, and behind the place of the loop.
+			// Add and remove members before, at and after the iterator's position.
 			for _, place := range []string{"m0000", m.Member, "m0999"} {
 				name := fmt.Sprintf("%s %d", place, at)
 				_, err = z.Add(ctx, name, m.Score)
@@ -87,7 +87,7 @@ func TestZSetIteratorsWithWrites(t *testing.T) {
 	}
 }
 
-// TestZSetIterationThatRemoves takes out every member that it is shown.
+// TestZSetIterationThatRemoves removes each member as it is yielded.
 func TestZSetIterationThatRemoves(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	for _, walk := range []func(types.ZSet[string]) iter.Seq2[scored, error]{
@@ -107,7 +107,7 @@ func TestZSetIterationThatRemoves(t *testing.T) {
 	}
 }
 
-// TestZSetIterationEnds shows what ends a loop.
+// TestZSetIterationEnds checks that a break, cancellation or a decoding error ends the iteration.
 func TestZSetIterationEnds(t *testing.T) {
 	s := newStore(t)
 	z, _ := tied(t, s, 1000)
@@ -121,7 +121,7 @@ func TestZSetIterationEnds(t *testing.T) {
 	}
 }
 
-// TestZSetIterationInATransaction sees what the transaction has done.
+// TestZSetIterationInATransaction removes members while iterating in a transaction, and rolls back.
 func TestZSetIterationInATransaction(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z, list := tied(t, s, 300)

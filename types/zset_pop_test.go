@@ -78,8 +78,7 @@ func TestZSetSample(t *testing.T) {
 	samples(t, []scored{{"a", 1}, {"b", 2}, {"c", 3}}, z.Random, z.Sample, z.SampleRepeating)
 }
 
-// TestZSetPopsOfALargeSet: what was taken out keeps its bytes, whatever becomes of the
-// memory that it stood in.
+// TestZSetPopsOfALargeSet checks that popped members do not alias memory that the set reuses.
 func TestZSetPopsOfALargeSet(t *testing.T) {
 	z, list := tied(t, newStore(t), 1000)
 	have, err := z.PopMinN(t.Context(), 300)

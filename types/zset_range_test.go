@@ -13,8 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// scoresOf is a set of n members, of which some have the same score, and the
-// members in their order.
+// scoresOf creates a sorted set of n members with many equal scores, and returns it with its members in order.
 func scoresOf(t *testing.T, db store.DB, key string, rnd *rand.Rand, n int) (types.ZSet[string], []scored) {
 	var list []scored
 	for i := range n {
@@ -25,8 +24,7 @@ func scoresOf(t *testing.T, db store.DB, key string, rnd *rand.Rand, n int) (typ
 	return z, list
 }
 
-// TestZSetRangesMatchModel compares ranges of all kinds, small sets and big
-// ones, with what a sorted slice says.
+// TestZSetRangesMatchModel compares random ranges of small and large sets with a sorted slice.
 func TestZSetRangesMatchModel(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -72,7 +70,7 @@ func requireSame(t *testing.T, want, have []scored, format string, args ...any) 
 	require.True(t, slices.Equal(want, have), "want %v, have %v: %s", want, have, fmt.Sprintf(format, args...))
 }
 
-// naiveRange draws a range of ranks or scores and what it is of a list.
+// naiveRange returns a random rank or score range and the elements of list that it selects.
 func naiveRange(rnd *rand.Rand, list []scored) (types.ZRange, []scored) {
 	reverse := rnd.IntN(2) == 0
 	if rnd.IntN(2) == 0 {
@@ -113,7 +111,7 @@ func naiveRange(rnd *rand.Rand, list []scored) (types.ZRange, []scored) {
 	return r, want
 }
 
-// rankRange is the elements from first to last, which count from the end if negative.
+// rankRange returns the elements from first to last. Negative indexes count from the end.
 func rankRange(list []scored, first, last int) (part []scored) {
 	if first < 0 {
 		first = max(first+len(list), 0)
@@ -191,7 +189,7 @@ func TestZSetNaNBounds(t *testing.T) {
 	requireScored(t, z, scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 }
 
-// TestZSetStoreRange replaces whatever the key held.
+// TestZSetStoreRange checks that StoreRange replaces a destination of any type.
 func TestZSetStoreRange(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z := abc(t, s)
@@ -209,7 +207,7 @@ func TestZSetStoreRange(t *testing.T) {
 	require.False(t, there)
 }
 
-// TestZSetRangeCostsTwoAllocations: one for the pairs, one for the bytes of all members.
+// TestZSetRangeCostsTwoAllocations expects one allocation for the slice and one for the bytes of all members.
 func TestZSetRangeCostsTwoAllocations(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	z, _ := scoresOf(t, s, "z", rand.New(rand.NewPCG(1, 2)), 300)
@@ -223,8 +221,7 @@ func TestZSetRangeCostsTwoAllocations(t *testing.T) {
 	}
 }
 
-// TestZSetRangeCopiesMembers keeps ranges of members of all lengths, and takes these out of
-// the set, and others in.
+// TestZSetRangeCopiesMembers checks that a returned range is unaffected when the set's members are replaced.
 func TestZSetRangeCopiesMembers(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	var list []scored

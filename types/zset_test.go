@@ -13,7 +13,7 @@ import (
 
 type scored = types.Scored[string]
 
-// newZSet makes a sorted set of the members.
+// newZSet creates a sorted set with the given members.
 func newZSet(t testing.TB, db store.DB, key string, members ...scored) types.ZSet[string] {
 	t.Helper()
 	z := types.NewZSet[string](db, key)
@@ -22,12 +22,12 @@ func newZSet(t testing.TB, db store.DB, key string, members ...scored) types.ZSe
 	return z
 }
 
-// abc is a set of a 1, b 2, c 3.
+// abc creates the sorted set {a: 1, b: 2, c: 3}.
 func abc(t testing.TB, db store.DB) types.ZSet[string] {
 	return newZSet(t, db, "abc", scored{"a", 1}, scored{"b", 2}, scored{"c", 3})
 }
 
-// requireScored checks what is in a set.
+// requireScored checks that z has exactly the members and scores in want.
 func requireScored(t testing.TB, z types.ZSet[string], want ...scored) {
 	t.Helper()
 	have, err := z.Range(t.Context(), types.ByRank(0, -1))
@@ -165,7 +165,6 @@ func TestZSetRemove(t *testing.T) {
 	require.False(t, there, "a set that loses its last member is gone")
 }
 
-// TestZSetOfManyTypes keeps members of other types than strings.
 func TestZSetOfManyTypes(t *testing.T) {
 	type id uint16
 	type point struct{ X, Y int }

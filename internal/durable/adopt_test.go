@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/replicate"
 )
 
-// tempEngine is an engine for Adopt with so many keys.
+// tempEngine returns a temporary engine for Adopt with the given number of keys.
 func tempEngine(t testing.TB, e *engine.Engine, keys int) *engine.Engine {
 	other := e.NewTemp()
 	for i := range keys {
@@ -31,8 +31,8 @@ func (e managedEngine) requireAt(t testing.TB, want Target) {
 	require.Equal(t, want, Target{e.k.History(), e.Position()})
 }
 
-// TestAdoptSwitchesHistory is gone to, at a position before that of the old one, and is there when
-// the store is opened again; so is what comes behind it.
+// TestAdoptSwitchesHistory adopts a new history at a lower position and checks that it and later writes survive
+// reopening.
 func TestAdoptSwitchesHistory(t *testing.T) {
 	for _, off := range []bool{false, true} {
 		p := new(backends)
@@ -70,8 +70,8 @@ func TestAdoptSwitchesHistory(t *testing.T) {
 	}
 }
 
-// TestClosePersistsAdoptedHistory whose snapshot nobody waited for, and what a log that has failed
-// did not take: the disk is well again.
+// TestClosePersistsAdoptedHistory checks that Close persists a history whose Adopt was canceled, and the writes
+// that a failed log rejected if the disk works again.
 func TestClosePersistsAdoptedHistory(t *testing.T) {
 	p := new(backends)
 	e := openManaged(t, p.options())
@@ -101,8 +101,8 @@ func TestClosePersistsAdoptedHistory(t *testing.T) {
 	e.close(t)
 }
 
-// TestAdoptCrashBetweenSnapshotAndLog of another line: the store is opened there. With a
-// snapshot that says nothing of another line before it, it is not.
+// TestAdoptCrashBetweenSnapshotAndLog checks that Open recovers the new history's snapshot while the log still has
+// the old history, but only if the history ID shows that it replaces another.
 func TestAdoptCrashBetweenSnapshotAndLog(t *testing.T) {
 	for name, opens := range map[string]bool{replicate.NewHistory(): true, NewPromoted(): true, newHistory(0): false} {
 		p := new(backends)
@@ -134,8 +134,8 @@ func TestAdoptCrashBetweenSnapshotAndLog(t *testing.T) {
 	}
 }
 
-// TestAdoptReleasesOldHistoryWaiters do not wait for what will never be durable, and those of the new
-// one wait.
+// TestAdoptReleasesOldHistoryWaiters checks that readers do not wait for old positions, which will never become
+// durable, but do wait for positions of the new history.
 func TestAdoptReleasesOldHistoryWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(backends)
@@ -169,7 +169,7 @@ func TestAdoptReleasesOldHistoryWaiters(t *testing.T) {
 	})
 }
 
-// TestAdoptRetriesAfterDiskError: what could not be made durable at once is later.
+// TestAdoptRetriesAfterDiskError checks that the adopted history becomes durable once the disk works again.
 func TestAdoptRetriesAfterDiskError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(backends)

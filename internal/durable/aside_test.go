@@ -34,7 +34,8 @@ func TestBackupRetention(t *testing.T) {
 	}
 }
 
-// TestBackupFileIsDurable fails each call to the file system in turn. After a success the file survives a power cut.
+// TestBackupFileIsDurable fails each file system call in turn. After a successful save, the file must survive a
+// power cut.
 func TestBackupFileIsDurable(t *testing.T) {
 	e := openManaged(t, new(backends).options())
 	for i := range 50 {

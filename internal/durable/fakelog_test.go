@@ -13,14 +13,14 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// fakeLog is a log in memory whose calls can be held and made to fail.
+// fakeLog is an in-memory log whose calls can be blocked or made to fail.
 type fakeLog struct {
 	mu       sync.Mutex
 	segments []segment
 	synced   int64
 	syncs    int
 	trimmed  int64
-	fails    func(call string) error // asked before each call, without mu; may wait
+	fails    func(call string) error // called before each operation, without mu; may block
 	broken   bool                    // until Begin
 }
 
@@ -143,7 +143,7 @@ func (l *fakeLog) syncedTo() int64 {
 	return l.synced
 }
 
-// journaled is an engine whose records go to a fake log.
+// journaled is an engine whose journal writes to a fakeLog.
 type journaled struct {
 	*engine.Engine
 	j   *journal
@@ -192,8 +192,8 @@ func (e *journaled) get(ctx context.Context, name string) (bool, error) {
 	return found, e.AwaitCommit(ctx, tx.Commit())
 }
 
-// keepWriting lets some goroutines put keys that begin so until stop is called, which
-// waits for them.
+// keepWriting starts goroutines that write keys with the given prefix. The stop function stops them and waits for
+// them to exit.
 func (e *journaled) keepWriting(t *testing.T, writers int, prefix string) (stop func()) {
 	var all sync.WaitGroup
 	over := make(chan struct{})

@@ -14,12 +14,11 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// tailLog is a fake log that keeps records before it has them, unless a test refuses
-// them, and syncs beside other calls.
+// tailLog is a fakeLog with a tail buffer and background syncs. Keep rejects the positions in refuses.
 type tailLog struct {
 	*fakeLog
 	refuses map[int64]bool
-	kept    []int64 // under the journal's lock, as refuses
+	kept    []int64 // guarded by the journal's lock, as is refuses
 	turns   int
 }
 
@@ -48,7 +47,7 @@ func (l *tailLog) StartSync() (func() error, error) {
 	}, nil
 }
 
-// newTailJournaled is newJournaled with such a log.
+// newTailJournaled is like newJournaled but uses a tailLog and the EverySecond policy.
 func newTailJournaled(t testing.TB, refuses ...int64) (*journaled, *tailLog) {
 	e := newJournaled(t, EverySecond, 0)
 	q := &tailLog{fakeLog: e.log, refuses: map[int64]bool{}}
@@ -59,15 +58,15 @@ func newTailJournaled(t testing.TB, refuses ...int64) (*journaled, *tailLog) {
 	return e, q
 }
 
-// wrote reports whether the log has a position.
+// wrote reports whether the record at position has been appended.
 func (l *fakeLog) wrote(position int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.last() >= position
 }
 
-// TestEverySecondWritesFirst: what is acknowledged is with the system, by a call that
-// writers share.
+// TestEverySecondWritesFirst checks that a write is acknowledged only after it reaches the operating system, and
+// that concurrent writers share an Append.
 func TestEverySecondWritesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, EverySecond, 0), newGate()
@@ -98,7 +97,8 @@ func TestEverySecondWritesFirst(t *testing.T) {
 	})
 }
 
-// TestTailBufferedWritesDoNotWait: the system has them before the log does.
+// TestTailBufferedWritesDoNotWait checks that a record in the tail buffer is acknowledged before it is appended to
+// the log.
 func TestTailBufferedWritesDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, q := newTailJournaled(t)
@@ -118,8 +118,8 @@ func TestTailBufferedWritesDoNotWait(t *testing.T) {
 	})
 }
 
-// TestRecordRejectedByTailBufferWaits is waited for, and so are those behind it until the log has it:
-// they would be lost with it.
+// TestRecordRejectedByTailBufferWaits checks that the write waits for Append. Later writes must wait too, because a
+// crash would lose them with it.
 func TestRecordRejectedByTailBufferWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, q := newTailJournaled(t, 3)
@@ -139,8 +139,8 @@ func TestRecordRejectedByTailBufferWaits(t *testing.T) {
 	})
 }
 
-// TestTailBufferOnlyForEverySecond, and a record from before a change of the policy is
-// waited for with the next one.
+// TestTailBufferOnlyForEverySecond also checks that the first write after a switch to EverySecond waits for earlier
+// records.
 func TestTailBufferOnlyForEverySecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, q := newTailJournaled(t)
@@ -159,7 +159,7 @@ func TestTailBufferOnlyForEverySecond(t *testing.T) {
 	})
 }
 
-// TestWritesContinueDuringSync, also where each needs the log.
+// TestWritesContinueDuringSync covers writes that the tail buffer rejects and that therefore need Append.
 func TestWritesContinueDuringSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, q := newTailJournaled(t, 1, 2, 3)
@@ -182,8 +182,8 @@ func TestWritesContinueDuringSync(t *testing.T) {
 	})
 }
 
-// TestBackgroundSyncErrorRejectsWrites is like any other: what comes behind is refused until the
-// log is mended.
+// TestBackgroundSyncErrorRejectsWrites checks that writes fail until the log is repaired, as after any other log
+// error.
 func TestBackgroundSyncErrorRejectsWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, q := newTailJournaled(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// gate holds calls until it is opened.
+// A gate blocks calls until its channel is closed.
 type gate struct{ open chan struct{} }
 
 func newGate() gate { return gate{make(chan struct{})} }
@@ -29,7 +29,7 @@ func (g gate) hold(call string) func(string) error {
 	}
 }
 
-// TestWritersShareASync: those who come while a sync is under way go with the next.
+// TestWritersShareASync checks group commit: writers that arrive during a sync share the next one.
 func TestWritersShareASync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, Always, 0), newGate()
@@ -50,8 +50,7 @@ func TestWritersShareASync(t *testing.T) {
 	})
 }
 
-// TestReadsWaitForDurability: by the policy Always a reader waits for the write
-// that it has seen, and for no other.
+// TestReadsWaitForDurability checks that with Always, a read waits for the write that it observed and for no other.
 func TestReadsWaitForDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, Always, 0), newGate()
@@ -74,7 +73,7 @@ func TestReadsWaitForDurability(t *testing.T) {
 	})
 }
 
-// TestAwaitCommitHonorsContext: what becomes of the write is unknown then.
+// TestAwaitCommitHonorsContext also checks that a write whose wait is canceled reports ErrNotDurable.
 func TestAwaitCommitHonorsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, g := newJournaled(t, Always, 0), newGate()
@@ -94,8 +93,8 @@ func TestAwaitCommitHonorsContext(t *testing.T) {
 	})
 }
 
-// TestEverySecondBoundsUnsyncedWrites: by the policy EverySecond no write is acknowledged while another is
-// older than a second and not durable.
+// TestEverySecondBoundsUnsyncedWrites checks that no write is acknowledged while another has been unsynced for more
+// than a second.
 func TestEverySecondBoundsUnsyncedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newJournaled(t, EverySecond, 0)
@@ -111,7 +110,7 @@ func TestEverySecondBoundsUnsyncedWrites(t *testing.T) {
 			return nil
 		}
 		began := time.Now()
-		var wrote []time.Time // by position, from 1 on
+		var wrote []time.Time // by position, starting at 1
 		for i := 0; time.Since(began) < 20*time.Second; i++ {
 			if i%500 == 250 {
 				slow <- 3 * time.Second
@@ -129,7 +128,6 @@ func TestEverySecondBoundsUnsyncedWrites(t *testing.T) {
 	})
 }
 
-// TestWithSyncOverridesPolicy: a write can ask for the disk where the policy does not.
 func TestWithSyncOverridesPolicy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newJournaled(t, Never, 0)
@@ -141,8 +139,8 @@ func TestWithSyncOverridesPolicy(t *testing.T) {
 	})
 }
 
-// TestFullBufferAppliesBackpressure: while the log is stuck the buffer stays what it may be, and
-// readers go on. By the policy Never nobody waits for the log before.
+// TestFullBufferAppliesBackpressure checks that while the log is stalled, the buffer stays bounded and reads
+// continue. With Never, writers block only once it is full.
 func TestFullBufferAppliesBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const room = 1000
@@ -175,8 +173,8 @@ func TestFullBufferAppliesBackpressure(t *testing.T) {
 
 var errDisk = errors.New("the disk is gone")
 
-// TestLogFailureRejectsWrites: the write in flight is not known to last, later ones are refused
-// before they change anything, and reads go on; until a snapshot has mended it.
+// TestLogFailureRejectsWrites checks that the write in flight gets ErrNotDurable, later writes are rejected without
+// effect, and reads continue, until a snapshot repairs the log.
 func TestLogFailureRejectsWrites(t *testing.T) {
 	for _, call := range []string{"append", "sync"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -207,7 +205,7 @@ func TestLogFailureRejectsWrites(t *testing.T) {
 			e.j.onSnapshot(e.Position())
 			require.ErrorIs(t, e.put(t.Context(), "later"), engine.ErrDisk)
 			require.ErrorIs(t, repairJournal(e.j, e.Position()), whenFailing(call == "sync", errDisk))
-			if call == "sync" { // mending needs a sync
+			if call == "sync" { // the repair needs a sync
 				e.j.onSnapshot(e.Position())
 			}
 			fail = false
@@ -226,8 +224,8 @@ func whenFailing(is bool, err error) error {
 	return nil
 }
 
-// TestSegmentsBeginAtSnapshots: the log hears of a cut between the records before and behind
-// it, whatever was written when.
+// TestSegmentsBeginAtSnapshots checks that a new segment begins exactly at each snapshot's position, despite
+// concurrent writes.
 func TestSegmentsBeginAtSnapshots(t *testing.T) {
 	e := newJournaled(t, EverySecond, 0)
 	stop := e.keepWriting(t, 3, "k")
@@ -248,7 +246,7 @@ func TestSegmentsBeginAtSnapshots(t *testing.T) {
 	require.Equal(t, e.Position(), e.log.last())
 }
 
-// TestCloseWritesAll: what was acknowledged is in the log when the journal has stopped.
+// TestCloseWritesAll checks that stopping the journal writes and syncs all acknowledged records.
 func TestCloseWritesAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newJournaled(t, Never, 0)

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// backends is where a store is kept, however often it is opened.
+// backends holds the snapshots and the log of a store, which outlive each opening.
 type backends struct {
 	snaps persist.MemorySnapshots
 	log   fakeLog
@@ -25,7 +25,7 @@ func (p *backends) options() Options {
 	return Options{Snapshots: &p.snaps, Log: &p.log, Policy: Always}
 }
 
-// managedEngine is an engine with its keeper.
+// managedEngine is an engine with its Manager.
 type managedEngine struct {
 	*journaled
 	k *Manager
@@ -38,7 +38,7 @@ func openManaged(t testing.TB, o Options) managedEngine {
 	return managedEngine{&journaled{Engine: e, j: k.journal}, k}
 }
 
-// close ends the engine and its keeper.
+// close closes the engine and its Manager.
 func (e managedEngine) close(t testing.TB) {
 	e.Close()
 	require.NoError(t, e.k.Close())
@@ -50,7 +50,7 @@ func (e managedEngine) digest(t testing.TB) string {
 	return d.String()
 }
 
-// reopen closes a store and opens it again: it has what it had.
+// reopen closes and reopens the store, and checks that its contents and position are unchanged.
 func (e managedEngine) reopen(t testing.TB, o Options) managedEngine {
 	digest, position := e.digest(t), e.Position()
 	e.close(t)
@@ -60,8 +60,7 @@ func (e managedEngine) reopen(t testing.TB, o Options) managedEngine {
 	return e
 }
 
-// TestReopenRestoresState: a store that is opened again has what it had, and its position, from
-// snapshot and log.
+// TestReopenRestoresState checks that contents and position are recovered from snapshot and log.
 func TestReopenRestoresState(t *testing.T) {
 	p := new(backends)
 	digest, position := "", int64(0)
@@ -83,8 +82,7 @@ func TestReopenRestoresState(t *testing.T) {
 	}
 }
 
-// TestRewriteShortensTheLog: records before a snapshot are dropped, and those behind it
-// are not.
+// TestRewriteShortensTheLog checks that a snapshot trims the records before it and no others.
 func TestRewriteShortensTheLog(t *testing.T) {
 	p := new(backends)
 	e := openManaged(t, p.options())
@@ -104,7 +102,7 @@ func TestRewriteShortensTheLog(t *testing.T) {
 	e.close(t)
 }
 
-// TestLogsThatGrowAreRewritten by themselves.
+// TestLogsThatGrowAreRewritten checks that log growth triggers a rewrite automatically.
 func TestLogsThatGrowAreRewritten(t *testing.T) {
 	p := new(backends)
 	o := p.options()
@@ -120,8 +118,8 @@ func TestLogsThatGrowAreRewritten(t *testing.T) {
 	e.close(t)
 }
 
-// TestSetLogDuringWrites off and on while writers write: what is there when it is on again
-// is there after a restart.
+// TestSetLogDuringWrites checks that no data is lost across a restart after the log was repeatedly disabled and
+// enabled under load.
 func TestSetLogDuringWrites(t *testing.T) {
 	p := new(backends)
 	e := openManaged(t, p.options())
@@ -139,8 +137,8 @@ func TestSetLogDuringWrites(t *testing.T) {
 	e.close(t)
 }
 
-// TestRecordClocksAdvanceWhileLogStarts: what is written meanwhile has its own time, by which a point of
-// the past is found.
+// TestRecordClocksAdvanceWhileLogStarts checks that writes made during SetLog get their own timestamps, which
+// point-in-time recovery relies on.
 func TestRecordClocksAdvanceWhileLogStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, g := new(backends), newGate()
@@ -165,7 +163,7 @@ func TestRecordClocksAdvanceWhileLogStarts(t *testing.T) {
 	})
 }
 
-// gatedSnapshotter is a place where snapshots wait for a gate.
+// gatedSnapshotter blocks Create until its gate opens.
 type gatedSnapshotter struct {
 	persist.Snapshotter
 	gate
@@ -176,8 +174,8 @@ func (h gatedSnapshotter) Create(ctx context.Context, about persist.Snapshot) (p
 	return h.Snapshotter.Create(ctx, about)
 }
 
-// TestRulesTakeSnapshots: after so many changes and so much time, and not before; and a
-// store that rests has nothing to wake up for.
+// TestRulesTakeSnapshots checks that a save rule fires only when both its time and its change count are reached,
+// and that an idle store does not save.
 func TestRulesTakeSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(backends)
@@ -213,7 +211,7 @@ func TestRulesTakeSnapshots(t *testing.T) {
 	})
 }
 
-// failingSnapshotter is a place for snapshots that fails while it is told to.
+// failingSnapshotter fails Create while broken is set.
 type failingSnapshotter struct {
 	persist.Snapshotter
 	broken atomic.Bool
@@ -233,7 +231,7 @@ func (b *failingSnapshotter) Create(ctx context.Context, about persist.Snapshot)
 	return b.Snapshotter.Create(ctx, about)
 }
 
-// TestSnapshotFailureRejectsWrites refuses writes until one succeeds, as Redis does.
+// TestSnapshotFailureRejectsWrites checks that, as in Redis, writes fail until a snapshot succeeds.
 func TestSnapshotFailureRejectsWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(backends)
@@ -262,8 +260,8 @@ func TestSnapshotFailureRejectsWrites(t *testing.T) {
 	})
 }
 
-// TestLogRecoversAutomatically by itself once the disk is well, and nothing that was acknowledged, or
-// stands in memory, is lost.
+// TestLogRecoversAutomatically checks that a failed log is repaired once the disk works again, without losing
+// acknowledged or in-memory writes.
 func TestLogRecoversAutomatically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(backends)
@@ -295,7 +293,7 @@ func TestLogRecoversAutomatically(t *testing.T) {
 	})
 }
 
-// TestRestoreDuringWrites: the new content is there in one moment, for good.
+// TestRestoreDuringWrites checks that Restore replaces the contents atomically and durably.
 func TestRestoreDuringWrites(t *testing.T) {
 	from := openManaged(t, Options{})
 	for i := range 100 {
@@ -326,7 +324,7 @@ func TestRestoreDuringWrites(t *testing.T) {
 	e.close(t)
 }
 
-// TestFinishBlocksWrites: what is acknowledged is in the last snapshot.
+// TestFinishBlocksWrites checks that no write is acknowledged after the final snapshot.
 func TestFinishBlocksWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(backends)
@@ -352,7 +350,7 @@ func TestFinishBlocksWrites(t *testing.T) {
 	})
 }
 
-// TestExplicitSaveErrorDoesNotRejectWrites: its caller hears that it has failed, and nobody is refused.
+// TestExplicitSaveErrorDoesNotRejectWrites checks that the error of Save goes only to its caller.
 func TestExplicitSaveErrorDoesNotRejectWrites(t *testing.T) {
 	p := new(backends)
 	place := &failingSnapshotter{Snapshotter: &p.snaps}

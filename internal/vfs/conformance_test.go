@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// everyFS runs a test on each file system.
+// everyFS runs test on the OS and the in-memory implementations.
 func everyFS(t *testing.T, test func(*testing.T, vfs.FS)) {
 	t.Run("os", func(t *testing.T) {
 		d, err := vfs.OS(t.TempDir())
@@ -23,7 +23,7 @@ func everyFS(t *testing.T, test func(*testing.T, vfs.FS)) {
 	t.Run("mem", func(t *testing.T) { test(t, vfs.NewMem()) })
 }
 
-// put makes a file, synced, and closes it.
+// put creates, writes, syncs and closes a file.
 func put(t *testing.T, d vfs.FS, name, content string) {
 	t.Helper()
 	f, err := d.Create(name)
@@ -40,7 +40,7 @@ func write(t *testing.T, f vfs.File, content string) {
 	require.Equal(t, len(content), n)
 }
 
-// open opens a file for the test's time.
+// open opens a file that is closed when the test ends.
 func open(t *testing.T, d vfs.FS, name string) vfs.File {
 	t.Helper()
 	f, err := d.Open(name)
@@ -174,7 +174,7 @@ func TestReadAt(t *testing.T) {
 	})
 }
 
-// TestCopy sees that io.Copy finds no shortcut that goes around Read and Write.
+// TestCopy checks that io.Copy does not bypass Read and Write through an optional interface.
 func TestCopy(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		put(t, d, "a", "hello")
@@ -251,7 +251,7 @@ func TestClosed(t *testing.T) {
 func TestLock(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		put(t, d, "b", "content")
-		for range 2 { // with the file there, and without
+		for range 2 { // without and with an existing lock file
 			held, err := d.Lock("a")
 			require.NoError(t, err)
 			_, err = d.Lock("a")
@@ -267,8 +267,7 @@ func TestLock(t *testing.T) {
 	})
 }
 
-// TestConcurrentUse is for the race detector: files are made, read beside a writer, listed and
-// removed from many goroutines.
+// TestConcurrentUse creates, reads, writes and removes files concurrently, for the race detector.
 func TestConcurrentUse(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		put(t, d, "shared", "0123456789")

@@ -14,10 +14,10 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// seeds is how many power cuts a test looks at.
+// seeds is the number of random power cuts that a test simulates.
 const seeds = 400
 
-// crashes returns what power cuts at this moment may leave, as text: file by file.
+// crashes returns the set of states, formatted by dump, that random power cuts leave m in.
 func crashes(t *testing.T, m *vfs.Mem) map[string]bool {
 	t.Helper()
 	found := map[string]bool{}
@@ -27,7 +27,7 @@ func crashes(t *testing.T, m *vfs.Mem) map[string]bool {
 	return found
 }
 
-// dump is a directory as text: "a=hello b=".
+// dump formats the files in d as text, such as "a=hello b=".
 func dump(t *testing.T, d vfs.FS) string {
 	t.Helper()
 	var files []string
@@ -59,8 +59,7 @@ func TestSyncedSurvives(t *testing.T) {
 	require.Equal(t, set(""), crashes(t, m))
 }
 
-// TestEntriesAreIndependent: what the directory's Sync has not seen may be there or
-// not, file by file.
+// TestEntriesAreIndependent checks that each unsynced directory change survives or is lost independently.
 func TestEntriesAreIndependent(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "1")
@@ -73,7 +72,7 @@ func TestEntriesAreIndependent(t *testing.T) {
 	require.Equal(t, set("", "a=1", "b=2", "a=1 b=2"), crashes(t, m), "removed")
 }
 
-// TestRename: the new name has the old file or the new one, never none.
+// TestRename checks that after a crash the target name refers to the old or the new file, and is never missing.
 func TestRename(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "old")
@@ -85,7 +84,7 @@ func TestRename(t *testing.T) {
 	require.Equal(t, set("a=old b=new", "a=new b=new", "a=new", "a=old b=next", "a=new b=next"), crashes(t, m))
 }
 
-// TestUnsyncedTailOutcomes counts what becomes of bytes that were not synced.
+// TestUnsyncedTailOutcomes checks that power cuts produce every kind of tail that kindOf distinguishes.
 func TestUnsyncedTailOutcomes(t *testing.T) {
 	m := vfs.NewMem()
 	synced, more := strings.Repeat("s", 700), strings.Repeat("m", 9000)
@@ -106,7 +105,7 @@ func TestUnsyncedTailOutcomes(t *testing.T) {
 	}
 }
 
-// kindOf names what a tail looks like.
+// kindOf classifies a recovered tail by comparing it with the written data, meant.
 func kindOf(tail, meant string) string {
 	zeros := strings.Count(tail, "\x00")
 	switch strange := len(strings.Trim(tail, meant[:1]+"\x00")); {
@@ -124,7 +123,6 @@ func kindOf(tail, meant string) string {
 	return "garbage"
 }
 
-// TestWriteTearsAtAnyByte: a write of a few bytes ends at any of them.
 func TestWriteTearsAtAnyByte(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "")
@@ -136,7 +134,7 @@ func TestWriteTearsAtAnyByte(t *testing.T) {
 	}
 }
 
-// TestUnsyncedTruncate: until a Sync the old bytes may be there again.
+// TestUnsyncedTruncate checks that truncated bytes may reappear after a crash until the file is synced.
 func TestUnsyncedTruncate(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "0123456789")
@@ -158,7 +156,7 @@ func TestUnsyncedTruncate(t *testing.T) {
 	require.Equal(t, set("a=0123abc"), crashes(t, m))
 }
 
-// TestSyncAffectsOneFile: a Sync says nothing about others, nor about the directory.
+// TestSyncAffectsOneFile checks that syncing a file does not make other files durable.
 func TestSyncAffectsOneFile(t *testing.T) {
 	m := vfs.NewMem()
 	for _, name := range []string{"a", "b"} {
@@ -178,7 +176,7 @@ func TestSyncAffectsOneFile(t *testing.T) {
 	}
 }
 
-// TestAfterACrash: what is left is durable, and can be worked with.
+// TestAfterACrash checks that the surviving data is durable and that the file system is usable.
 func TestAfterACrash(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "hello")
@@ -221,7 +219,7 @@ func TestKill(t *testing.T) {
 	require.Contains(t, crashes(t, after), "a=hello", "but it is not durable")
 }
 
-// TestCallsFailAfterCrash: nothing that the dead program does can be seen.
+// TestCallsFailAfterCrash checks that a killed or crashed process cannot modify the disk.
 func TestCallsFailAfterCrash(t *testing.T) {
 	ends := map[string]func(*vfs.Mem) *vfs.Mem{
 		"kill":  (*vfs.Mem).Kill,
@@ -262,13 +260,13 @@ func TestCallsFailAfterCrash(t *testing.T) {
 	}
 }
 
-// TestClone: neither sees what the other does, in the same file too.
+// TestClone checks that a clone and its original are independent, even within one file.
 func TestClone(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "hello")
 	require.NoError(t, m.Sync())
 	f := open(t, m, "a")
-	write(t, f, " ") // which leaves room behind it in memory
+	write(t, f, " ") // leaves spare capacity in the file's buffer
 	c := m.Clone()
 	g := open(t, c, "a")
 	write(t, f, "w")

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// callAll calls every method once and more, and returns the first error of each call.
+// callAll calls the methods of d and of its files in a fixed order, and returns the error of each call.
 func callAll(d vfs.FS) (errs []error) {
 	did := func(err error) bool {
 		errs = append(errs, err)
@@ -45,7 +45,7 @@ func callAll(d vfs.FS) (errs []error) {
 	return errs
 }
 
-// callAllOps is what tour calls when nothing fails.
+// callAllOps returns the calls that callAll makes when none fails.
 func callAllOps() []string {
 	return strings.Split("1 lock LOCK,2 create a,3 write a (5 bytes),4 sync a,5 close a,6 sync directory .,"+
 		"7 open a,8 read a (2 bytes),9 read at a (2 bytes),10 size a,11 truncate a,12 close a,13 list .,14 rename a,15 remove b,16 unlock LOCK", ",")
@@ -69,7 +69,7 @@ func TestFaultsCount(t *testing.T) {
 	})
 }
 
-// TestFailAt makes each call fail: that one and what depends on it, nothing else.
+// TestFailAt checks that FailAt injects its error into exactly the nth call.
 func TestFailAt(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		faults := vfs.NewFaults(d)
@@ -141,7 +141,7 @@ func TestShortWrite(t *testing.T) {
 	})
 }
 
-// TestFailedClose: the file is closed.
+// TestFailedClose checks that the file is closed even if Close fails.
 func TestFailedClose(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		faults := vfs.NewFaults(d)
@@ -153,7 +153,8 @@ func TestFailedClose(t *testing.T) {
 	})
 }
 
-// TestFailedSync: what was written before it stays unsure, whatever a later Sync says.
+// TestFailedSync checks that data written before a failed Sync may be lost in a crash, even if a later Sync
+// succeeds.
 func TestFailedSync(t *testing.T) {
 	m := vfs.NewMem()
 	faults := vfs.NewFaults(m)
@@ -196,7 +197,7 @@ func TestFailedSync(t *testing.T) {
 	require.Equal(t, set("a=111666"), crashes(t, m))
 }
 
-// TestFailedDirectorySync: the same for names.
+// TestFailedDirectorySync is like TestFailedSync for directory entries.
 func TestFailedDirectorySync(t *testing.T) {
 	m := vfs.NewMem()
 	faults := vfs.NewFaults(m)
@@ -219,7 +220,7 @@ func TestFailedDirectorySync(t *testing.T) {
 	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "what is sure stays so")
 }
 
-// TestCrashAtEveryCall shows that a fault can copy the directory at a call.
+// TestCrashAtEveryCall checks that a fault function can clone the file system during a call.
 func TestCrashAtEveryCall(t *testing.T) {
 	m := vfs.NewMem()
 	faults := vfs.NewFaults(m)

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// TestGate holds a Sync while other calls go on.
+// TestGate checks that a Gate blocks a Sync while other calls proceed.
 func TestGate(t *testing.T) {
 	m := vfs.NewMem()
 	faults := vfs.NewFaults(m)
@@ -44,8 +44,8 @@ func TestGate(t *testing.T) {
 	require.NoError(t, f.Sync(), "the gate stays open")
 }
 
-// TestGateReleaseWinsOverOpen: what a held call was told counts, also if the gate is opened at
-// once.
+// TestGateReleaseWinsOverOpen checks that a call gets the error passed to Release, even if the gate is opened
+// immediately afterward.
 func TestGateReleaseWinsOverOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for range 100 {
@@ -64,7 +64,7 @@ func TestGateReleaseWinsOverOpen(t *testing.T) {
 	})
 }
 
-// TestGateWithSynctest: who is held is idle, so that virtual time goes on.
+// TestGateWithSynctest checks that calls held at a gate are durably blocked, so that virtual time advances.
 func TestGateWithSynctest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faults := vfs.NewFaults(vfs.NewMem())
@@ -80,7 +80,7 @@ func TestGateWithSynctest(t *testing.T) {
 				took[i] = time.Since(start)
 			}()
 		}
-		synctest.Wait() // both are held, though nobody asked for them
+		synctest.Wait() // both are blocked, even before Next is called
 		held := gate.Next()
 		time.Sleep(3 * time.Second)
 		held.Release(nil)

@@ -8,8 +8,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain holds every test to leave no goroutine behind. In a process that a test has
-// started it does what that is for.
+// TestMain fails the run if a test leaks a goroutine. In a child process it runs holdLock instead.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(lockedDir); dir != "" {
 		holdLock(dir)
@@ -18,5 +17,5 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// mayNotRemoveOpenFiles says what is different on Windows.
+// mayNotRemoveOpenFiles is true on Windows, where open files cannot be removed.
 const mayNotRemoveOpenFiles = runtime.GOOS == "windows"

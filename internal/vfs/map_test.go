@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// mapFile maps a file of a directory of its own.
+// mapFile maps a new file in a temporary directory.
 func mapFile(t *testing.T, size int) (memory []byte, path string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -34,7 +34,7 @@ func mapFile(t *testing.T, size int) (memory []byte, path string) {
 	return memory, filepath.Join(dir, "mapped")
 }
 
-// TestMappedFile: what is stored in memory is what others read, without a call.
+// TestMappedFile checks that stores to the mapping are visible to readers of the file without a system call.
 func TestMappedFile(t *testing.T) {
 	memory, path := mapFile(t, vfs.PageSize)
 	require.Equal(t, make([]byte, vfs.PageSize), memory)
@@ -53,7 +53,7 @@ func TestMappedFile(t *testing.T) {
 	require.NoError(t, done.Close())
 }
 
-// TestGuardedSurvivesTruncatedMapping is no end of the process; what else goes wrong is seen.
+// TestGuardedSurvivesTruncatedMapping checks that Guarded recovers from memory faults but not from other panics.
 func TestGuardedSurvivesTruncatedMapping(t *testing.T) {
 	memory, path := mapFile(t, 1<<20)
 	require.NoError(t, os.Truncate(path, 0))

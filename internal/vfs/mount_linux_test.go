@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// mountTmpfs returns a new file system of a megabyte, for the test's time.
+// mountTmpfs mounts a 1 MiB tmpfs for the duration of the test and returns its path.
 func mountTmpfs(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -25,13 +25,13 @@ func mountTmpfs(t *testing.T) string {
 	return dir
 }
 
-// unmountAtEnd also does it where a test failed that has a file open there.
+// unmountAtEnd unmounts dir when the test ends, even if files in it are still open.
 func unmountAtEnd(t *testing.T, dir string) {
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 }
 
-// TestFullDisk fills a real one: what had room is there, and once there is room again
-// things go on.
+// TestFullDisk fills a real file system. The bytes that fit must be readable, and writes must succeed again once
+// space is freed.
 func TestFullDisk(t *testing.T) {
 	d, err := vfs.OS(mountTmpfs(t))
 	require.NoError(t, err)
@@ -59,7 +59,6 @@ func TestFullDisk(t *testing.T) {
 	require.Equal(t, "\x00\x00end", content(t, d, "a"))
 }
 
-// TestOutOfInodes: there is room for bytes, but not for a name.
 func TestOutOfInodes(t *testing.T) {
 	d, err := vfs.OS(mountTmpfs(t))
 	require.NoError(t, err)
@@ -74,7 +73,7 @@ func TestOutOfInodes(t *testing.T) {
 	require.ErrorIs(t, err, syscall.ENOSPC)
 }
 
-// TestReadOnlyMount: all can be read, nothing changed.
+// TestReadOnlyMount checks that reads succeed and modifications fail with EROFS.
 func TestReadOnlyMount(t *testing.T) {
 	dir := mountTmpfs(t)
 	d, err := vfs.OS(dir)
@@ -106,8 +105,7 @@ func TestReadOnlyMount(t *testing.T) {
 	require.ErrorIs(t, err, syscall.EROFS)
 }
 
-// disk is a real file system on a disk that is a file, of which a copy can be made at
-// any time: that is what a power cut leaves.
+// disk is an ext4 file system on a loop-mounted image. Copying the image simulates a power cut.
 type disk struct{ image, dir string }
 
 func newDisk(t *testing.T) disk {
@@ -134,7 +132,7 @@ func mountDisk(t *testing.T, image string) disk {
 	return disk{image, dir}
 }
 
-// afterPowerCut returns the directory x as it would be found.
+// afterPowerCut returns the directory x as a power cut would leave it now.
 func (d disk) afterPowerCut(t *testing.T) vfs.FS {
 	t.Helper()
 	image := filepath.Join(t.TempDir(), "image")
@@ -153,9 +151,8 @@ func (d disk) afterPowerCut(t *testing.T) vfs.FS {
 	return found
 }
 
-// TestSyncSurvivesPowerCutOnExt4 sees that what Sync says is so: right after it the power is cut. What
-// no Sync followed would reach the disk seconds later, so a Sync that did nothing would
-// be found out.
+// TestSyncSurvivesPowerCutOnExt4 cuts the power right after each Sync. Unsynced data reaches the disk only seconds
+// later, so the test detects a Sync that does nothing.
 func TestSyncSurvivesPowerCutOnExt4(t *testing.T) {
 	disk := newDisk(t)
 	d, err := vfs.OS(filepath.Join(disk.dir, "x"))

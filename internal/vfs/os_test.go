@@ -42,7 +42,6 @@ func TestOSRejectsFilePath(t *testing.T) {
 	}
 }
 
-// TestOSIgnoresSubdirectories: directories below are not its business.
 func TestOSIgnoresSubdirectories(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "below"), 0o700))
@@ -56,7 +55,7 @@ func TestOSIgnoresSubdirectories(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrExist)
 }
 
-// TestOSLocksAcrossValues: the lock is the directory's, not the value's.
+// TestOSLocksAcrossValues checks that the lock excludes other FS values for the same directory.
 func TestOSLocksAcrossValues(t *testing.T) {
 	dir := t.TempDir()
 	d, err := vfs.OS(dir)
@@ -73,7 +72,7 @@ func TestOSLocksAcrossValues(t *testing.T) {
 	require.NoError(t, held.Close())
 }
 
-// TestOSWithoutDirectorySync uses one that Linux cannot sync.
+// TestOSWithoutDirectorySync checks that Sync succeeds on /proc, which Linux cannot sync.
 func TestOSWithoutDirectorySync(t *testing.T) {
 	f, err := os.Open("/proc")
 	if err != nil {

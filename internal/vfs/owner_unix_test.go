@@ -14,8 +14,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// TestRenameKeepsModeAndOwner: another program's user can read a file that was replaced
-// if it could before.
+// TestRenameKeepsModeAndOwner checks that a replaced file stays readable by the same users.
 func TestRenameKeepsModeAndOwner(t *testing.T) {
 	dir := t.TempDir()
 	d, err := vfs.OS(dir)
@@ -23,7 +22,7 @@ func TestRenameKeepsModeAndOwner(t *testing.T) {
 	name := filepath.Join(dir, "now")
 	for _, mode := range []fs.FileMode{0o644, 0o600, 0o664} {
 		require.NoError(t, os.WriteFile(name, []byte("old"), 0o600))
-		require.NoError(t, os.Chmod(name, mode)) // whatever the umask
+		require.NoError(t, os.Chmod(name, mode)) // regardless of the umask
 		uid, gid := os.Getuid(), os.Getgid()
 		if uid == 0 {
 			uid, gid = 1234, 5678

@@ -14,10 +14,11 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// lockedDir names the directory that another process is to lock.
+// lockedDir is the environment variable that names the directory for a child process to lock.
 const lockedDir = "VFS_TEST_LOCKED_DIR"
 
-// holdLock is what that process does: it locks, says so, and waits for its end.
+// holdLock runs in the child process. It locks dir, prints the result, and blocks until its standard input is
+// closed.
 func holdLock(dir string) {
 	var lock io.Closer
 	d, err := vfs.OS(dir)
@@ -26,15 +27,15 @@ func holdLock(dir string) {
 	}
 	fmt.Println(err)
 	_, _ = io.Copy(io.Discard, os.Stdin)
-	runtime.KeepAlive(lock) // or it may be collected, and closed
+	runtime.KeepAlive(lock) // prevent the finalizer from closing it
 }
 
-// TestLockOfAnotherProcess is held until that is killed, and no longer.
+// TestLockOfAnotherProcess checks that the lock is held until the process is killed, and released then.
 func TestLockOfAnotherProcess(t *testing.T) {
 	dir := t.TempDir()
 	other := exec.Command(os.Args[0])
 	other.Env = append(os.Environ(), lockedDir+"="+dir)
-	stdin, err := other.StdinPipe() // open as long as it is to live
+	stdin, err := other.StdinPipe() // the child lives while this is open
 	require.NoError(t, err)
 	defer func() { _ = stdin.Close() }()
 	stdout, err := other.StdoutPipe()
@@ -55,8 +56,8 @@ func TestLockOfAnotherProcess(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestLockWhileProgramsStart gives the lock back and takes it again while the process
-// starts others, which have its open files for a moment.
+// TestLockWhileProgramsStart releases and reacquires the lock while starting child processes, which briefly inherit
+// its file descriptor.
 func TestLockWhileProgramsStart(t *testing.T) {
 	d, err := vfs.OS(t.TempDir())
 	require.NoError(t, err)

@@ -12,15 +12,15 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// saver replaces the file "now": by the book, or with one of the well-known mistakes,
-// each of which has lost data in programs that people trusted.
+// A saver replaces the file "now". The zero value does so correctly. Each field enables a well-known mistake that
+// has lost data in real programs.
 type saver struct {
-	noSync      bool // the file is renamed before its bytes are durable
-	noDirSync   bool // nobody waits for the rename
-	inPlace     bool // the old content is overwritten
-	secondSync  bool // a Sync that failed is tried again, and believed
-	secondDir   bool // the same with the directory's
-	ignoreWrite bool // a short write goes unnoticed
+	noSync      bool // rename before the data is durable
+	noDirSync   bool // do not sync the directory after the rename
+	inPlace     bool // overwrite the old contents
+	secondSync  bool // retry a failed file Sync and trust the result
+	secondDir   bool // retry a failed directory Sync and trust the result
+	ignoreWrite bool // ignore short writes
 }
 
 func (s saver) save(d vfs.FS, text string) error {
@@ -74,9 +74,8 @@ func again(try bool, sync func() error) error {
 	return err
 }
 
-// losses runs a saver with each of its calls failing in turn, and with the power gone at
-// each, and returns what was found where neither the old nor the new text was, or the
-// old one though save had returned.
+// losses runs s with a failure and a power cut at each call in turn. It returns the invalid contents found
+// afterward: neither the old nor the new text, or the old text after save succeeded.
 func losses(t *testing.T, s saver) (lost []string) {
 	t.Helper()
 	const was, will = "old text", "the new text"
@@ -109,8 +108,7 @@ func losses(t *testing.T, s saver) (lost []string) {
 	return lost
 }
 
-// TestProtocols finds nothing to complain of in the right one, and what is wrong with
-// each of the others.
+// TestProtocols checks that the crash simulation passes the correct protocol and detects each mistake.
 func TestProtocols(t *testing.T) {
 	require.Empty(t, losses(t, saver{}))
 	for name, s := range map[string]saver{

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// actor does to a directory what random numbers say, and tells what came of it.
+// An actor performs random operations on a file system and describes their results.
 type actor struct {
 	d    vfs.FS
 	rng  *rand.Rand
@@ -67,7 +67,7 @@ func (a *actor) lockOrUnlock(unlock bool) string {
 	return outcome("lock", err)
 }
 
-// keep closes what was open before.
+// keep closes the file in slot, stores f there if err is nil, and returns the outcome as text.
 func (a *actor) keep(slot int, f vfs.File, call string, err error) string {
 	if a.open[slot] != nil {
 		call = outcome(call+" close", a.open[slot].Close())
@@ -105,7 +105,7 @@ func (a *actor) use(f vfs.File, what, size int) string {
 	return outcome(fmt.Sprint("write ", n), err)
 }
 
-// outcome is the call with the kind of its error.
+// outcome formats call with the kind of its error.
 func outcome(call string, err error) string {
 	for _, kind := range []error{io.EOF, fs.ErrExist, fs.ErrNotExist, fs.ErrClosed, fs.ErrInvalid, vfs.ErrLocked} {
 		if errors.Is(err, kind) {
@@ -121,7 +121,7 @@ func outcome(call string, err error) string {
 func (a *actor) close() {
 	for _, f := range a.open {
 		if f != nil {
-			_ = f.Close() // it may be closed
+			_ = f.Close() // it may be closed already
 		}
 	}
 	if a.lock != nil {
@@ -129,9 +129,8 @@ func (a *actor) close() {
 	}
 }
 
-// TestRandomHistories makes the same calls to a directory of the system, to one in
-// memory, to one with faults that never come, and to clones: nobody can tell which is
-// which.
+// TestRandomHistories checks that the OS, Mem and Faults implementations, and clones of Mem, give identical results
+// for the same random calls.
 func TestRandomHistories(t *testing.T) {
 	if mayNotRemoveOpenFiles {
 		t.Skip("this system does not remove open files")

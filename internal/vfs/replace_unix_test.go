@@ -28,7 +28,6 @@ func readString(t *testing.T, name string) string {
 	return string(b)
 }
 
-// TestReplaceFileKeepsModeAndOwner replaces a file.
 func TestReplaceFileKeepsModeAndOwner(t *testing.T) {
 	eachReplace(t, func(t *testing.T, replace replaceFunc) {
 		name := filepath.Join(t.TempDir(), "f")
@@ -49,7 +48,6 @@ func TestReplaceFileKeepsModeAndOwner(t *testing.T) {
 	})
 }
 
-// TestReplaceFileFailureKeepsOldContent fails in the middle.
 func TestReplaceFileFailureKeepsOldContent(t *testing.T) {
 	eachReplace(t, func(t *testing.T, replace replaceFunc) {
 		dir := t.TempDir()
@@ -67,8 +65,7 @@ func TestReplaceFileFailureKeepsOldContent(t *testing.T) {
 	})
 }
 
-// TestReplaceFileFollowsLinks goes through links to a file, and to one that is not yet
-// there.
+// TestReplaceFileFollowsLinks covers links to existing and to missing files.
 func TestReplaceFileFollowsLinks(t *testing.T) {
 	eachReplace(t, func(t *testing.T, replace replaceFunc) {
 		dir := t.TempDir()
@@ -91,7 +88,6 @@ func TestReplaceFileFollowsLinks(t *testing.T) {
 	})
 }
 
-// TestReplaceFileWritesToPipe uses a FIFO with a reader.
 func TestReplaceFileWritesToPipe(t *testing.T) {
 	eachReplace(t, func(t *testing.T, replace replaceFunc) {
 		name := filepath.Join(t.TempDir(), "pipe")

@@ -9,16 +9,16 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// change is a transaction: what it does follows from its number, and from what it finds.
+// A change is a transaction that is determined by its number and the current contents of the store.
 type change uint64
 
-// never is a deadline that no test lives to see: it has to come back with its key.
+// never is an expiration time that no test reaches. It must be recovered with its key.
 const never = 4_000_000_000_000
 
-// rng are the random numbers of a change.
+// rng returns the change's deterministic random source.
 func (c change) rng() *rand.Rand { return rand.New(rand.NewPCG(uint64(c), 1)) }
 
-// keys are all that the change can touch.
+// keys returns all keys that the change may modify.
 func (c change) keys() []engine.Key {
 	rng := c.rng()
 	keys := []engine.Key{c.own()}
@@ -33,11 +33,11 @@ func (c change) keys() []engine.Key {
 
 func key(kind string, n int) engine.Key { return engine.KeyOf([]byte(kind + strconv.Itoa(n))) }
 
-// own is a key that every change writes, so that none is without effect.
+// own returns a key that the change always writes, so that no change is a no-op.
 func (c change) own() engine.Key { return key("last", int(c%8)) }
 
-// run makes the change, in a transaction that has its keys. Each of its parts is seen in
-// a digest: no half of it looks like the whole.
+// run applies the change in tx, which must hold its keys. Every step affects the digest, so a partial change is
+// detectable.
 func (c change) run(tx *engine.Tx) error {
 	keys, rng := c.keys(), c.rng()
 	strings, others := keys[1:len(keys)-6], keys[len(keys)-6:]
@@ -70,7 +70,7 @@ func changeString(tx *engine.Tx, k engine.Key, value []byte, rng *rand.Rand) (er
 	return err
 }
 
-// move takes an amount from one counter to another.
+// move transfers amount between two counters.
 func move(tx *engine.Tx, from, to engine.Key, amount int64) error {
 	if err := add(tx, from, -amount); err != nil {
 		return err
@@ -115,7 +115,7 @@ func changeCollection(tx *engine.Tx, keys []engine.Key, value []byte, rng *rand.
 	return err
 }
 
-// pushPair keeps the list short.
+// pushPair pushes value twice and trims the list to keep it short.
 func pushPair(tx *engine.Tx, list engine.Key, back bool, value []byte) error {
 	n, err := tx.ListPush(list, back, value, value)
 	if err != nil || n <= 30 {

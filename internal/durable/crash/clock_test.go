@@ -14,13 +14,13 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// jumpingClock is a clock that is set anew now and then. How much time passes is what it is.
+// jumpingClock is a clock whose wall time can be shifted. Its timers are unaffected.
 type jumpingClock struct{ by atomic.Int64 }
 
-// Now is the time by this clock.
+// Now returns the shifted time.
 func (c *jumpingClock) Now() time.Time { return time.Now().Add(time.Duration(c.by.Load())) }
 
-// AfterFunc calls back when so much time has passed, whatever the clock says then.
+// AfterFunc calls f after d, regardless of jumps.
 func (c *jumpingClock) AfterFunc(d time.Duration, f func()) engine.Timer { return time.AfterFunc(d, f) }
 
 // jump sets the clock back or forward, by up to a year.
@@ -29,8 +29,8 @@ func (c *jumpingClock) jump(rng *rand.Rand) {
 	c.by.Store(int64(time.Duration(rng.Int64N(int64(2*year))) - year))
 }
 
-// TestLossWindowWithClockJumps is one second all the same, and what is recovered is the
-// same.
+// TestLossWindowWithClockJumps checks that clock jumps affect neither the one-second loss window nor the recovered
+// contents.
 func TestLossWindowWithClockJumps(t *testing.T) {
 	seeds(t, 4, func(t *testing.T, rng *rand.Rand) {
 		clock := new(jumpingClock)
@@ -59,8 +59,7 @@ func TestLossWindowWithClockJumps(t *testing.T) {
 	})
 }
 
-// TestSaveRulesWithClockJumps: rules and attempts come in time, however far the clock
-// was set back meanwhile.
+// TestSaveRulesWithClockJumps checks that save rules and retries fire on time after the clock is set back.
 func TestSaveRulesWithClockJumps(t *testing.T) {
 	seeds(t, 1, func(t *testing.T, rng *rand.Rand) {
 		clock := new(jumpingClock)
@@ -88,8 +87,8 @@ func TestSaveRulesWithClockJumps(t *testing.T) {
 	})
 }
 
-// TestExpiryWithClockJumps: what has expired stays away, however far the clock is
-// set back when the store is opened again.
+// TestExpiryWithClockJumps checks that expired keys do not reappear when the store is reopened with an earlier
+// clock.
 func TestExpiryWithClockJumps(t *testing.T) {
 	seeds(t, 1, func(t *testing.T, _ *rand.Rand) {
 		clock, d := new(jumpingClock), vfs.NewMem()

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// openStore opens the store of a directory of the operating system.
+// openStore opens the store in the real directory dir, with SyncAlways.
 func openStore(t testing.TB, dir string) *store.Store {
 	t.Helper()
 	s, err := store.Open(dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
@@ -30,7 +30,7 @@ func set(t testing.TB, s *store.Store, key string) {
 	require.NoError(t, types.NewString[string](s, key).Set(t.Context(), key))
 }
 
-// usedDir is a directory with a snapshot and a log behind it.
+// usedDir returns a directory with a snapshot and a later log record, and the store's digest.
 func usedDir(t testing.TB) (dir, digest string) {
 	dir = t.TempDir()
 	s := openStore(t, dir)
@@ -42,7 +42,7 @@ func usedDir(t testing.TB) (dir, digest string) {
 	return dir, digest
 }
 
-// filesOf are the files of a directory with their contents.
+// filesOf returns the contents of the files in dir, by name.
 func filesOf(t testing.TB, dir string) map[string]string {
 	all := map[string]string{}
 	entries, err := os.ReadDir(dir)
@@ -57,8 +57,8 @@ func filesOf(t testing.TB, dir string) map[string]string {
 	return all
 }
 
-// TestADirectoryWithLeftovers of a process that was killed, and with files of others: the
-// store is what it was, the leftovers are gone, and the rest is left alone.
+// TestADirectoryWithLeftovers checks that Open removes the temporary files of a killed process, leaves unrelated
+// files alone, and recovers the same contents.
 func TestADirectoryWithLeftovers(t *testing.T) {
 	dir, digest := usedDir(t)
 	had := filesOf(t, dir)
@@ -94,8 +94,7 @@ func TestADirectoryWithLeftovers(t *testing.T) {
 	require.DirExists(t, filepath.Join(dir, "folder.rlog"))
 }
 
-// TestNewerVersionIsNotCorruption are told from damage, and left as they are, whether they are
-// repaired or not.
+// TestNewerVersionIsNotCorruption also checks that the files are left unchanged, even with Repair.
 func TestNewerVersionIsNotCorruption(t *testing.T) {
 	for _, prefix := range []string{"log-", "snapshot-"} {
 		dir, _ := usedDir(t)
@@ -119,7 +118,7 @@ func TestNewerVersionIsNotCorruption(t *testing.T) {
 	}
 }
 
-// TestDirectoryLockedByAnotherProcess is its own until it is killed.
+// TestDirectoryLockedByAnotherProcess also checks that killing the process releases the lock.
 func TestDirectoryLockedByAnotherProcess(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.Command(os.Args[0])
@@ -127,7 +126,7 @@ func TestDirectoryLockedByAnotherProcess(t *testing.T) {
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
-	_, err = out.Read(make([]byte, 1)) // it is open
+	_, err = out.Read(make([]byte, 1)) // wait until it has opened the store
 	require.NoError(t, err)
 	for range 3 {
 		_, err = store.Open(dir, store.Options{})
@@ -140,7 +139,8 @@ func TestDirectoryLockedByAnotherProcess(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestLogWithoutSnapshotIsAGap a log that goes on from it is not taken for all there is.
+// TestLogWithoutSnapshotIsAGap checks that a log is not loaded alone when the snapshot that it continues is
+// missing.
 func TestLogWithoutSnapshotIsAGap(t *testing.T) {
 	dir, _ := usedDir(t)
 	names, err := filepath.Glob(filepath.Join(dir, "snapshot-*"))

@@ -14,13 +14,12 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// errDisk is what goes wrong.
+// errDisk is the error that tests inject.
 var errDisk = syscall.EIO
 
-// TestFaultAtEveryCall lets the disk fail at each call that a program leads to, once, for
-// some calls, or until it is well again: a write that returns without an error is never
-// lost, later ones are refused and change nothing, reads go on, and the store recovers by
-// itself, with all that stood in memory.
+// TestFaultAtEveryCall fails the disk at each call, once, for a few calls, or indefinitely. An acknowledged write
+// must never be lost, later writes must be rejected without effect, and reads must continue. Once the disk works,
+// the store must recover by itself with all in-memory data.
 func TestFaultAtEveryCall(t *testing.T) {
 	const forever = 1 << 30
 	for _, failing := range []int{1, 4, forever} {
@@ -37,8 +36,8 @@ func TestFaultAtEveryCall(t *testing.T) {
 	}
 }
 
-// failOnce is a program whose disk fails from some call on, for so many calls. It reports
-// false if there were not that many calls.
+// failOnce runs a random workload in which failing consecutive calls fail, starting with call number at. It reports
+// whether the workload reached that call.
 func failOnce(t *testing.T, rng *rand.Rand, policy durable.Policy, at, failing int) bool {
 	w := newSimulation(t, durable.Options{Policy: policy, Config: durable.Config{GrowthPercent: 100, GrowthMinSize: 8_000}})
 	looks, begun := rand.New(rand.NewPCG(uint64(at), 0)), false
@@ -66,7 +65,7 @@ func failOnce(t *testing.T, rng *rand.Rand, policy durable.Policy, at, failing i
 	return more
 }
 
-// failure is a way in which a call can fail.
+// failure returns a random error to inject into c, sometimes a short write.
 func failure(rng *rand.Rand, c vfs.Call) error {
 	switch {
 	case c.Op == vfs.OpWrite && rng.IntN(2) == 0:
@@ -77,7 +76,7 @@ func failure(rng *rand.Rand, c vfs.Call) error {
 	return errDisk
 }
 
-// stepWithFaults is step on a disk that may fail.
+// stepWithFaults is like step but tolerates injected errors.
 func (w *simulation) stepWithFaults(rng *rand.Rand) {
 	if w.store == nil {
 		w.tryOpen()
@@ -99,7 +98,7 @@ func (w *simulation) stepWithFaults(rng *rand.Rand) {
 	}
 }
 
-// requireInjected fails the test for an error that the disk is not the reason of.
+// requireInjected fails the test unless err is nil, ErrSaving or an injected disk error.
 func (w *simulation) requireInjected(err error) {
 	w.t.Helper()
 	if err != nil && !errors.Is(err, durable.ErrSaving) {
@@ -108,7 +107,7 @@ func (w *simulation) requireInjected(err error) {
 	}
 }
 
-// tryOpen opens the store, if the disk lets it. What it finds is of the past.
+// tryOpen opens the store, tolerating injected errors, and checks the recovered contents against the history.
 func (w *simulation) tryOpen() {
 	s, err := open(w.t.Context(), w.faults, w.o, w.clock)
 	if err != nil {
@@ -120,7 +119,7 @@ func (w *simulation) tryOpen() {
 	w.past.truncate(s.Position())
 }
 
-// tryClose ends the use of the store. If that succeeds, all is durable.
+// tryClose closes the store, tolerating injected errors. If it succeeds, all writes are durable.
 func (w *simulation) tryClose() {
 	last := w.store.Position()
 	err := w.store.close()
@@ -130,7 +129,7 @@ func (w *simulation) tryClose() {
 	w.requireInjected(err)
 }
 
-// writeWithFaults writes, and sees to it that an error means what it should.
+// writeWithFaults writes a change and checks that the store's state matches the error returned.
 func (w *simulation) writeWithFaults(rng *rand.Rand) {
 	w.t.Helper()
 	had := w.store.Position()
@@ -152,8 +151,8 @@ func (w *simulation) writeWithFaults(rng *rand.Rand) {
 	}
 }
 
-// checkSelfRecovery sees that the store recovers by itself, now that the disk is well, that it is
-// what it should be in memory, and that all of this is there when it is opened again.
+// checkSelfRecovery checks that the store recovers by itself once the disk works again, and that its contents are
+// correct in memory and after reopening.
 func (w *simulation) checkSelfRecovery(rng *rand.Rand) {
 	w.t.Helper()
 	w.mayFail = func() bool { return false }

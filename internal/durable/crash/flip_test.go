@@ -11,10 +11,8 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// TestEveryFlippedBit of a directory with a snapshot and a log of two segments: opening
-// fails with the file and an offset, or the last record was it and is reported as a torn
-// tail. What is opened is always what was there at its position. The short version flips
-// one bit of each byte.
+// TestEveryFlippedBit flips bits in a snapshot and its log. Open must either report the file and offset, or report
+// the last record as a torn tail and recover the previous position. Without -long it flips one bit per byte.
 func TestEveryFlippedBit(t *testing.T) {
 	w := newSimulation(t, durable.Options{Policy: durable.Always})
 	w.open()
@@ -46,8 +44,8 @@ func TestEveryFlippedBit(t *testing.T) {
 	w.past.close()
 }
 
-// flip opens a directory with one bit flipped, and returns 1 if the end of the log was
-// taken for torn.
+// flip opens the store in d with one bit of the file name flipped. It returns 1 if the flip was treated as a torn
+// tail, and 0 otherwise.
 func (w *simulation) flip(d *vfs.Mem, name string, content []byte, bit int, last int64) (torn int) {
 	w.t.Helper()
 	content[bit/8] ^= 1 << (bit % 8)

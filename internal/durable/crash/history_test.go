@@ -12,14 +12,14 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// history is all changes that a store has committed, and what it has acknowledged.
+// A history records all changes that a store has committed and acknowledged.
 type history struct {
 	mu      sync.Mutex
 	changes map[int64]change // by position
-	acks    []ack            // in the order of time
-	floor   int64            // up to here all was acknowledged as durable
+	acks    []ack            // in chronological order
+	floor   int64            // last position acknowledged as durable
 
-	digests []string // of the content at each position, as far as it was asked for
+	digests []string // digest at each position, computed on demand
 	model   *engine.Engine
 }
 
@@ -37,7 +37,7 @@ func (h *history) record(position int64, c change) {
 	h.changes[position] = c
 }
 
-// acknowledge notes that a write has returned. If it is durable, all before it is.
+// acknowledge records that the write at position has returned. If it is durable, so are all earlier writes.
 func (h *history) acknowledge(position int64, durable bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -47,7 +47,7 @@ func (h *history) acknowledge(position int64, durable bool) {
 	}
 }
 
-// acknowledged is what was promised so far.
+// acknowledged returns the acknowledgments so far and the last position known to be durable.
 func (h *history) acknowledged() (acks []ack, floor int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,7 +60,7 @@ func (h *history) last() int64 {
 	return int64(len(h.changes))
 }
 
-// digest is that of the content at a position. Every position up to there was noted.
+// digest returns the expected digest at position. All changes up to position must have been recorded.
 func (h *history) digest(t testing.TB, position int64) string {
 	if h.model == nil {
 		h.model = engine.New(engine.Options{Seed: 1})
@@ -88,8 +88,7 @@ func digestOf(t testing.TB, e *engine.Engine) string {
 	return d.String()
 }
 
-// truncate makes the history one that ends at a position: that is where a store was
-// recovered.
+// truncate drops the changes after position, at which a store was recovered.
 func (h *history) truncate(position int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,7 +103,7 @@ func (h *history) truncate(position int64) {
 	}
 }
 
-// copy is a history of its own that ends at a position.
+// copy returns an independent copy of the history up to position.
 func (h *history) copy(position int64) *history {
 	c := newHistory()
 	for p := range position {
@@ -114,7 +113,7 @@ func (h *history) copy(position int64) *history {
 	return c
 }
 
-// withFloor is the same history with another floor; it is not to be written to.
+// withFloor returns a read-only view of the history with a different floor.
 func (h *history) withFloor(floor int64) *history {
 	return &history{changes: h.changes, digests: h.digests, model: h.model, floor: floor}
 }
@@ -126,7 +125,7 @@ func (h *history) close() {
 	}
 }
 
-// String tells of the end of the history, for messages.
+// String summarizes the history for failure messages.
 func (h *history) String() string {
 	return fmt.Sprintf("%d changes, %d of them known to be durable", len(h.changes), h.floor)
 }

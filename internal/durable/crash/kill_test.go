@@ -19,7 +19,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Many kills, about one each 0.1 s:
+// For a longer run, at about ten kills per second:
 //
 //	go test ./internal/durable/crash -run TestKilled -kills 1000 -timeout 1h
 var (
@@ -27,9 +27,8 @@ var (
 	killSeed = flag.Uint64("kills.seed", 0, "seed of these tests, in place of RESIDE_SEED")
 )
 
-// TestKilledProcesses: processes use a store under load, one after the other, and each is
-// killed at some moment, also while it opens the store, saves it or shortens its log. No
-// transaction is ever there in part, and none is missing that was acknowledged.
+// TestKilledProcesses repeatedly kills a process under load, including while it opens the store, saves, or trims
+// the log. Transactions must be atomic, and no acknowledged transaction may be lost.
 func TestKilledProcesses(t *testing.T) {
 	seed := testenv.SeedOr(t, *killSeed)
 	for name, v := range map[string]victims{"always": {policy: store.SyncAlways, maxAcks: 400}, "everysec": {policy: store.SyncEverySecond, maxAcks: 10_000}} {
@@ -47,16 +46,16 @@ func TestKilledProcesses(t *testing.T) {
 	}
 }
 
-// victims are processes that are killed, and the directory that they use.
+// victims runs and kills a series of processes that share one directory.
 type victims struct {
 	t       *testing.T
 	dir     string
 	policy  store.Sync
 	rng     *rand.Rand
-	found   []int // by writer: how many transactions it has made
+	found   []int // recovered transactions per writer
 	acks    []killAck
 	acked   int
-	maxAcks int // acknowledgements of a process
+	maxAcks int // maximum acknowledgments before a process is killed
 }
 
 func (v *victims) kept() (n int) {
@@ -66,7 +65,7 @@ func (v *victims) kept() (n int) {
 	return n
 }
 
-// round starts a process, kills it, and looks at what is left.
+// round starts a process, kills it, and usually verifies the directory.
 func (v *victims) round(name string) {
 	v.t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -78,23 +77,23 @@ func (v *victims) round(name string) {
 	require.NoError(v.t, cmd.Start())
 	acks := make(chan []killAck)
 	go v.listen(out, 1+v.rng.IntN(v.maxAcks), cmd.Process.Kill, acks)
-	if v.rng.IntN(2) == 0 { // or after so many acknowledgements
+	if v.rng.IntN(2) == 0 { // otherwise listen kills it
 		<-time.After(time.Duration(v.rng.IntN(200)) * time.Millisecond)
-		_ = cmd.Process.Kill() // it may be dead already
+		_ = cmd.Process.Kill() // it may have exited already
 	}
 	got := <-acks
 	require.ErrorContains(v.t, cmd.Wait(), "killed", name)
 	v.acked += len(got)
-	if v.acks = append(v.acks, got...); v.rng.IntN(3) > 0 { // or the next one finds it so
+	if v.acks = append(v.acks, got...); v.rng.IntN(3) > 0 { // otherwise the next process recovers it
 		v.verify(name)
 	}
 }
 
-// killAck is a transaction of a writer that was acknowledged.
+// killAck is an acknowledged transaction of a writer.
 type killAck struct{ writer, n int }
 
-// listen reads what a process acknowledges to its end, which it brings about itself after
-// most of them.
+// listen reads acknowledgments from out until EOF and sends them on acks. It calls kill when their number reaches
+// the given limit.
 func (v *victims) listen(out io.Reader, most int, kill func() error, acks chan<- []killAck) {
 	var got []killAck
 	lines := bufio.NewScanner(out)
@@ -104,13 +103,13 @@ func (v *victims) listen(out io.Reader, most int, kill func() error, acks chan<-
 			v.t.Errorf("a process says %q", lines.Text())
 		}
 		if got = append(got, a); len(got) == most {
-			_ = kill() // it may be dead already
+			_ = kill() // it may have exited already
 		}
 	}
 	acks <- got
 }
 
-// verify opens what a process left behind.
+// verify opens the store that a killed process left and checks its contents.
 func (v *victims) verify(name string) {
 	v.t.Helper()
 	s, err := store.Open(v.dir, store.Options{Durability: store.Durability{Sync: v.policy}})
@@ -134,7 +133,7 @@ func (v *victims) verify(name string) {
 	require.Empty(v.t, leftovers, name)
 }
 
-// transactionsOf is how many a writer has made, which all of its keys have to agree on.
+// transactionsOf returns the number of transactions by writer w, and checks that all its keys agree on it.
 func transactionsOf(t *testing.T, s *store.Store, w int, name string) int {
 	t.Helper()
 	ctx := t.Context()

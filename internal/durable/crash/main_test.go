@@ -1,12 +1,11 @@
-// Package crash tests what a keeper promises, on the whole: an engine, its journal,
-// snapshots and a log, in a directory that loses power, fails, fills up and has bits
-// flipped.
+// Package crash tests the guarantees of durable.Manager end to end. It runs an engine with its journal, snapshots
+// and log on a disk that loses power, fails, fills up and has bits flipped.
 //
 // # The model
 //
-// A change is a transaction that follows from a number and from what it finds. Every one
-// that an engine commits is noted with its position. Made once more one behind the other
-// in an engine of memory alone they give the content at each position, as a digest:
+// A change is a transaction that is determined by a number and by the current contents of the store. Every
+// committed change is recorded with its position. Replaying the changes in order on an in-memory engine yields the
+// expected digest at each position:
 //
 //	writers      change ─▸ engine ─▸ journal ─▸ log ─▸ disk
 //	                │                                   │ power cut
@@ -14,17 +13,17 @@
 //	                │                               recovered: position p, digest d
 //	one engine   digests 1, 2, 3 ... ◂────────────── d must be digest p
 //
-// So what is recovered is no transaction in part, none twice and none out of order. Which
-// p it may be follows from what was acknowledged by then.
+// A matching digest shows that no transaction was recovered partially, twice or out of order. The writes
+// acknowledged before the crash determine the allowed values of p.
 //
-// # Replaying
+// # Reproducing a failure
 //
-// Every test with random numbers runs them as subtests by their seeds:
+// Randomized tests run one subtest per seed:
 //
 //	go test ./internal/durable/crash -run 'TestName/seed=7'
 //
-// Where several goroutines write, a seed says what they do, and not how they take turns.
-// The long version, some ten minutes:
+// With concurrent writers, the seed determines their operations but not their interleaving. The long version takes
+// about ten minutes:
 //
 //	go test ./internal/durable/crash -long -timeout 1h
 package crash
@@ -56,7 +55,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// seeds runs a test with different random numbers, in a bubble of virtual time each.
+// seeds runs test once per random seed, each time in its own synctest bubble.
 func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	if *long {
 		n *= 50
@@ -68,5 +67,5 @@ func seeds(t *testing.T, n int, test func(t *testing.T, rng *rand.Rand)) {
 	}
 }
 
-// sleep lets virtual time pass. Nothing else makes it.
+// sleep advances virtual time, which passes only while all goroutines are blocked.
 func sleep(d time.Duration) { time.Sleep(d) }

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// crashPoint is a disk as it was when a call was made, and what was promised by then.
+// A crashPoint is a copy of the disk at a file system call, with the writes acknowledged by then.
 type crashPoint struct {
 	call  vfs.Call
 	disk  *vfs.Mem
@@ -20,15 +20,15 @@ type crashPoint struct {
 	now   time.Time
 }
 
-// crashPoints are those that were kept to be looked at when all changes are noted.
+// crashPoints collects crash points, to be checked once all changes are recorded.
 type crashPoints struct {
 	mu   sync.Mutex
 	all  []crashPoint
-	over bool // no more are kept
+	over bool // collection has stopped
 }
 
-// capture keeps the moment of a call. What was promised is looked at first: more may be
-// durable by the time that the disk is copied, never less.
+// capture records a crash point for the call c. It reads the acknowledgments before it copies the disk, so the copy
+// may hold more durable data than required but never less.
 func (w *simulation) capture(c vfs.Call) {
 	acks, floor := w.past.acknowledged()
 	m := crashPoint{call: c, acks: acks, floor: floor, now: time.Now(), disk: w.disk.Clone()}
@@ -39,7 +39,7 @@ func (w *simulation) capture(c vfs.Call) {
 	}
 }
 
-// take returns the moments that were kept, and keeps none any more if that is over.
+// take removes and returns the collected crash points. If over is set, collection stops.
 func (m *crashPoints) take(over bool) []crashPoint {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,7 +48,7 @@ func (m *crashPoints) take(over bool) []crashPoint {
 	return all
 }
 
-// changes reports whether a call changes what a power cut would leave.
+// changes reports whether op affects the state of the disk after a power cut.
 func changes(op vfs.Op) bool {
 	switch op {
 	case vfs.OpReadAt, vfs.OpRead, vfs.OpOpen, vfs.OpSize, vfs.OpList, vfs.OpClose, vfs.OpLock, vfs.OpUnlock:
@@ -57,9 +57,8 @@ func changes(op vfs.Op) bool {
 	return true
 }
 
-// checkCrashPoints looks at what a power cut, or the end of the process, leaves at each moment
-// that was kept. Nobody writes. With deep, it is looked at what power cuts leave of a
-// recovery, too, now and then.
+// checkCrashPoints checks recovery from a power cut, and sometimes from a kill, at each captured point. No writer
+// may be running. If deep is set, it occasionally cuts the power during the recovery too.
 func (w *simulation) checkCrashPoints(rng *rand.Rand, deep bool) {
 	w.t.Helper()
 	for _, m := range w.points.take(false) {
@@ -70,8 +69,8 @@ func (w *simulation) checkCrashPoints(rng *rand.Rand, deep bool) {
 	}
 }
 
-// killed is a moment of which the power does not fail: by the policy EverySecond the system
-// has all that was acknowledged, too, if the log was on throughout.
+// killed returns m with the guarantees that apply to a kill without power loss. With EverySecond, all acknowledged
+// writes have reached the operating system, provided the log was never disabled.
 func (w *simulation) killed(m crashPoint) crashPoint {
 	if w.o.Policy == durable.EverySecond && w.epoch.Load() == 0 {
 		for _, a := range m.acks {
@@ -81,11 +80,11 @@ func (w *simulation) killed(m crashPoint) crashPoint {
 	return m
 }
 
-// checkRecovery opens what is left of a moment. With deep it goes on from there, and the power
-// is cut again at each call of the recovery and of what follows.
+// checkRecovery opens the disk left, which remains from a crash at m, and checks its contents. If deep is set, it
+// continues to use the store and checks a power cut at each call during and after the recovery.
 func (w *simulation) checkRecovery(m crashPoint, left *vfs.Mem, deep bool, rng *rand.Rand) {
 	w.t.Helper()
-	w.t.Logf("at call %v, with %d acknowledged, %d of them for good", m.call, len(m.acks), m.floor) // shown when it fails
+	w.t.Logf("at call %v, with %d acknowledged, %d of them for good", m.call, len(m.acks), m.floor) // shown on failure
 	c := &simulation{t: w.t, o: w.o, lockAll: w.lockAll, past: w.past.withFloor(m.floor), points: new(crashPoints)}
 	c.use(left)
 	if deep {
@@ -112,14 +111,15 @@ func (w *simulation) checkRecovery(m crashPoint, left *vfs.Mem, deep bool, rng *
 	require.NoError(w.t, s.close())
 }
 
-// checkRecoveryPoints looks at moments of a recovery: they promise what the recovered world did.
+// checkRecoveryPoints checks crash points captured during a recovery, which must meet the guarantees of the
+// original crash.
 func (w *simulation) checkRecoveryPoints(all []crashPoint, rng *rand.Rand) {
 	for _, m := range all {
 		w.checkRecovery(m, m.disk.Clone().Crash(rng), false, rng)
 	}
 }
 
-// useAndClose uses a store that was recovered, to its end.
+// useAndClose writes to a recovered store, saves it and closes it.
 func (w *simulation) useAndClose(rng *rand.Rand) {
 	for range 3 {
 		require.NoError(w.t, w.write(w.t.Context(), change(rng.Uint64())))
@@ -129,8 +129,8 @@ func (w *simulation) useAndClose(rng *rand.Rand) {
 	w.close()
 }
 
-// checkLossWindow checks that what is missing of what was acknowledged may be missing: by the policy
-// EverySecond it is no more than a second's.
+// checkLossWindow checks that, with EverySecond, the writes lost after position found were all acknowledged within
+// one second.
 func (w *simulation) checkLossWindow(m crashPoint, found int64) {
 	w.t.Helper()
 	if w.o.Policy != durable.EverySecond {

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// mountTmpfs returns a file system of its own, for the test's time.
+// mountTmpfs mounts a tmpfs for the duration of the test and returns its path.
 func mountTmpfs(t *testing.T, options string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -28,9 +28,8 @@ func mountTmpfs(t *testing.T, options string) string {
 	return dir
 }
 
-// TestAFullDisk: when there is no room for bytes, or for files, writes are refused and
-// reads go on; when there is, the store goes on by itself, and nothing that was
-// acknowledged is missing.
+// TestAFullDisk checks that writes fail and reads continue when the disk is out of space or inodes. Once space is
+// freed, the store must resume by itself with all acknowledged writes.
 func TestAFullDisk(t *testing.T) {
 	for name, options := range map[string]string{"bytes": "size=1m", "files": "size=8m,nr_inodes=8"} {
 		t.Run(name, func(t *testing.T) {
@@ -76,7 +75,7 @@ func numbered(s *store.Store, i int) types.String[string] {
 
 // fillUp writes until the disk is full, and returns how many writes were acknowledged.
 func fillUp(t *testing.T, s *store.Store) (acked int) {
-	noise := make([]byte, 5000) // which cannot be packed
+	noise := make([]byte, 5000) // incompressible
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	value := string(noise)
 	for ; ; acked++ {
@@ -97,8 +96,7 @@ func fillUp(t *testing.T, s *store.Store) (acked int) {
 	}
 }
 
-// TestAReadOnlyMount: a store is not opened there, and nothing is changed; what it has can
-// be verified.
+// TestAReadOnlyMount checks that Open fails without modifying any file, and that Verify works.
 func TestAReadOnlyMount(t *testing.T) {
 	root := mountTmpfs(t, "size=4m")
 	from, _ := usedDir(t)
@@ -114,8 +112,8 @@ func TestAReadOnlyMount(t *testing.T) {
 	require.EqualValues(t, 2, v.Position)
 }
 
-// TestDiskTooSmallForTailBuffer: the store goes on with write calls, says no error for it,
-// and has what it has acknowledged when it is killed.
+// TestDiskTooSmallForTailBuffer checks that the store falls back to write calls without an error, and that
+// acknowledged writes survive a kill.
 func TestDiskTooSmallForTailBuffer(t *testing.T) {
 	dir := filepath.Join(mountTmpfs(t, "size=1m"), "store")
 	s, err := store.Open(dir, store.Options{})

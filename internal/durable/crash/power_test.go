@@ -13,9 +13,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// TestPowerCutAtEveryCall: one goroutine writes, saves, shortens the log, and opens the
-// store again; whenever the power is cut, all that was acknowledged is there, also when
-// it is cut once more while the store recovers.
+// TestPowerCutAtEveryCall writes, saves and reopens from one goroutine. All acknowledged writes must survive a
+// power cut at any call, and a second power cut during recovery.
 func TestPowerCutAtEveryCall(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, durable.Options{Policy: durable.Always})
@@ -35,7 +34,7 @@ func TestPowerCutAtEveryCall(t *testing.T) {
 	})
 }
 
-// step is something that a program does with its store.
+// step performs one random operation: a write, a save or a reopen.
 func (w *simulation) step(rng *rand.Rand) {
 	switch n := rng.IntN(20); {
 	case n < 16:
@@ -48,9 +47,8 @@ func (w *simulation) step(rng *rand.Rand) {
 	}
 }
 
-// TestPowerCutsUnderLoad: several goroutines write and read while others save and shorten
-// the log. The power is cut, or the process killed, at a random call; the store goes on
-// with what is left, several times.
+// TestPowerCutsUnderLoad cuts the power or kills the process at a random call during concurrent writes, reads and
+// saves, and repeats this on the recovered store.
 func TestPowerCutsUnderLoad(t *testing.T) {
 	for name, policy := range map[string]durable.Policy{"always": durable.Always, "never": durable.Never} {
 		t.Run(name, func(t *testing.T) {
@@ -79,7 +77,7 @@ func (w *simulation) load(rng *rand.Rand) {
 	}
 	failed := w.writers(w.t.Context(), 4, 3000, change(rng.Uint64()), w.pause)
 	all.Wait()
-	_ = w.store.close() // it has failed
+	_ = w.store.close() // fails after the crash
 	for _, err := range failed {
 		require.ErrorIs(w.t, err, vfs.ErrCrashed)
 	}
@@ -87,8 +85,8 @@ func (w *simulation) load(rng *rand.Rand) {
 	w.use(left())
 }
 
-// cutPower cuts the power at some call, or kills the process. The function that it
-// returns is what is left then.
+// cutPower schedules a power cut or a kill at a random call. The returned function returns the disk as the crash
+// left it.
 func (w *simulation) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 	var mu sync.Mutex
 	var after *vfs.Mem
@@ -114,8 +112,8 @@ func (w *simulation) cutPower(rng *rand.Rand) (left func() *vfs.Mem) {
 	return func() *vfs.Mem { return after }
 }
 
-// pause is how long a writer rests. By the policy Always the disk makes it wait, by others
-// nothing would: time would not pass.
+// pause returns how long a writer sleeps between writes. With Always, writers already block on the disk. With other
+// policies, virtual time would not advance without the pause.
 func (w *simulation) pause(rng *rand.Rand) time.Duration {
 	if w.o.Policy == durable.Always {
 		return 0
@@ -123,7 +121,7 @@ func (w *simulation) pause(rng *rand.Rand) time.Duration {
 	return time.Duration(rng.IntN(8)) * time.Millisecond
 }
 
-// saver takes snapshots until the disk is gone.
+// saver takes snapshots until the log fails.
 func (w *simulation) saver() {
 	rng := rand.New(rand.NewPCG(0, 0))
 	for w.store.manager.Status().LogErr == nil {
@@ -135,7 +133,7 @@ func (w *simulation) saver() {
 	}
 }
 
-// reader reads until the disk is gone. By the policy Always what it was shown is durable.
+// reader reads until the log fails. With Always, it records every position that it observes as durable.
 func (w *simulation) reader() {
 	rng := rand.New(rand.NewPCG(0, 0))
 	for n := 0; w.store.manager.Status().LogErr == nil; n++ {

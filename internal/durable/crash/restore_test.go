@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// backupOf is a backup of some content, and that content's digest.
+// backupOf returns a backup of five changes, starting with first, and the digest of its contents.
 func backupOf(t testing.TB, first change) (place *persist.MemorySnapshots, digest string) {
 	place = new(persist.MemorySnapshots)
 	e := engine.New(engine.Options{})
@@ -37,7 +37,7 @@ func (w *simulation) restore(from *persist.MemorySnapshots) error {
 	return durable.Restore(w.t.Context(), w.store.Engine, w.store.manager, in)
 }
 
-// restoring is a world with some content that is about to get another one.
+// restoring returns a simulation with some contents to be replaced by Restore, and their digest.
 func restoring(t *testing.T, rng *rand.Rand) (w *simulation, before string) {
 	w = newSimulation(t, durable.Options{Policy: durable.Always})
 	w.open()
@@ -47,8 +47,8 @@ func restoring(t *testing.T, rng *rand.Rand) (w *simulation, before string) {
 	return w, digestOf(t, w.store.Engine)
 }
 
-// TestPowerCutsWhileRestoring at each call: all of the old content is there, or all of the
-// new one, which it is from when Restore has returned.
+// TestPowerCutsWhileRestoring checks that a power cut at any call leaves either the old or the new contents, and
+// the new contents once Restore has returned.
 func TestPowerCutsWhileRestoring(t *testing.T) {
 	seeds(t, 3, func(t *testing.T, rng *rand.Rand) {
 		backup, after := backupOf(t, change(rng.Uint64()))
@@ -79,7 +79,7 @@ func TestPowerCutsWhileRestoring(t *testing.T) {
 	})
 }
 
-// recoveredDigest is the digest of what a directory has.
+// recoveredDigest opens the store in d and returns its digest.
 func (w *simulation) recoveredDigest(d vfs.FS) string {
 	s, err := open(w.t.Context(), d, w.o, w.clock)
 	require.NoError(w.t, err)
@@ -88,8 +88,8 @@ func (w *simulation) recoveredDigest(d vfs.FS) string {
 	return digest
 }
 
-// TestRestoreWithDiskErrors at each call: an error says which content there is, and
-// that one is there when the store is opened again.
+// TestRestoreWithDiskErrors fails the disk from each call on. The error must indicate whether the old or the new
+// contents are in effect, and those must survive reopening.
 func TestRestoreWithDiskErrors(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
 		backup, after := backupOf(t, change(rng.Uint64()))
@@ -119,9 +119,8 @@ func TestRestoreWithDiskErrors(t *testing.T) {
 	})
 }
 
-// TestKillDuringRestoreWithTailBuffer: what was acknowledged last is with the system alone when
-// the disk fails at each call of Restore, or the process is killed there. All of the old content
-// is left, or all of the new one.
+// TestKillDuringRestoreWithTailBuffer fails the disk at each call of Restore while the last acknowledged writes are
+// not yet synced. A kill must leave either the old or the new contents.
 func TestKillDuringRestoreWithTailBuffer(t *testing.T) {
 	seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
 		backup, after := backupOf(t, change(rng.Uint64()))
@@ -157,7 +156,7 @@ func TestKillDuringRestoreWithTailBuffer(t *testing.T) {
 	})
 }
 
-// newTailBufferSimulation is a world on a real disk, whose log has a margin.
+// newTailBufferSimulation returns a simulation on a real disk, whose log has a tail buffer.
 func newTailBufferSimulation(t *testing.T) (w *simulation, dir string) {
 	dir = t.TempDir()
 	d, err := vfs.OS(dir)
@@ -176,7 +175,7 @@ func newTailBufferSimulation(t *testing.T) (w *simulation, dir string) {
 	return w, dir
 }
 
-// copyOf is what a process leaves that is killed now.
+// copyOf returns a copy of dir, as a process killed now would leave it.
 func copyOf(t *testing.T, dir string) vfs.FS {
 	to := filepath.Join(t.TempDir(), "left")
 	require.NoError(t, os.CopyFS(to, os.DirFS(dir)))

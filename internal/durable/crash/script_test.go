@@ -13,15 +13,16 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// counting is a script with several keys, of which only the first is declared. Most kills come while one runs.
+// counting is a script that writes several keys but declares only the first. It is slow, so that most kills
+// interrupt it.
 const counting = `local n = redis.call('INCR', KEYS[1])
 for i = 1, 100000 do end
 redis.call('DECR', 'behind ' .. KEYS[1])
 redis.call('INCR', 'all')
 return n`
 
-// TestKilledScripts: clients run scripts on servers, which are killed one after the other. Each script is
-// there as a whole or not at all, and none is missing to which a reply came.
+// TestKilledScripts repeatedly kills a server that is running scripts. Each script must be recovered atomically,
+// and no acknowledged script may be lost.
 func TestKilledScripts(t *testing.T) {
 	seed := testenv.SeedOr(t, *killSeed)
 	rng, dir, ran := rand.New(rand.NewPCG(seed, 0)), t.TempDir(), int64(0)
@@ -49,7 +50,7 @@ func TestKilledScripts(t *testing.T) {
 func count(t *testing.T, address string, client int) (last int64) {
 	c, err := oracle.Dial(address, 2)
 	if err != nil {
-		return 0 // it is dead already
+		return 0 // the server is already dead
 	}
 	defer c.Close()
 	for {

@@ -12,9 +12,8 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// TestEverySecondLossWindow: by the policy EverySecond the power is cut at any moment, at calls and
-// between them. What is lost was acknowledged within one second, the last one if the disk
-// is quick; also when its calls take seconds, and while it is saved.
+// TestEverySecondLossWindow cuts the power at and between calls, also during saves and on a disk whose calls take
+// seconds. The lost writes must span at most one second, which on a fast disk is the last second.
 func TestEverySecondLossWindow(t *testing.T) {
 	for name, slow := range map[string]bool{"quick": false, "slow": true} {
 		t.Run(name, func(t *testing.T) {
@@ -31,7 +30,7 @@ func TestEverySecondLossWindow(t *testing.T) {
 				for _, err := range w.writers(t.Context(), 3, 100, change(rng.Uint64()), pause) {
 					require.NoError(t, err)
 				}
-				sleep(time.Duration(rng.IntN(2000)) * time.Millisecond) // it rests
+				sleep(time.Duration(rng.IntN(2000)) * time.Millisecond) // idle period
 				close(stop)
 				all.Wait()
 				w.on(nil)
@@ -43,7 +42,7 @@ func TestEverySecondLossWindow(t *testing.T) {
 	}
 }
 
-// slowCalls lets calls take time, and keeps moments of some.
+// slowCalls returns a fault that captures random crash points and, if slow is set, delays random calls.
 func (w *simulation) slowCalls(slow bool, rng *rand.Rand) vfs.Fault {
 	var mu sync.Mutex
 	return func(c vfs.Call) error {
@@ -61,7 +60,7 @@ func (w *simulation) slowCalls(slow bool, rng *rand.Rand) vfs.Fault {
 	}
 }
 
-// watch keeps moments between calls, and saves now and then.
+// watch captures crash points at random times, and occasionally saves, until stop is closed.
 func (w *simulation) watch(stop <-chan struct{}, rng *rand.Rand) {
 	for {
 		select {

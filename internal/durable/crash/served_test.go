@@ -29,7 +29,7 @@ func clientCounter(s store.DB, c int) types.Counter {
 	return types.NewCounter(s, fmt.Sprint("client", c))
 }
 
-// serveForever is what a server does until it is killed. It prints where it is.
+// serveForever prints the server's address and serves s until the process is killed.
 func serveForever(s *store.Store) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -40,8 +40,8 @@ func serveForever(s *store.Store) error {
 	return resp.NewServer(s, resp.Options{}).Serve(l)
 }
 
-// TestKilledServers: clients send pipelines to servers, which are killed one after the other.
-// Nothing is missing that a reply has told of, to the client or to one who reads.
+// TestKilledServers repeatedly kills a server under pipelined load. No write may be lost whose result was in a
+// reply, to the writer or to another client.
 func TestKilledServers(t *testing.T) {
 	for _, policy := range []store.Sync{store.SyncAlways, store.SyncEverySecond} {
 		t.Run(policy.String(), func(t *testing.T) {
@@ -71,12 +71,13 @@ func TestKilledServers(t *testing.T) {
 	}
 }
 
-// clientState is what clients of a server know.
+// clientState tracks the clients' counters as the clients know them.
 type clientState struct {
-	acked, sent [clientsOfAVictim]atomic.Int64 // what a reply showed, and what was asked for
+	acked, sent [clientsOfAVictim]atomic.Int64 // highest value seen in a reply; increments sent
 }
 
-// serveAndKill starts a server, lets clients use it, and kills it at some moment.
+// serveAndKill starts a server process, calls use concurrently for each client, and kills the server at a random
+// time.
 func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, use func(address string, c int, rng *rand.Rand)) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimDir+"="+dir, fmt.Sprintf("%s=%d", victimPolicy, policy), victimWork+"=serve")
@@ -97,11 +98,11 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 	require.ErrorContains(t, cmd.Wait(), "killed")
 }
 
-// use is a client: it increments its counter, in pipelines, and looks at that of another.
+// use runs client c, which increments its own counter in pipelines and reads the counter of another client.
 func (r *clientState) use(t *testing.T, address string, c int, rng *rand.Rand) {
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", address)
 	if err != nil {
-		return // it is dead already
+		return // the server is already dead
 	}
 	defer func() { _ = conn.Close() }()
 	replies, other := bufio.NewReader(conn), (c+1)%clientsOfAVictim
@@ -135,7 +136,7 @@ func raise(a *atomic.Int64, to int64) {
 	}
 }
 
-// TestReturnWithoutClose: a program ends as programs do, and nobody has closed the store.
+// TestReturnWithoutClose checks that acknowledged writes survive when a program exits without closing the store.
 func TestReturnWithoutClose(t *testing.T) {
 	dir, last := t.TempDir(), int64(0)
 	for range 10 {
@@ -157,7 +158,7 @@ func TestReturnWithoutClose(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// useAndReturn writes a few times, and prints what was acknowledged last.
+// useAndReturn increments a counter a few times and prints the last acknowledged value.
 func useAndReturn(s *store.Store) (err error) {
 	var n int64
 	for range 3 {

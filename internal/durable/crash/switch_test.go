@@ -13,8 +13,7 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// switchLog switches the log off, and after a while on again. Once it is on, all that was
-// acknowledged is durable.
+// switchLog disables the log, calls off, and enables the log again, which makes all acknowledged writes durable.
 func (w *simulation) switchLog(off func()) error {
 	w.epoch.Add(1)
 	if err := w.store.manager.SetLog(w.t.Context(), false); err != nil {
@@ -32,7 +31,7 @@ func (w *simulation) switchLog(off func()) error {
 	return nil
 }
 
-// markDurable notes that all that was acknowledged is durable.
+// markDurable records that all acknowledged writes are durable.
 func (h *history) markDurable() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -41,8 +40,8 @@ func (h *history) markDurable() {
 	}
 }
 
-// TestPowerCutsWhileTheLogIsSwitched off and on, under load: what was acknowledged while
-// it was on is never missing, and what came while it was off is not in part.
+// TestPowerCutsWhileTheLogIsSwitched toggles the log under load. Writes acknowledged while it was on must survive,
+// and other writes must not be recovered partially.
 func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 	seeds(t, 6, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, durable.Options{Policy: durable.Always})
@@ -76,7 +75,7 @@ func TestPowerCutsWhileTheLogIsSwitched(t *testing.T) {
 					if err := w.write(ctx, n); err != nil {
 						t.Error(err)
 					}
-					sleep(time.Millisecond) // without a log nothing makes it wait
+					sleep(time.Millisecond) // without a log, writes never block
 				}
 			})
 		}
@@ -96,7 +95,7 @@ func closed(c <-chan struct{}) bool {
 	}
 }
 
-// whileOff saves, or not.
+// whileOff captures crash points, and sometimes saves, while the log is disabled.
 func (w *simulation) whileOff(rng *rand.Rand) {
 	w.capture(vfs.Call{})
 	sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
@@ -108,8 +107,8 @@ func (w *simulation) whileOff(rng *rand.Rand) {
 	w.capture(vfs.Call{})
 }
 
-// TestWritesDuringSetLogBecomeDurable is not waited for. When SetLog has returned it is
-// durable all the same, also if nobody writes any more.
+// TestWritesDuringSetLogBecomeDurable checks that such writes do not block, and are durable when SetLog returns
+// even if no other write follows.
 func TestWritesDuringSetLogBecomeDurable(t *testing.T) {
 	for _, policy := range []durable.Policy{durable.Always, durable.EverySecond} {
 		seeds(t, 2, func(t *testing.T, rng *rand.Rand) {
@@ -139,7 +138,7 @@ func TestWritesDuringSetLogBecomeDurable(t *testing.T) {
 	}
 }
 
-// TestWaitDurableDuringSetLog: who asks for the disk waits for it.
+// TestWaitDurableDuringSetLog checks that WaitDurable blocks until the data is on disk.
 func TestWaitDurableDuringSetLog(t *testing.T) {
 	seeds(t, 1, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, durable.Options{Policy: durable.EverySecond})
@@ -177,8 +176,8 @@ func TestWaitDurableDuringSetLog(t *testing.T) {
 	})
 }
 
-// TestSetLogWithDiskErrors at each call: whatever SetLog says, when the disk
-// is well the store takes writes, and none is lost.
+// TestSetLogWithDiskErrors fails the disk at each call. Whatever SetLog returns, the store must accept writes once
+// the disk works again, and lose none.
 func TestSetLogWithDiskErrors(t *testing.T) {
 	for name, failing := range map[string]int{"once": 1, "long": 1 << 30} {
 		t.Run(name, func(t *testing.T) {

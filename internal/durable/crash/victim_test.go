@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// What tells a process that it is one to be killed.
+// Environment variables that configure a victim, a child process that a test kills.
 const (
 	victimDir    = "CRASH_TEST_DIR"
 	victimPolicy = "CRASH_TEST_POLICY"
@@ -45,8 +45,8 @@ func pair(field string, n int) types.Pair[string, int] {
 	return types.Pair[string, int]{Key: field, Value: n}
 }
 
-// runVictim is what a process does until it is killed: it writes, or it is a server; or
-// until it returns.
+// runVictim is the main function of a victim process. Depending on victimWork, it writes or serves clients until it
+// is killed, or writes and returns without closing the store.
 func runVictim() error {
 	policy, err := strconv.Atoi(os.Getenv(victimPolicy))
 	if err != nil {
@@ -67,8 +67,8 @@ func runVictim() error {
 	return writeAll(s)
 }
 
-// writeAll lets several goroutines write, and print what was acknowledged; another saves,
-// and shortens the log.
+// writeAll runs several writers that print each acknowledged transaction, and a goroutine that saves snapshots and
+// trims the log.
 func writeAll(s *store.Store) error {
 	seed, err := strconv.ParseUint(os.Getenv(victimSeed), 10, 64)
 	if err != nil {
@@ -88,13 +88,13 @@ func writeForever(s *store.Store, w int, rng *rand.Rand) error {
 	for err == nil {
 		n++
 		if err = writeOnce(ctx, s, w, n, rng); err == nil {
-			_, err = fmt.Printf("%d %d\n", w, n) // one call of the system
+			_, err = fmt.Printf("%d %d\n", w, n) // a single system call
 		}
 	}
 	return err
 }
 
-// writeOnce is a transaction over several keys, some of which all writers use.
+// writeOnce runs one transaction on several keys, some of which are shared by all writers.
 func writeOnce(ctx context.Context, s *store.Store, w, n int, rng *rand.Rand) error {
 	from, to, amount := account(rng.IntN(accounts)), account(rng.IntN(accounts)), rng.Int64N(100)
 	return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {

@@ -18,13 +18,13 @@ import (
 	"github.com/residedb/reside/persist/snapshot"
 )
 
-// managedStore is a store that is open: an engine and its keeper.
+// managedStore is an open store: an engine and its Manager.
 type managedStore struct {
 	*engine.Engine
 	manager *durable.Manager
 }
 
-// open opens the store of a directory. Without a clock it has that of the system.
+// open opens the store in d. A nil clock means the system clock.
 func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) (*managedStore, error) {
 	log := appendlog.Open(d, appendlog.Options{SegmentSize: segmentOf(o.Policy)})
 	o.Snapshots, o.Log = snapshot.Dir(d, snapshot.Options{}), log
@@ -37,8 +37,8 @@ func open(ctx context.Context, d vfs.FS, o durable.Options, clock engine.Clock) 
 	return &managedStore{e, k}, nil
 }
 
-// segmentOf is how many bytes a segment of the log has. Each is synced at its end: where
-// that is to be seen which comes by itself they are large.
+// segmentOf returns the log segment size for policy p. Rotating a segment syncs it, so policies whose periodic sync
+// is under test use large segments.
 func segmentOf(p durable.Policy) int64 {
 	if p == durable.Always {
 		return 8 << 10
@@ -46,28 +46,28 @@ func segmentOf(p durable.Policy) int64 {
 	return 1 << 20
 }
 
-// close ends the use of a store. After a power cut it fails, of course.
+// close closes the engine and its Manager. It fails after a power cut.
 func (s *managedStore) close() error {
 	s.Close()
 	return s.manager.Close()
 }
 
-// simulation is a disk, the store on it, and what is known of that.
+// A simulation holds a simulated disk, the store on it, and the expected state.
 type simulation struct {
 	t        testing.TB
 	o        durable.Options
 	clock    engine.Clock
-	someSync bool // some writes ask for the disk, whatever the policy is
-	fastDisk bool // its disk is quick, and never fails
-	lockAll  bool // transactions have the whole store: then positions are known without a log too
+	someSync bool // some writes use WithSync, regardless of the policy
+	fastDisk bool // the disk is fast and never fails
+	lockAll  bool // transactions lock the whole store, so positions are known without a log
 	disk     *vfs.Mem
 	faults   *vfs.Faults
 	store    *managedStore
 	past     *history
 	points   *crashPoints
 	mayFail  func() bool
-	epoch    atomic.Int64              // even while the log is on
-	onCall   atomic.Pointer[vfs.Fault] // has its say in each call, from many goroutines
+	epoch    atomic.Int64              // an even number while the log is on
+	onCall   atomic.Pointer[vfs.Fault] // called on every file system call, concurrently
 }
 
 func newSimulation(t testing.TB, o durable.Options) *simulation {
@@ -76,7 +76,7 @@ func newSimulation(t testing.TB, o durable.Options) *simulation {
 	return w
 }
 
-// use makes the world go on with a disk, on which nothing is open yet.
+// use switches the simulation to the disk m, on which no store is open yet.
 func (w *simulation) use(m *vfs.Mem) {
 	w.disk, w.faults = m, vfs.NewFaults(m)
 	w.faults.Inject(func(c vfs.Call) error {
@@ -87,10 +87,10 @@ func (w *simulation) use(m *vfs.Mem) {
 	})
 }
 
-// on lets a function have its say in each call from now on. nil is none.
+// on sets the fault function for all later file system calls. A nil f removes it.
 func (w *simulation) on(f vfs.Fault) { w.onCall.Store(&f) }
 
-// open opens the store, which has to be one of its past.
+// open opens the store and checks the recovered contents against the history.
 func (w *simulation) open() {
 	w.t.Helper()
 	s, err := open(w.t.Context(), w.faults, w.o, w.clock)
@@ -100,7 +100,7 @@ func (w *simulation) open() {
 	w.past.truncate(s.Position())
 }
 
-// check holds what was recovered to the past.
+// check verifies that the position of s is at least floor and that its contents match the history at that position.
 func (w *simulation) check(s *managedStore, floor int64) {
 	w.t.Helper()
 	p := s.Position()
@@ -109,7 +109,7 @@ func (w *simulation) check(s *managedStore, floor int64) {
 	require.Equal(w.t, w.past.digest(w.t, p), digestOf(w.t, s.Engine), "position %d is what it was", p)
 }
 
-// write makes a change, and notes what becomes of it.
+// write commits the change c and records it, and its acknowledgment, in the history.
 func (w *simulation) write(ctx context.Context, c change) error {
 	s, epoch := w.store, w.epoch.Load()
 	always := w.o.Policy == durable.Always
@@ -139,7 +139,7 @@ func (w *simulation) write(ctx context.Context, c change) error {
 	return nil
 }
 
-// read reads a key, and returns the position that it may have seen.
+// read reads k and returns the last position that the read may have observed.
 func (w *simulation) read(ctx context.Context, k engine.Key) (int64, error) {
 	tx := w.store.BeginKey(k)
 	if _, err := tx.Lookup(k); err != nil {
@@ -149,7 +149,7 @@ func (w *simulation) read(ctx context.Context, k engine.Key) (int64, error) {
 	return m.Position, w.store.AwaitCommit(ctx, m)
 }
 
-// close ends the use of the store. Nothing that was acknowledged may be lost by it.
+// close closes the store, after which all its writes must be durable.
 func (w *simulation) close() {
 	w.t.Helper()
 	last := w.store.Position()
@@ -157,14 +157,14 @@ func (w *simulation) close() {
 	w.past.floor = max(w.past.floor, last)
 }
 
-// end is close, and that of the world.
+// end closes the store and the history.
 func (w *simulation) end() {
 	w.close()
 	w.past.close()
 }
 
-// writers lets so many goroutines write at once until one of their calls fails, which is
-// returned, or each has made so many changes.
+// writers runs n concurrent writers, each until a write fails or it has made the given number of changes. It
+// returns each writer's error.
 func (w *simulation) writers(ctx context.Context, n, changes int, first change, pause func(*rand.Rand) time.Duration) []error {
 	var all sync.WaitGroup
 	failed := make([]error, n)
