@@ -30,16 +30,16 @@ import (
 const secret = "hunter2"
 
 // hearing runs a test in virtual time, with a logger that must not hear the secret.
-func hearing(t *testing.T, test func(*testing.T, *oracle.Heard)) {
+func hearing(t *testing.T, test func(*testing.T, *oracle.LogBuffer)) {
 	synctest.Test(t, func(t *testing.T) {
-		h := new(oracle.Heard)
+		h := new(oracle.LogBuffer)
 		test(t, h)
 		synctest.Wait()
 		require.NotContains(t, h.String(), secret)
 	})
 }
 
-func hears(t *testing.T, h *oracle.Heard, times int, text string) {
+func hears(t *testing.T, h *oracle.LogBuffer, times int, text string) {
 	t.Helper()
 	synctest.Wait()
 	require.Equal(t, times, h.Count(text), "%s in\n%s", text, h)
@@ -51,7 +51,7 @@ func TestLoggerHearsOfRecovery(t *testing.T) {
 		"torn end of log cut off":                  func(b []byte) []byte { return b[:len(b)-len(b)/4] },
 		"damaged log repaired":                     func(b []byte) []byte { return flipped(b, len(b)/2) },
 	} {
-		hearing(t, func(t *testing.T, h *oracle.Heard) {
+		hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
 			dir := t.TempDir()
 			s := open(t, dir, store.Durability{Sync: store.SyncAlways})
 			put(t, s, secret, "b")
@@ -77,7 +77,7 @@ func TestLoggerHearsOfRecovery(t *testing.T) {
 var errFull = fmt.Errorf("%s: %w", secret, syscall.ENOSPC)
 
 func TestLoggerHearsOfTheDiskOnce(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.Heard) {
+	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
@@ -111,7 +111,7 @@ func (l sleepyLog) Sync() error {
 }
 
 func TestLoggerHearsOfADiskThatHangs(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.Heard) {
+	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
 		s, err := store.OpenBackend(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{Log: sleepyLog{new(persist.MemoryLog)}}})
 		require.NoError(t, err)
 		put(t, s, secret)
@@ -132,7 +132,7 @@ func (a *fullArchive) Put(context.Context, string, io.Reader) error {
 }
 
 func TestLoggerHearsOfTheArchive(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.Heard) {
+	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
 		s, err := store.Open(t.TempDir(), store.Options{Logger: h.Logger(), Durability: store.Durability{Archive: new(fullArchive)}})
 		require.NoError(t, err)
 		put(t, s, secret)
@@ -153,7 +153,7 @@ func taking(d time.Duration) store.TxFunc {
 
 func TestLoggerHearsOfSlowTransactions(t *testing.T) {
 	for from, times := range map[time.Duration]int{0: 1, time.Second: 0, -1: 0} {
-		hearing(t, func(t *testing.T, h *oracle.Heard) {
+		hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
 			s, ctx := newPrimary(t, store.Options{Logger: h.Logger(), SlowTransaction: from}), t.Context()
 			w, err := s.Watch(ctx, secret)
 			require.NoError(t, err)
@@ -174,7 +174,7 @@ func (tattler) Append(_ context.Context, list []persist.Record) error {
 }
 
 func TestLoggerHearsOfFollowers(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.Heard) {
+	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
 		s := newPrimary(t, store.Options{Logger: h.Logger()})
 		good := follow(t, s, newFollower(t, nil).Follower(), replicate.Options{})
 		bad := follow(t, s, tattler{newFollower(t, nil).Follower()}, replicate.Options{})

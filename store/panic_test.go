@@ -71,7 +71,7 @@ func TestPanicInPersistenceRefusesWrites(t *testing.T) {
 	t.Setenv(asynclog.ContainEnv, "1")
 	for _, method := range []string{"Create", "Write", "Commit", "Append"} {
 		synctest.Test(t, func(t *testing.T) {
-			var heard oracle.Heard
+			var heard oracle.LogBuffer
 			ctx, trap := t.Context(), new(trap)
 			d := store.Durability{Snapshots: trappedSnapshots{new(persist.MemorySnapshots), trap, method}}
 			if method == "Append" {
@@ -168,7 +168,7 @@ func (c trappedClock) Now() time.Time { c.spring(); return time.Now() }
 func TestSaveAfterPanicInBackground(t *testing.T) {
 	t.Setenv(asynclog.ContainEnv, "1")
 	synctest.Test(t, func(t *testing.T) {
-		var heard oracle.Heard
+		var heard oracle.LogBuffer
 		trap := new(trap)
 		s, err := store.OpenBackend(t.Context(), store.Options{
 			Clock: trappedClock{trap: trap}, Logger: heard.Logger(),

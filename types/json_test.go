@@ -20,7 +20,7 @@ type member struct {
 }
 
 func TestJSONThroughRedisCLI(t *testing.T) {
-	program, s, ctx := oracle.Program(t, "redis-cli"), newStore(t), t.Context()
+	program, s, ctx := oracle.LookPath(t, "redis-cli"), newStore(t), t.Context()
 	l, err := resp.Listen("127.0.0.1:0")
 	require.NoError(t, err)
 	srv := resp.NewServer(s, resp.Options{})

@@ -25,7 +25,7 @@ func call(t *testing.T, args ...string) string {
 	return out.String()
 }
 
-func fails(t *testing.T, want error, args ...string) {
+func requireFails(t *testing.T, want error, args ...string) {
 	t.Helper()
 	require.ErrorIs(t, run(t.Context(), args, new(bytes.Buffer), new(bytes.Buffer)), want)
 }
@@ -40,8 +40,8 @@ func visits(t *testing.T, dir string) int64 {
 	return n
 }
 
-// TestTheLifeOfADirectory goes through all commands beside a store that is open.
-func TestTheLifeOfADirectory(t *testing.T) {
+// TestCommandsOnOpenStore goes through all commands beside a store that is open.
+func TestCommandsOnOpenStore(t *testing.T) {
 	dir, archived, place := t.TempDir(), t.TempDir(), t.TempDir()
 	archive, err := appendlog.ArchiveTo(archived)
 	require.NoError(t, err)
@@ -81,8 +81,8 @@ func TestTheLifeOfADirectory(t *testing.T) {
 		call(t, "past", "-dir", dir, "-archive", archived, "-base", file("ten"), "-time", at.Format(time.RFC3339Nano), "-o", file("past"))
 		require.Contains(t, call(t, "verify", file("past")), fmt.Sprintf("position %d,", n))
 	}
-	fails(t, persist.ErrGap, "past", "-archive", archived, "-base", file("ten"), "-position", "25", "-o", file("no"))
-	fails(t, store.ErrBackupTooNew, "past", "-dir", dir, "-base", file("ten"), "-position", "5", "-o", file("no"))
+	requireFails(t, persist.ErrGap, "past", "-archive", archived, "-base", file("ten"), "-position", "25", "-o", file("no"))
+	requireFails(t, store.ErrBackupTooNew, "past", "-dir", dir, "-base", file("ten"), "-position", "5", "-o", file("no"))
 	require.NoFileExists(t, file("no"))
 
 	shown := call(t, "log", "-dir", dir, "-after", "25")
@@ -123,8 +123,8 @@ func TestRestoreIntoANewVolume(t *testing.T) {
 	require.ErrorContains(t, run(t.Context(), []string{"verify", filepath.Join(from, "LOCK")}, new(bytes.Buffer), new(bytes.Buffer)), "LOCK is not a Reside backup")
 }
 
-// TestDamageIsToldOf with file and offset.
-func TestDamageIsToldOf(t *testing.T) {
+// TestVerifyReportsCorruption with file and offset.
+func TestVerifyReportsCorruption(t *testing.T) {
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
 	require.NoError(t, err)

@@ -34,7 +34,7 @@ func TestOutside(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: it runs the go command")
 	}
-	dir, root := t.TempDir(), repository(t)
+	dir, root := t.TempDir(), repoRoot(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS(".")))
 	for file, from := range map[string]string{"go.mod": "examples/go.mod", "go.sum": "examples/go.sum"} {
 		b, err := os.ReadFile(filepath.Join(root, from))
@@ -51,7 +51,7 @@ func TestOutside(t *testing.T) {
 	require.Contains(t, string(out), "example.org/blobs")
 }
 
-func repository(t *testing.T) string {
+func repoRoot(t *testing.T) string {
 	dir, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	return dir

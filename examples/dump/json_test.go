@@ -16,8 +16,8 @@ const two = `{"key":"a","type":"string","value":"Zürich"}
 {"db":1,"key":"s","type":"zset","value":[["ada","1"]]}
 `
 
-// TestJSONAsPeopleHaveIt reads the same keys, however the file was saved.
-func TestJSONAsPeopleHaveIt(t *testing.T) {
+// TestJSONAcceptsCommonLayouts reads the same keys, however the file was saved.
+func TestJSONAcceptsCommonLayouts(t *testing.T) {
 	both := strings.Split(strings.TrimSpace(two), "\n")
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(two)
 	require.NoError(t, err)
@@ -43,9 +43,9 @@ func TestJSONAsPeopleHaveIt(t *testing.T) {
 	}
 }
 
-// TestJSONIsNotMisread gives what can only be understood in part, or in two ways: nothing
+// TestJSONRejectsInvalidInput gives what can only be understood in part, or in two ways: nothing
 // is guessed.
-func TestJSONIsNotMisread(t *testing.T) {
+func TestJSONRejectsInvalidInput(t *testing.T) {
 	for text, why := range map[string]string{
 		`{"key":"a","type":"string","value":{"hex":"00ff"}}`:                    `key "a": invalid value: hex: unknown`,
 		`{"key":"a","type":"string","value":{}}`:                                `object has no "base64" member`,
@@ -88,8 +88,8 @@ func TestJSONIsNotMisread(t *testing.T) {
 	}
 }
 
-// TestWhatHasExpiredIsCounted reads lines of which some are about the past.
-func TestWhatHasExpiredIsCounted(t *testing.T) {
+// TestConvertCountsExpiredKeys reads lines of which some are about the past.
+func TestConvertCountsExpiredKeys(t *testing.T) {
 	var out, log bytes.Buffer
 	in := `{"key":"old","type":"string","value":"x","expires":"2020-01-01T00:00:00Z"}
 {"key":"new","type":"string","value":"y"}
@@ -101,8 +101,8 @@ func TestWhatHasExpiredIsCounted(t *testing.T) {
 	require.Equal(t, "left out: 1 expired keys\nleft out: 1 empty keys\nleft out: 1 expired fields\n", log.String())
 }
 
-// TestStreamsByHand have what somebody has to write, and no more.
-func TestStreamsByHand(t *testing.T) {
+// TestJSONStreamOptionalFields have what somebody has to write, and no more.
+func TestJSONStreamOptionalFields(t *testing.T) {
 	var out, log bytes.Buffer
 	in := `{"key":"x","type":"stream","value":{"entries":[["1-0","f","v"]],"last":"3","groups":[{"name":"g","last":"2-0","pending":[` +
 		`{"id":"1-0","consumer":"ada","given":"2026-11-29T12:00:00Z","tries":1},{"id":"2-0","consumer":"ada","given":"2026-11-29T12:00:00Z","tries":1}]}]}}`
@@ -112,17 +112,17 @@ func TestStreamsByHand(t *testing.T) {
 	require.Equal(t, "left out: 1 pending messages whose entries are deleted\n", log.String())
 }
 
-// TestFarDeadlines are behind the years that the usual form of a time has.
-func TestFarDeadlines(t *testing.T) {
+// TestJSONExpirationAfterYear9999 are behind the years that the usual form of a time has.
+func TestJSONExpirationAfterYear9999(t *testing.T) {
 	const far = `{"key":"k","type":"string","value":"x","expires":1767225600000000}` + "\n"
 	out, err := call(t, far, "convert", "-", "-")
 	require.NoError(t, err)
 	require.Equal(t, far, out)
 }
 
-// TestTheFormFollowsTheName, and a name that says none is refused before anything is read.
-func TestTheFormFollowsTheName(t *testing.T) {
-	from, dir := saved(t, "from.jsonl", two), t.TempDir()
+// TestOutputFormatFollowsExtension, and a name that says none is refused before anything is read.
+func TestOutputFormatFollowsExtension(t *testing.T) {
+	from, dir := writeTempFile(t, "from.jsonl", two), t.TempDir()
 	for name, begin := range map[string]string{
 		"a.jsonl": `{"key"`, "a.ndjson": `{"key"`, "a.json": "[\n{", "a.RDB": "REDIS", "a.backup": "RSNAP", "a": "RSNAP", "a.2026-11-29": "RSNAP",
 	} {
@@ -144,10 +144,10 @@ func TestTheFormFollowsTheName(t *testing.T) {
 	require.Equal(t, "[\n\n]\n", must(t, "convert", "-as", "json", "-match", "none", from, "-"))
 }
 
-// TestAFailedInputLeavesWhatIsThere has nothing or half a dump come from a program before
+// TestFailedConvertKeepsOutputFile has nothing or half a dump come from a program before
 // this one.
-func TestAFailedInputLeavesWhatIsThere(t *testing.T) {
-	good := saved(t, "today.backup", "good")
+func TestFailedConvertKeepsOutputFile(t *testing.T) {
+	good := writeTempFile(t, "today.backup", "good")
 	for _, in := range []string{"", "REDIS0009\xfe", "RSNAP\n", two + "{"} {
 		_, err := call(t, in, "convert", "-", good)
 		require.Error(t, err)
@@ -163,7 +163,7 @@ func TestManyDatabases(t *testing.T) {
 	const far = `{"db":63,"key":"k","type":"string","value":"v"}` + "\n"
 	for _, name := range []string{"a.rdb", "a.backup", "a.jsonl"} {
 		to := filepath.Join(t.TempDir(), name)
-		must(t, "convert", saved(t, "from", far), to)
+		must(t, "convert", writeTempFile(t, "from", far), to)
 		require.Equal(t, far, must(t, "convert", to, "-"))
 		require.Equal(t, far, must(t, "convert", "-databases", "64", to, "-"))
 		require.Contains(t, must(t, "summary", to), `"k"        63`)
@@ -176,9 +176,9 @@ func TestManyDatabases(t *testing.T) {
 		require.Equal(t, far, out, "standard input can be read but once")
 	}
 	to := filepath.Join(t.TempDir(), "wide.backup")
-	must(t, "convert", "-databases", "100", saved(t, "from", two), to)
+	must(t, "convert", "-databases", "100", writeTempFile(t, "from", two), to)
 	must(t, "convert", to, to)
-	require.Empty(t, must(t, "diff", saved(t, "from", two), to), "it had more databases than it needed")
+	require.Empty(t, must(t, "diff", writeTempFile(t, "from", two), to), "it had more databases than it needed")
 	for _, n := range []int{-1, 1 << 30} {
 		_, err := call(t, far, "summary", "-databases", fmt.Sprint(n), "-")
 		require.ErrorContains(t, err, "must be between 0 and")

@@ -38,8 +38,8 @@ func must(t *testing.T, args ...string) string {
 // inAnHour is a deadline.
 var inAnHour = time.Now().Add(time.Hour).Truncate(time.Millisecond).UTC()
 
-// everything are lines that use all there is.
-func everything() string {
+// allTypesJSON are lines that use all there is.
+func allTypesJSON() string {
 	at := inAnHour.Format(time.RFC3339Nano)
 	return `{"key":"greeting","type":"string","value":"<hello>"}
 {"key":"n","type":"string","value":"42","expires":"` + at + `"}
@@ -60,22 +60,22 @@ const streams = `{"db":3,"key":"orders","type":"stream","value":{"entries":[["1-
 {"key":"quiet","type":"stream","value":{"entries":[],"last":"0-0","deleted":"0-0","groups":[{"name":"g","last":"0-0","read":0}]}}
 `
 
-// saved writes a file.
-func saved(t *testing.T, name, content string) string {
+// writeTempFile writes a file.
+func writeTempFile(t *testing.T, name, content string) string {
 	t.Helper()
 	name = filepath.Join(t.TempDir(), name)
 	require.NoError(t, os.WriteFile(name, []byte(content), 0o600))
 	return name
 }
 
-// TestThereAndBack turns lines into each kind of file and back.
-func TestThereAndBack(t *testing.T) {
-	lines := saved(t, "lines.jsonl", everything())
+// TestConvertRoundTrip turns lines into each kind of file and back.
+func TestConvertRoundTrip(t *testing.T) {
+	lines := writeTempFile(t, "lines.jsonl", allTypesJSON())
 	for _, kind := range []string{"jsonl", "rdb", "backup"} {
 		t.Run(kind, func(t *testing.T) {
 			other := filepath.Join(t.TempDir(), "other."+kind)
 			must(t, "convert", lines, other)
-			require.ElementsMatch(t, strings.Split(everything(), "\n"), strings.Split(must(t, "convert", other, "-"), "\n"))
+			require.ElementsMatch(t, strings.Split(allTypesJSON(), "\n"), strings.Split(must(t, "convert", other, "-"), "\n"))
 			require.Empty(t, must(t, "diff", lines, other))
 			left, err := filepath.Glob(filepath.Join(filepath.Dir(other), "*.tmp"))
 			require.NoError(t, err)
@@ -89,10 +89,10 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-// TestLinesAreWhatHandlesSee loads lines by the program, and looks with handles.
-func TestLinesAreWhatHandlesSee(t *testing.T) {
+// TestLoadedJSONIsReadableByHandles loads lines by the program, and looks with handles.
+func TestLoadedJSONIsReadableByHandles(t *testing.T) {
 	o := &dump.Options{Console: new(console.Console), Databases: 4}
-	s, err := o.Load(t.Context(), saved(t, "x", everything()))
+	s, err := o.Load(t.Context(), writeTempFile(t, "x", allTypesJSON()))
 	require.NoError(t, err)
 	defer func() { _ = s.Close() }()
 	v, _, err := types.NewString[string](s, "\x00\xff").Get(t.Context())
@@ -115,7 +115,7 @@ func TestDiff(t *testing.T) {
 	out, err := call(t, strings.NewReplacer(
 		`["b","a","b"]`, `["a","b","b"]`, `"key":"tags","type":"set"`, `"key":"tags","type":"list"`, `"greeting","type":"string","value":"<`, `"new","type":"string","value":"<`,
 		`"tries":3`, `"tries":4`, `"value":"42","expires"`, `"value":"42"}`+"\n"+`{"key":"also","type":"string","value":"","expires"`,
-	).Replace(everything()), "diff", saved(t, "one", everything()), "-")
+	).Replace(allTypesJSON()), "diff", writeTempFile(t, "one", allTypesJSON()), "-")
 	require.ErrorIs(t, err, console.ErrDifferent)
 	require.ElementsMatch(t, []string{
 		`- 0 "greeting"`, `+ 0 "new"`, `+ 0 "also"`, `~ 0 "jobs": another value`, `~ 3 "orders": another value`, `~ 0 "tags": a set, and a list`,
@@ -125,7 +125,7 @@ func TestDiff(t *testing.T) {
 
 // TestSummary counts keys.
 func TestSummary(t *testing.T) {
-	out := must(t, "summary", "-top", "2", saved(t, "x", everything()+
+	out := must(t, "summary", "-top", "2", writeTempFile(t, "x", allTypesJSON()+
 		`{"key":"biggest","type":"string","value":"`+strings.Repeat("x", 5000)+`"}`))
 	for _, want := range []string{`string +5 +\d{4} `, `list +1 `, `set +2 `, `stream +3 `, `all +13 `, `for ever +12 `, `an hour +1 `, `"biggest" +0 +string +5\d\d\d\n`} {
 		require.Regexp(t, want, out)
@@ -135,12 +135,12 @@ func TestSummary(t *testing.T) {
 
 // TestExpired leaves keys out whose time has come.
 func TestExpired(t *testing.T) {
-	old := saved(t, "x", `{"key":"k","type":"string","value":"v","expires":"2001-01-01T00:00:00Z"}`)
+	old := writeTempFile(t, "x", `{"key":"k","type":"string","value":"v","expires":"2001-01-01T00:00:00Z"}`)
 	require.Empty(t, must(t, "convert", old, "-"))
 }
 
-// TestWhatIsRefused gives the program what it cannot read.
-func TestWhatIsRefused(t *testing.T) {
+// TestInvalidInputIsRejected gives the program what it cannot read.
+func TestInvalidInputIsRejected(t *testing.T) {
 	for in, why := range map[string]string{
 		"hello":                    "unknown file format",
 		"REDIS0013":                "version is too new",
@@ -215,7 +215,7 @@ func TestAppendOnlyData(t *testing.T) {
 	preamble := "REDIS0009\xfa\x0caof-preamble\xc0\x01\xff" + strings.Repeat("\x00", 8)
 	for _, from := range []string{
 		dir, filepath.Join(dir, "appendonly.aof.manifest"),
-		saved(t, "old.aof", commands), saved(t, "appendonly.aof.old.aof.bak", commands), saved(t, "mixed.old.aof.bak", preamble+commands),
+		writeTempFile(t, "old.aof", commands), writeTempFile(t, "appendonly.aof.old.aof.bak", commands), writeTempFile(t, "mixed.old.aof.bak", preamble+commands),
 	} {
 		require.ErrorContains(t, run(t.Context(), []string{"convert", from, "-"}, nil, new(bytes.Buffer), new(bytes.Buffer)), "JSON.SET")
 		var out, log bytes.Buffer

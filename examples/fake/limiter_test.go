@@ -40,9 +40,9 @@ func TestWindowSlides(t *testing.T) {
 	})
 }
 
-// TestADayOfVisits comes every minute for a day, where 30 an hour are allowed: every
+// TestLimiterOverOneDay comes every minute for a day, where 30 an hour are allowed: every
 // hour has 30 visits and 30 refusals.
-func TestADayOfVisits(t *testing.T) {
+func TestLimiterOverOneDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := newFake(t)
 		l := NewLimiter(client, 30, time.Hour)
@@ -57,9 +57,9 @@ func TestADayOfVisits(t *testing.T) {
 	})
 }
 
-// TestNoMoreThanTheLimitAtOnce delays each transaction behind what it has read, so that
+// TestLimitHoldsUnderConcurrency delays each transaction behind what it has read, so that
 // the others come in between.
-func TestNoMoreThanTheLimitAtOnce(t *testing.T) {
+func TestLimitHoldsUnderConcurrency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		fake.Fault(redistest.Fault{Command: "MULTI", Delay: time.Millisecond})
@@ -101,9 +101,9 @@ func TestVisitIsCountedOnceWhenTheConnectionBreaks(t *testing.T) {
 	}
 }
 
-// TestLastVisitIsNotRefusedToItself: it was counted, the reply was lost, and there
+// TestLastVisitIsAllowedAfterLostReply: it was counted, the reply was lost, and there
 // is no room for another.
-func TestLastVisitIsNotRefusedToItself(t *testing.T) {
+func TestLastVisitIsAllowedAfterLostReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		l := NewLimiter(client, 1, time.Minute)
@@ -112,7 +112,7 @@ func TestLastVisitIsNotRefusedToItself(t *testing.T) {
 	})
 }
 
-func TestRedisThatLoads(t *testing.T) {
+func TestLimiterWhileRedisIsLoading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		l := NewLimiter(client, 1, time.Minute)

@@ -56,14 +56,14 @@ A job queue: a lease is three seconds
 	})
 }
 
-// until is a writer that cancels when a text has come.
-type until struct {
+// cancelWriter is a writer that cancels when a text has come.
+type cancelWriter struct {
 	strings.Builder
 	text   string
 	cancel context.CancelFunc
 }
 
-func (u *until) Write(b []byte) (int, error) {
+func (u *cancelWriter) Write(b []byte) (int, error) {
 	u.Builder.Write(b)
 	if strings.Contains(u.String(), u.text) {
 		u.cancel()
@@ -77,7 +77,7 @@ func TestProgramConnects(t *testing.T) {
 	for name, addr := range map[string]string{"to a store of its own": "", "to a given address": fake.Addr()} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			out := &until{text: "visit 1\n", cancel: cancel}
+			out := &cancelWriter{text: "visit 1\n", cancel: cancel}
 			require.ErrorIs(t, runOn(ctx, addr, out), context.Canceled)
 			require.Equal(t, addr != "", fake.Count("EXEC") > 0)
 			fake.ForgetCommands()

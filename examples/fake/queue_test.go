@@ -53,7 +53,7 @@ func TestTakeWaits(t *testing.T) {
 	})
 }
 
-func TestJobOfAWorkerThatDiesIsGivenToAnother(t *testing.T) {
+func TestJobIsRedeliveredAfterLeaseExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
@@ -71,8 +71,8 @@ func TestJobOfAWorkerThatDiesIsGivenToAnother(t *testing.T) {
 	})
 }
 
-// TestJobThatIsLostOnItsWayIsGivenToAnother: Redis has moved it, and no worker knows.
-func TestJobThatIsLostOnItsWayIsGivenToAnother(t *testing.T) {
+// TestJobIsRedeliveredAfterLostReply: Redis has moved it, and no worker knows.
+func TestJobIsRedeliveredAfterLostReply(t *testing.T) {
 	for _, cut := range []redistest.Cut{redistest.CutAfter, redistest.CutWithin} {
 		synctest.Test(t, func(t *testing.T) {
 			fake, client := newFake(t)
@@ -90,7 +90,7 @@ func TestJobThatIsLostOnItsWayIsGivenToAnother(t *testing.T) {
 	}
 }
 
-func TestJobThatIsDoneIsNotHandedOutAgain(t *testing.T) {
+func TestFinishedJobIsNotRedelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
@@ -104,7 +104,7 @@ func TestJobThatIsDoneIsNotHandedOutAgain(t *testing.T) {
 	})
 }
 
-func TestQueuesAreApart(t *testing.T) {
+func TestQueuesAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := newFake(t)
 		mail, bills := NewQueue(client, "mail", time.Minute), NewQueue(client, "bills", time.Minute)

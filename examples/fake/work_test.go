@@ -15,17 +15,17 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// crew is workers, and when they began which job.
-type crew struct {
+// workerPool is workers, and when they began which job.
+type workerPool struct {
 	mu    sync.Mutex
 	began map[string][]time.Duration
 	stop  func()
 }
 
-// hire sets workers to a queue. They do a job in no time if do is nil.
-func hire(t *testing.T, q *Queue, workers int, do func(ctx context.Context, body string) error) *crew {
+// startWorkers sets workers to a queue. They do a job in no time if do is nil.
+func startWorkers(t *testing.T, q *Queue, workers int, do func(ctx context.Context, body string) error) *workerPool {
 	ctx, cancel := context.WithCancel(t.Context())
-	c, hired := &crew{began: map[string][]time.Duration{}}, time.Now()
+	c, hired := &workerPool{began: map[string][]time.Duration{}}, time.Now()
 	var all sync.WaitGroup
 	for range workers {
 		all.Go(func() {
@@ -55,7 +55,7 @@ func TestDelayedJobsAreDoneInTime(t *testing.T) {
 			push(t, q, delay.String(), delay)
 			want[delay.String()] = []time.Duration{delay}
 		}
-		c := hire(t, q, 1, nil)
+		c := startWorkers(t, q, 1, nil)
 		time.Sleep(24*time.Hour + time.Second)
 		c.stop()
 		require.Equal(t, want, c.began)
@@ -67,7 +67,7 @@ func TestEachJobIsDoneOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
-		c := hire(t, q, 5, func(context.Context, string) error { time.Sleep(time.Second); return nil })
+		c := startWorkers(t, q, 5, func(context.Context, string) error { time.Sleep(time.Second); return nil })
 		for n := range 100 {
 			push(t, q, strconv.Itoa(n), time.Duration(n%3)*time.Second)
 		}
@@ -81,13 +81,13 @@ func TestEachJobIsDoneOnce(t *testing.T) {
 	})
 }
 
-func TestJobThatFailsIsTriedAgain(t *testing.T) {
+func TestFailedJobIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
 		push(t, q, "letter", 0)
 		failures := 2
-		c := hire(t, q, 1, func(context.Context, string) error {
+		c := startWorkers(t, q, 1, func(context.Context, string) error {
 			if failures--; failures >= 0 {
 				return errors.New("the letter box is full")
 			}
@@ -100,12 +100,12 @@ func TestJobThatFailsIsTriedAgain(t *testing.T) {
 	})
 }
 
-func TestJobHasTheTimeOfTheLease(t *testing.T) {
+func TestJobIsCanceledWhenLeaseExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
 		push(t, q, "letter", 0)
-		c := hire(t, q, 1, func(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() })
+		c := startWorkers(t, q, 1, func(ctx context.Context, _ string) error { <-ctx.Done(); return ctx.Err() })
 		time.Sleep(time.Minute + 2*time.Second)
 		synctest.Wait()
 		c.stop()
@@ -114,15 +114,15 @@ func TestJobHasTheTimeOfTheLease(t *testing.T) {
 	})
 }
 
-// TestWorkGoesOnWhenRedisIsBack: it loads for a minute, and nobody can connect in the
+// TestWorkResumesAfterOutage: it loads for a minute, and nobody can connect in the
 // next.
-func TestWorkGoesOnWhenRedisIsBack(t *testing.T) {
+func TestWorkResumesAfterOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
 		q := NewQueue(client, "mail", time.Minute)
 		push(t, q, "letter", 0)
 		loading := fake.Fault(redistest.Fault{Error: redistest.Loading})
-		c := hire(t, q, 1, nil)
+		c := startWorkers(t, q, 1, nil)
 		time.Sleep(time.Minute)
 		cut, refused := fake.Fault(redistest.Fault{Cut: redistest.CutBefore}), fake.Fault(redistest.Fault{Refuse: true})
 		loading.Remove()
@@ -154,7 +154,7 @@ func TestNoJobIsLost(t *testing.T) {
 				for _, cut := range []redistest.Cut{redistest.CutBefore, redistest.CutAfter, redistest.CutWithin} {
 					broken = append(broken, fake.Fault(redistest.Fault{Probability: 0.05, Seed: seed, Cut: cut}))
 				}
-				c := hire(t, q, 3, nil)
+				c := startWorkers(t, q, 3, nil)
 				time.Sleep(30 * time.Minute)
 				c.stop()
 				for _, b := range broken {

@@ -16,11 +16,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// end is what the program says at last: each order has counted once, but for the first.
-const end = "order 1 is given up after 3 tries\nsold: 57 spoons\nsold: 63 cups\nsold: 70 forks"
+// wantSummary is what the program says at last: each order has counted once, but for the first.
+const wantSummary = "order 1 is given up after 3 tries\nsold: 57 spoons\nsold: 63 cups\nsold: 70 forks"
 
-// ending are the last lines, in an order.
-func ending(out string) string {
+// sortedSummary are the last lines, in an order.
+func sortedSummary(out string) string {
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	lines = lines[max(0, len(lines)-4):]
 	sort.Strings(lines)
@@ -34,7 +34,7 @@ func TestRun(t *testing.T) {
 		defer func() { require.NoError(t, s.Close()) }()
 		var out bytes.Buffer
 		require.NoError(t, run(t.Context(), s, &out))
-		require.Equal(t, end, ending(out.String()))
+		require.Equal(t, wantSummary, sortedSummary(out.String()))
 		require.Equal(t, 3, strings.Count(out.String(), " fails at order 1: invalid number of pieces: 0\n"))
 		left := regexp.MustCompile(`worker-2 fails at (order \d+): the worker dies\n`).FindStringSubmatch(out.String())
 		require.NotNil(t, left, out.String())
@@ -72,7 +72,7 @@ func TestKilled(t *testing.T) {
 			require.ErrorContains(t, cmd.Wait(), "killed")
 		} else {
 			require.NoError(t, cmd.Wait())
-			require.Equal(t, end, ending(said.String()))
+			require.Equal(t, wantSummary, sortedSummary(said.String()))
 		}
 	}
 }

@@ -100,8 +100,8 @@ func TestRunOnAFile(t *testing.T) {
 	require.ErrorContains(t, run(t.Context(), &out, []string{path}), "line 1: ")
 }
 
-// TestLogsAsPeopleHaveThem reads a log that was saved by other programs, or is cut off.
-func TestLogsAsPeopleHaveThem(t *testing.T) {
+// TestLogFileVariants reads a log that was saved by other programs, or is cut off.
+func TestLogFileVariants(t *testing.T) {
 	const log = `2025-06-24 14:36:25 startup archives unpack
 2025-06-24 14:36:25 status installed tree:amd64 2.1
 2025-06-24 14:36:26 conffile /etc/tree.conf keep

@@ -15,13 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFewFiles has more clients than the system lets the server have open files: each
+// TestOpenFileLimit has more clients than the system lets the server have open files: each
 // is told, and the store can be saved.
-func TestFewFiles(t *testing.T) {
+func TestOpenFileLimit(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("there is no ulimit")
 	}
-	p, said := await(t, exec.Command("sh", "-c", `ulimit -n 64 && exec "$0" "$@"`, program, "-addr", ":0", "-dir", t.TempDir()))
+	p, said := startCommand(t, exec.Command("sh", "-c", `ulimit -n 64 && exec "$0" "$@"`, program, "-addr", ":0", "-dir", t.TempDir()))
 	require.Regexp(t, `^No more than \d\d clients at a time, not 10000: .*ulimit -n`, said)
 
 	var served []net.Conn
@@ -44,20 +44,20 @@ func TestFewFiles(t *testing.T) {
 
 	talk := bufio.NewReadWriter(bufio.NewReader(served[0]), bufio.NewWriter(served[0]))
 	for _, ask := range []string{"SET k v", "SAVE", "BGREWRITEAOF"} {
-		require.Regexp(t, `^\+`, answer(t, talk, ask), ask)
+		require.Regexp(t, `^\+`, roundTrip(t, talk, ask), ask)
 	}
-	for strings.Contains(answer(t, talk, "INFO persistence"), "aof_rewrite_in_progress:1") {
+	for strings.Contains(roundTrip(t, talk, "INFO persistence"), "aof_rewrite_in_progress:1") {
 		runtime.Gosched()
 	}
-	require.Contains(t, answer(t, talk, "INFO persistence"), "aof_last_bgrewrite_status:ok")
+	require.Contains(t, roundTrip(t, talk, "INFO persistence"), "aof_last_bgrewrite_status:ok")
 	for _, nc := range served[1:] {
 		require.NoError(t, nc.Close())
 	}
 	p.stop(syscall.SIGTERM)
 }
 
-// answer sends a line and reads its reply, which is a line or a text.
-func answer(t *testing.T, rw *bufio.ReadWriter, line string) string {
+// roundTrip sends a line and reads its reply, which is a line or a text.
+func roundTrip(t *testing.T, rw *bufio.ReadWriter, line string) string {
 	t.Helper()
 	_, err := rw.WriteString(line + "\r\n")
 	require.NoError(t, err)

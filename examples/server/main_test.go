@@ -54,11 +54,11 @@ func start(t *testing.T, flags ...string) *process {
 // launch is start for a server that says something before.
 func launch(t *testing.T, flags ...string) (p *process, said string) {
 	t.Helper()
-	return await(t, exec.Command(program, append([]string{"-addr", ":0"}, flags...)...))
+	return startCommand(t, exec.Command(program, append([]string{"-addr", ":0"}, flags...)...))
 }
 
-// await runs a command until the server in it accepts connections.
-func await(t *testing.T, cmd *exec.Cmd) (p *process, said string) {
+// startCommand runs a command until the server in it accepts connections.
+func startCommand(t *testing.T, cmd *exec.Cmd) (p *process, said string) {
 	t.Helper()
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
@@ -123,7 +123,7 @@ func TestFlags(t *testing.T) {
 	require.Equal(t, "-NOAUTH Authentication required.", p.do("GET k"))
 	require.Equal(t, "+OK", p.do("AUTH secret\r\nPING"))
 	cli := func(args ...string) string {
-		return run1(t, "", "redis-cli", append([]string{"-p", p.port, "-a", "secret", "--no-auth-warning"}, args...)...)
+		return runClient(t, "", "redis-cli", append([]string{"-p", p.port, "-a", "secret", "--no-auth-warning"}, args...)...)
 	}
 	require.Equal(t, "maxmemory\n102400\n", cli("CONFIG", "GET", "maxmemory"))
 	require.Equal(t, "maxmemory-policy\nallkeys-lru\n", cli("CONFIG", "GET", "maxmemory-policy"))
@@ -154,8 +154,8 @@ func TestBadFlags(t *testing.T) {
 	}
 }
 
-// run1 runs a client to its end and returns what it prints. It must not complain.
-func run1(t *testing.T, input, name string, args ...string) string {
+// runClient runs a client to its end and returns what it prints. It must not complain.
+func runClient(t *testing.T, input, name string, args ...string) string {
 	t.Helper()
 	bin, err := exec.LookPath(name)
 	if err != nil {
@@ -180,7 +180,7 @@ const fill = "SET s hello\nRPUSH l a b c\nSADD set a b\nZADD z 1 a 2 b\nHSET h f
 func TestCLI(t *testing.T) {
 	p := start(t)
 	cli := func(input string, args ...string) string {
-		return run1(t, input, "redis-cli", append([]string{"-p", p.port}, args...)...)
+		return runClient(t, input, "redis-cli", append([]string{"-p", p.port}, args...)...)
 	}
 	require.Equal(t, "OK\n3\n2\n2\n2\nOK\n42\n", cli(fill))
 	require.Equal(t, "1) \"f\"\n2) \"v\"\n3) \"g\"\n4) \"w\"\n", cli("", "--no-raw", "HGETALL", "h"))
@@ -204,7 +204,7 @@ func TestCLI(t *testing.T) {
 // TestCLIStat reads some lines of a mode that never ends.
 func TestCLIStat(t *testing.T) {
 	p := start(t)
-	run1(t, fill, "redis-cli", "-p", p.port)
+	runClient(t, fill, "redis-cli", "-p", p.port)
 	cmd := exec.Command("redis-cli", "-p", p.port, "--stat", "-i", "0.01")
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -234,7 +234,7 @@ func TestBenchmark(t *testing.T) {
 	}
 	const tests = "ping_inline,ping_mbulk,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,lrange_300,lrange_500,lrange_600,mset"
 	for n, more := range map[int][]string{n: nil, n / 5: {"-P", "16", "-r", "1000"}, n / 20: {"-3", "-d", "100"}} {
-		out := run1(t, "", "redis-benchmark", append([]string{"-p", p.port, "-q", "-n", strconv.Itoa(n), "-t", tests}, more...)...)
+		out := runClient(t, "", "redis-benchmark", append([]string{"-p", p.port, "-q", "-n", strconv.Itoa(n), "-t", tests}, more...)...)
 		require.NotContains(t, out, "rror")
 		require.Equal(t, 20, strings.Count(out, "requests per second"), out)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// cutLast cuts the last byte off the file of the log that was written last.
-func cutLast(t *testing.T, dir string) {
+// tearLogTail cuts the last byte off the file of the log that was written last.
+func tearLogTail(t *testing.T, dir string) {
 	t.Helper()
 	var last string
 	var size int64
@@ -45,7 +45,7 @@ func TestDir(t *testing.T) {
 	p, said = launch(t, flags...)
 	require.Contains(t, said, "Loaded a snapshot of 0 keys and 1 transactions behind it in ")
 	require.Equal(t, "$1", p.do("GET k"))
-	require.Contains(t, complaint(t, flags...), "directory is in use")
+	require.Contains(t, startupError(t, flags...), "directory is in use")
 	require.Equal(t, "+OK", p.do("SAVE"))
 	p.stop(syscall.SIGTERM)
 
@@ -55,8 +55,8 @@ func TestDir(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 }
 
-// complaint is what a server says that does not start.
-func complaint(t *testing.T, flags ...string) string {
+// startupError is what a server says that does not start.
+func startupError(t *testing.T, flags ...string) string {
 	t.Helper()
 	out, err := exec.Command(program, append([]string{"-addr", ":0"}, flags...)...).CombinedOutput()
 	var exit *exec.ExitError
@@ -70,15 +70,15 @@ func TestTornLog(t *testing.T) {
 	p, _ := launch(t, "-dir", dir)
 	require.Equal(t, "+OK", p.do("SET k v"))
 	p.stop(syscall.SIGTERM)
-	cutLast(t, dir)
+	tearLogTail(t, dir)
 	_, said := launch(t, "-dir", dir)
 	require.Regexp(t, `The log's end was torn: [1-9]\d* bytes behind transaction 1 were cut off\n`, said)
 }
 
-// TestKeepFlags asks a server how its store is kept.
-func TestKeepFlags(t *testing.T) {
+// TestPersistenceFlags asks a server how its store is kept.
+func TestPersistenceFlags(t *testing.T) {
 	p, _ := launch(t, "-dir", t.TempDir(), "-appendonly", "no", "-appendfsync", "no", "-save", "3600 1 300 100")
-	cli := func(name string) string { return run1(t, "", "redis-cli", "-p", p.port, "CONFIG", "GET", name) }
+	cli := func(name string) string { return runClient(t, "", "redis-cli", "-p", p.port, "CONFIG", "GET", name) }
 	require.Equal(t, "appendonly\nno\n", cli("appendonly"))
 	require.Equal(t, "appendfsync\nno\n", cli("appendfsync"))
 	require.Equal(t, "save\n3600 1 300 100\n", cli("save"))
@@ -92,7 +92,7 @@ func TestKeepFlags(t *testing.T) {
 		require.Error(t, err, flags)
 		require.Contains(t, string(out), "invalid value", flags)
 	}
-	require.Contains(t, complaint(t, "-appendonly", "yes"), "need -dir")
+	require.Contains(t, startupError(t, "-appendonly", "yes"), "need -dir")
 }
 
 // TestShutdownCommand ends a server from a client: it saves by its rules, unless it is
@@ -102,7 +102,7 @@ func TestShutdownCommand(t *testing.T) {
 	end := func(command string) {
 		p, _ := launch(t, flags...)
 		require.Equal(t, "+OK", p.do("SET "+strings.ReplaceAll(command, " ", "")+" v"))
-		run1(t, "", "redis-cli", append([]string{"-p", p.port}, strings.Fields(command)...)...)
+		runClient(t, "", "redis-cli", append([]string{"-p", p.port}, strings.Fields(command)...)...)
 		require.NoError(t, p.Wait(), "exit status 0")
 	}
 	end("SHUTDOWN")

@@ -24,8 +24,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// authority is a certificate with its key, in files.
-type authority struct {
+// certFiles is a certificate with its key, in files.
+type certFiles struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 	crt  string // files
@@ -33,7 +33,7 @@ type authority struct {
 }
 
 // issue makes a certificate that by has signed, or that has signed itself.
-func issue(t *testing.T, name string, by *authority) *authority {
+func issue(t *testing.T, name string, by *certFiles) *certFiles {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
@@ -41,14 +41,14 @@ func issue(t *testing.T, name string, by *authority) *authority {
 		NotAfter: time.Now().Add(time.Hour), IsCA: by == nil, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, BasicConstraintsValid: true, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	if by == nil {
-		by = &authority{cert: template, key: key}
+		by = &certFiles{cert: template, key: key}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, by.cert, &key.PublicKey, by.key)
 	require.NoError(t, err)
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	require.NoError(t, err)
 	dir := t.TempDir()
-	a := &authority{template, key, filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key")}
+	a := &certFiles{template, key, filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key")}
 	write := func(file, kind string, b []byte) {
 		require.NoError(t, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}), 0o600))
 	}
@@ -64,7 +64,7 @@ func TestTLSWithClientCertificates(t *testing.T) {
 	cli := func(more ...string) []string {
 		return append([]string{"-p", p.port, "--tls", "--cacert", ca.crt}, more...)
 	}
-	require.Equal(t, "PONG\n", run1(t, "", "redis-cli", cli("--cert", client.crt, "--key", client.pem, "PING")...))
+	require.Equal(t, "PONG\n", runClient(t, "", "redis-cli", cli("--cert", client.crt, "--key", client.pem, "PING")...))
 	for name, args := range map[string][]string{
 		"no TLS":         {"-p", p.port, "PING"},
 		"no certificate": cli("PING"),
@@ -77,7 +77,7 @@ func TestTLSWithClientCertificates(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 
 	open := start(t, "-tls-cert-file", own.crt, "-tls-key-file", own.pem, "-tls-auth-clients", "no")
-	require.Equal(t, "PONG\n", run1(t, "", "redis-cli", "-p", open.port, "--tls", "--cacert", ca.crt, "PING"))
+	require.Equal(t, "PONG\n", runClient(t, "", "redis-cli", "-p", open.port, "--tls", "--cacert", ca.crt, "PING"))
 	open.stop(syscall.SIGTERM)
 }
 
@@ -145,7 +145,7 @@ func TestUnixSocketFlags(t *testing.T) {
 	line, err := p.more.ReadString('\n')
 	require.NoError(t, err)
 	require.Equal(t, "Reside accepts connections on "+path+"\n", line)
-	require.Equal(t, "OK\n", run1(t, "", "redis-cli", "-s", path, "SET", "k", "v"))
+	require.Equal(t, "OK\n", runClient(t, "", "redis-cli", "-s", path, "SET", "k", "v"))
 	require.Equal(t, "$1", p.do("GET k"))
 	info, err := os.Stat(path)
 	require.NoError(t, err)

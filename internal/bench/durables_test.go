@@ -32,7 +32,7 @@ func durableLeast() map[string]aim {
 
 func measureDurables(t *testing.T, n, turns int) results {
 	t.Helper()
-	oracle.Program(t, "redis-server")
+	oracle.LookPath(t, "redis-server")
 	var r results
 	k := newKept(n)
 	for range turns {
@@ -95,7 +95,7 @@ func servedLeast() map[string]float64 {
 
 // TestServed measures servers that log, with few requests.
 func TestServed(t *testing.T) {
-	oracle.Program(t, "redis-benchmark")
+	oracle.LookPath(t, "redis-benchmark")
 	r := throughText(t, measureServed(t, 2000))
 	for work := range servedLeast() {
 		require.Len(t, r.pick("op/s", durableKeys(work, 2000, reside)...), 1, work)

@@ -232,7 +232,7 @@ func (r redisCache) do(words ...string) oracle.Value {
 
 func (r redisCache) hits(keys []string) []bool {
 	hits := make([]bool, len(keys))
-	for _, at := range r.do(append([]string{"EVAL", askRedis, "0", cached}, keys...)...).Kids {
+	for _, at := range r.do(append([]string{"EVAL", askRedis, "0", cached}, keys...)...).Elems {
 		i, err := strconv.Atoi(at.Text)
 		done(err)
 		hits[i] = true

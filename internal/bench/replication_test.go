@@ -85,7 +85,7 @@ func (f costs) pair(t *testing.T, primary, replica string, keys int) {
 	}
 	sets := func(pipeline int) (took, spent float64) {
 		began, before := time.Now(), at.spent()
-		out, err := exec.Command(oracle.Program(t, "redis-benchmark"), strings.Fields(
+		out, err := exec.Command(oracle.LookPath(t, "redis-benchmark"), strings.Fields(
 			fmt.Sprintf("-p %d -q -t set -d 64 -r %d -P %d -n %d", at.port, keys, pipeline, keys/8*max(pipeline/2, 1)))...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return time.Since(began).Seconds(), (at.spent() - before).Seconds()

@@ -76,9 +76,9 @@ func serve(t *testing.T, cmd *exec.Cmd, port int) {
 // skips the test where Redis is not installed.
 func startServers(t *testing.T) (list [servers]server) {
 	t.Helper()
-	oracle.Program(t, "redis-benchmark")
+	oracle.LookPath(t, "redis-benchmark")
 	list[redisServer] = serverAt(t, oracle.StartRedis(t))
-	if oracle.Other(t, valkey) != "" {
+	if oracle.OtherPath(t, valkey) != "" {
 		list[valkeyServer] = serverAt(t, oracle.StartOther(t, valkey))
 	}
 	for i, variable := range map[int]string{resideServer: portOfServer, bareServer: portOfBare} {
@@ -158,7 +158,7 @@ func TestServers(t *testing.T) {
 		require.Equal(t, listLength, number(t, v.Text))
 		v, err = c.Do("XPENDING", "stream", "group")
 		require.NoError(t, err)
-		left := number(t, v.Kids[0].Text)
+		left := number(t, v.Elems[0].Text)
 		require.InDelta(t, d.requests, left+d.requests*63/100, float64(d.requests)/20, "XACK took two thirds of what XREADGROUP had read of XADD's")
 		require.NoError(t, s.flush())
 		v, err = c.Do("DBSIZE")

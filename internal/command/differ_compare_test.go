@@ -38,10 +38,10 @@ func equivalentReplies(line []string, oracle, subject oracle.Value) bool {
 	switch {
 	case slices.Contains(unordered, name):
 		oracle, subject = sortedReply(name, oracle), sortedReply(name, subject)
-	case strings.HasSuffix(name, "scan") && len(oracle.Kids) == 2 && len(subject.Kids) == 2:
+	case strings.HasSuffix(name, "scan") && len(oracle.Elems) == 2 && len(subject.Elems) == 2:
 		return equivalentPages(name, oracle, subject)
 	case slices.Contains(random, name), unsorted(line):
-		return oracle.Kind != '-' && oracle.Kind == subject.Kind && len(oracle.Kids) == len(subject.Kids)
+		return oracle.Kind != '-' && oracle.Kind == subject.Kind && len(oracle.Elems) == len(subject.Elems)
 	case name == "xinfo" || name == "xpending":
 		return equalReply(withoutTimes(oracle), withoutTimes(subject))
 	case slices.Contains(clocked, name) && oracle.Kind == ':' && subject.Kind == ':':
@@ -64,13 +64,13 @@ func hasArg(line []string, word string) bool {
 // equivalentPages compares two scan replies. It reports true unless both scans finished in one call and their
 // elements differ.
 func equivalentPages(name string, oracle, subject oracle.Value) bool {
-	if oracle.Kids[0].Text != "0" || subject.Kids[0].Text != "0" {
+	if oracle.Elems[0].Text != "0" || subject.Elems[0].Text != "0" {
 		return true
 	}
 	if name == "scan" || name == "sscan" {
-		return equalReply(oracle.Kids[1].Sorted(), subject.Kids[1].Sorted())
+		return equalReply(oracle.Elems[1].Sorted(), subject.Elems[1].Sorted())
 	}
-	return equalReply(inPairs(oracle.Kids[1]).Sorted(), inPairs(subject.Kids[1]).Sorted())
+	return equalReply(inPairs(oracle.Elems[1]).Sorted(), inPairs(subject.Elems[1]).Sorted())
 }
 
 func sortedReply(name string, v oracle.Value) oracle.Value {
@@ -82,7 +82,7 @@ func sortedReply(name string, v oracle.Value) oracle.Value {
 
 // inPairs reinterprets an array of alternating keys and values as a map.
 func inPairs(v oracle.Value) oracle.Value {
-	if len(v.Kids)%2 == 0 {
+	if len(v.Elems)%2 == 0 {
 		v.Kind = '%'
 	}
 	return v
@@ -93,10 +93,10 @@ var timeFields = strings.Fields("seen-time active-time idle inactive")
 
 // withoutTimes returns an XINFO or XPENDING reply with its time fields removed.
 func withoutTimes(v oracle.Value) oracle.Value {
-	kids := v.Kids
-	v.Kids = nil
+	kids := v.Elems
+	v.Elems = nil
 	if len(kids) >= 3 && kids[0].Kind == '$' && kids[len(kids)-2].Kind == ':' && kids[len(kids)-1].Kind == ':' {
-		v.Kids = append(slices.Clone(kids[:len(kids)-2]), kids[len(kids)-1]) // a pending entry: drop the time, keep the delivery count
+		v.Elems = append(slices.Clone(kids[:len(kids)-2]), kids[len(kids)-1]) // a pending entry: drop the time, keep the delivery count
 		return v
 	}
 	for i := 0; i < len(kids); i++ {
@@ -104,7 +104,7 @@ func withoutTimes(v oracle.Value) oracle.Value {
 			i++
 			continue
 		}
-		v.Kids = append(v.Kids, withoutTimes(kids[i]))
+		v.Elems = append(v.Elems, withoutTimes(kids[i]))
 	}
 	return v
 }
@@ -119,11 +119,11 @@ func near(a, b string) bool {
 // equalReply reports whether two replies are equal, allowing for double formatting: Redis 7.2 writes the shortest
 // representation, and 7.0 writes 17 digits.
 func equalReply(a, b oracle.Value) bool {
-	if a.Kind != b.Kind || len(a.Kids) != len(b.Kids) {
+	if a.Kind != b.Kind || len(a.Elems) != len(b.Elems) {
 		return false
 	}
-	for i := range a.Kids {
-		if !equalReply(a.Kids[i], b.Kids[i]) {
+	for i := range a.Elems {
+		if !equalReply(a.Elems[i], b.Elems[i]) {
 			return false
 		}
 	}
@@ -144,7 +144,7 @@ func deviates(line []string, oracle, subject oracle.Value) bool {
 	if oracle.Text == "ERR timeout is negative" && subject.Text == "ERR timeout is out of range" {
 		return true // 7.0 lets it overflow
 	}
-	if hasArg(line[:min(2, len(line))], "GETKEYSANDFLAGS") && oracle.Kind == '*' && len(oracle.Kids[0].Kids[1].Kids) == 0 {
+	if hasArg(line[:min(2, len(line))], "GETKEYSANDFLAGS") && oracle.Kind == '*' && len(oracle.Elems[0].Elems[1].Elems) == 0 {
 		return true // with numkeys "1.5", 7.0 finds one key but no flags for it
 	}
 	if name := strings.ToLower(line[0]); (name == "xinfo" || name == "xgroup" || name == "pubsub") && oracle.Kind == '-' && strings.EqualFold(oracle.Text, subject.Text) {

@@ -202,12 +202,12 @@ func (d *differ) transaction() {
 	}
 	d.log = append(d.log, "EXEC")
 	a, b := d.replies([]string{"EXEC"})
-	if a.Kind != '*' || b.Kind != '*' || len(a.Kids) != len(queue) || len(b.Kids) != len(queue) {
+	if a.Kind != '*' || b.Kind != '*' || len(a.Elems) != len(queue) || len(b.Elems) != len(queue) {
 		d.compare([]string{"EXEC"}, a, b)
 		return
 	}
 	for i, line := range queue {
-		d.compare(line, a.Kids[i], b.Kids[i])
+		d.compare(line, a.Elems[i], b.Elems[i])
 	}
 }
 
@@ -318,7 +318,7 @@ func (d *differ) related(line []string) []string {
 func (d *differ) state() {
 	keys, _ := d.send([]string{"KEYS", "*"})
 	d.same("DBSIZE")
-	for _, k := range keys.Kids {
+	for _, k := range keys.Elems {
 		typ, _ := d.send([]string{"TYPE", k.Text})
 		d.same(readCommand(typ.Text, k.Text)...)
 		d.same("PTTL", k.Text)

@@ -121,17 +121,17 @@ func (n *keyspaceSubscriber) drain(t *testing.T) (list []string) {
 	for {
 		v, err := n.sub.Receive()
 		require.NoError(t, err)
-		switch v.Kids[3].Text {
+		switch v.Elems[3].Text {
 		case endMessage:
 			return list
 		case marker:
 			continue
 		}
 		var db int
-		channel := v.Kids[2].Text
+		channel := v.Elems[2].Text
 		_, err = fmt.Sscanf(channel, "__keyevent@%d__:", &db)
 		require.NoError(t, err)
-		list = append(list, formatEvent(db, v.Kids[3].Text, channel[strings.IndexByte(channel, ':')+1:]))
+		list = append(list, formatEvent(db, v.Elems[3].Text, channel[strings.IndexByte(channel, ':')+1:]))
 	}
 }
 

@@ -41,7 +41,7 @@ func BenchmarkNearby(b *testing.B) {
 					line := append([]string{"GEOSEARCH", "k", "FROMLONLAT", fmt.Sprint(7 + 6*r.Float64()), fmt.Sprint(47 + 6*r.Float64())}, strings.Fields(op)...)
 					v, err := c.Do(line...)
 					require.NoError(b, err)
-					found += len(v.Kids)
+					found += len(v.Elems)
 				}
 				b.ReportMetric(float64(found)/float64(b.N), "places/op")
 			})

@@ -47,7 +47,7 @@ func compareGeoSearch(t *testing.T, r *rand.Rand) {
 			if r.IntN(2) == 0 {
 				line = []string{"GEOSEARCH", "k", "FROMLONLAT", degrees(r, 180), degrees(r, 85.05)}
 			}
-			found += len(same(append(line, options(r)...)...).Kids)
+			found += len(same(append(line, options(r)...)...).Elems)
 		}
 	}
 	require.Greater(t, found, testenv.Long(20_000, 2000))

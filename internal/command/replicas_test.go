@@ -178,7 +178,7 @@ func (c *chain) compare() {
 	contents := func(n *oracle.Node) string {
 		all := strings.ReplaceAll(oracle.Contents(c.t, n.Client), `="-0"`, `="0"`) // the sign of zero depends on version and encoding
 		if slices.Contains(c.names, "redis-6.0") {
-			return oracle.Timeless(all)
+			return oracle.WithoutTTLs(all)
 		}
 		return all
 	}

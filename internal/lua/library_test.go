@@ -53,12 +53,12 @@ func TestLoadAsRedis(t *testing.T) {
 		}
 		require.Equal(t, want.Text, l.Name, source)
 		require.Len(t, l.Functions, 1)
-		f, theirs := l.Functions[0], list.Kids[0].Kids[5].Kids[0]
-		require.Equal(t, theirs.Kids[1].Text, f.Name, source)
-		require.Equal(t, theirs.Kids[3].Kind == '$', f.HasDescription, source)
-		require.Equal(t, theirs.Kids[3].Text, f.Description, source)
+		f, theirs := l.Functions[0], list.Elems[0].Elems[5].Elems[0]
+		require.Equal(t, theirs.Elems[1].Text, f.Name, source)
+		require.Equal(t, theirs.Elems[3].Kind == '$', f.HasDescription, source)
+		require.Equal(t, theirs.Elems[3].Text, f.Description, source)
 		var flags []string
-		for _, v := range theirs.Kids[5].Kids {
+		for _, v := range theirs.Elems[5].Elems {
 			flags = append(flags, v.Text)
 		}
 		require.ElementsMatch(t, flags, f.Flags.Names(), source)

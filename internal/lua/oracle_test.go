@@ -78,15 +78,15 @@ func appendValue(b []byte, v oracle.Value) []byte {
 	case '=':
 		w.Verbatim(v.Text[:3], v.Text[4:])
 	case '*':
-		w.Array(len(v.Kids))
+		w.Array(len(v.Elems))
 	case '~':
-		w.Set(len(v.Kids))
+		w.Set(len(v.Elems))
 	case '%':
-		w.Map(len(v.Kids) / 2)
+		w.Map(len(v.Elems) / 2)
 	default:
 		w.Buf = append(w.Buf, string(v.Kind)+v.Text+"\r\n"...)
 	}
-	for _, k := range v.Kids {
+	for _, k := range v.Elems {
 		w.Buf = appendValue(w.Buf, k)
 	}
 	return w.Buf

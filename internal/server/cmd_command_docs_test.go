@@ -45,11 +45,11 @@ func TestArgumentsEqualOracle(t *testing.T) {
 		name := n.Meta().Name
 		v, err := c.Do("COMMAND", "DOCS", name)
 		require.NoError(t, err)
-		if len(v.Kids) == 0 || n.Subs != nil || n.Meta().Summary == refusedChange { // whose words are only counted
+		if len(v.Elems) == 0 || n.Subs != nil || n.Meta().Summary == refusedChange { // whose words are only counted
 			continue
 		}
 		want := ""
-		if args, ok := mapValue(v.Kids[1], "arguments"); ok {
+		if args, ok := mapValue(v.Elems[1], "arguments"); ok {
 			want = oracleTree(args)
 		}
 		if docsDeviations[name] != "" {
@@ -62,9 +62,9 @@ func TestArgumentsEqualOracle(t *testing.T) {
 
 // mapValue is the value of a key in a map.
 func mapValue(v oracle.Value, key string) (oracle.Value, bool) {
-	for i := 0; i+1 < len(v.Kids); i += 2 {
-		if v.Kids[i].Text == key {
-			return v.Kids[i+1], true
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		if v.Elems[i].Text == key {
+			return v.Elems[i+1], true
 		}
 	}
 	return oracle.Value{}, false
@@ -74,7 +74,7 @@ func mapValue(v oracle.Value, key string) (oracle.Value, bool) {
 // spec: ? for optional ones, * for those that may repeat.
 func oracleTree(list oracle.Value) string {
 	var parts []string
-	for _, a := range list.Kids {
+	for _, a := range list.Elems {
 		typ, _ := mapValue(a, "type")
 		token, _ := mapValue(a, "token")
 		flags, _ := mapValue(a, "flags")
@@ -86,7 +86,7 @@ func oracleTree(list oracle.Value) string {
 		if token.Text != "" {
 			text += "=" + token.Text
 		}
-		for _, f := range flags.Kids {
+		for _, f := range flags.Elems {
 			text += map[string]string{"optional": "?", "multiple": "*", "multiple_token": "+"}[f.Text]
 		}
 		if nested {

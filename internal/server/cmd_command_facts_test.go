@@ -122,30 +122,30 @@ func commandsOf(t *testing.T, addr string) map[string][]string {
 	var add func(list []oracle.Value)
 	add = func(list []oracle.Value) {
 		for _, one := range list {
-			told[strings.ToLower(one.Kids[0].Text)] = oracleFacts(one)
-			add(one.Kids[9].Kids)
+			told[strings.ToLower(one.Elems[0].Text)] = oracleFacts(one)
+			add(one.Elems[9].Elems)
 		}
 	}
-	add(v.Kids)
+	add(v.Elems)
 	require.Greater(t, len(told), 300)
 	return told
 }
 
 func oracleFacts(v oracle.Value) []string {
-	facts := []string{"arity " + v.Kids[1].Text}
-	for _, f := range v.Kids[2].Kids {
+	facts := []string{"arity " + v.Elems[1].Text}
+	for _, f := range v.Elems[2].Elems {
 		facts = append(facts, "flag "+f.Text)
 	}
 	for i, name := range []string{"first", "last", "step"} {
-		facts = append(facts, name+" "+v.Kids[3+i].Text)
+		facts = append(facts, name+" "+v.Elems[3+i].Text)
 	}
-	for _, cat := range v.Kids[6].Kids {
+	for _, cat := range v.Elems[6].Elems {
 		facts = append(facts, "category "+cat.Text)
 	}
-	for _, tip := range v.Kids[7].Kids {
+	for _, tip := range v.Elems[7].Elems {
 		facts = append(facts, "tip "+tip.Text)
 	}
-	for _, k := range v.Kids[8].Kids {
+	for _, k := range v.Elems[8].Elems {
 		facts = append(facts, "key "+specText(k))
 	}
 	slices.Sort(facts)
@@ -155,9 +155,9 @@ func oracleFacts(v oracle.Value) []string {
 // specText renders a key spec, given as flat names and values, without its notes.
 func specText(k oracle.Value) string {
 	var parts []string
-	for i := 0; i < len(k.Kids); i += 2 {
-		if k.Kids[i].Text != "notes" {
-			parts = append(parts, k.Kids[i].Text+"="+k.Kids[i+1].String())
+	for i := 0; i < len(k.Elems); i += 2 {
+		if k.Elems[i].Text != "notes" {
+			parts = append(parts, k.Elems[i].Text+"="+k.Elems[i+1].String())
 		}
 	}
 	return strings.Join(parts, " ")

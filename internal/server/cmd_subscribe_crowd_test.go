@@ -28,7 +28,7 @@ func (a *subscriberGroup) listen(c *peer, i, last int) {
 			if !assert.NoError(c.t, err, "subscriber %d, after %d messages", i, n) {
 				return
 			}
-			word, _, _ := strings.Cut(v.Kids[2].Text, " ")
+			word, _, _ := strings.Cut(v.Elems[2].Text, " ")
 			if !assert.Equal(c.t, fmt.Sprint(n), word) {
 				return
 			}

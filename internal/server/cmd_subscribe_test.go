@@ -163,7 +163,7 @@ func TestSubscribersReceiveSameOrder(t *testing.T) {
 				if !assert.NoError(t, err) {
 					return
 				}
-				heard[i] = append(heard[i], v.Kids[len(v.Kids)-1].Text)
+				heard[i] = append(heard[i], v.Elems[len(v.Elems)-1].Text)
 			}
 		})
 	}

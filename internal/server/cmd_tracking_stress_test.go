@@ -50,10 +50,10 @@ func (c *cachingClient) next() oracle.Value {
 		if v.Kind != '>' {
 			return v
 		}
-		if v.Kids[1].Kind != '*' {
+		if v.Elems[1].Kind != '*' {
 			clear(c.cache)
 		}
-		for _, k := range v.Kids[1].Kids {
+		for _, k := range v.Elems[1].Elems {
 			n, err := strconv.Atoi(k.Text)
 			require.NoError(c.t, err)
 			delete(c.cache, n)
@@ -74,7 +74,7 @@ func (c *cachingClient) fetch(keys []int) {
 			v = c.next()
 		}
 		if v.Kind == '*' {
-			v = v.Kids[len(v.Kids)-1]
+			v = v.Elems[len(v.Elems)-1]
 		}
 		c.cache[k] = cacheEntry{c.version(v), c.of.begun[k].Load()}
 	}
@@ -265,7 +265,7 @@ func TestConcurrentWriteInvalidatesRead(t *testing.T) {
 			v, err := oracle.ReadValue(c.r)
 			require.NoError(t, err, "%v were not invalidated", untold)
 			if v.Kind == '>' {
-				delete(untold, v.Kids[1].Kids[0].Text)
+				delete(untold, v.Elems[1].Elems[0].Text)
 				continue
 			}
 			if v.Text != strconv.Itoa(n) {

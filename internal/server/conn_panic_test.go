@@ -50,9 +50,9 @@ func faultyDefs() []command.Command {
 }
 
 // startFaulty starts a server with faultyDefs, whose clients share one event loop.
-func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.Heard) {
+func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.LogBuffer) {
 	t.Setenv(storelog.ContainEnv, "1")
-	heard := new(oracle.Heard)
+	heard := new(oracle.LogBuffer)
 	e := engine.New(engine.Options{Log: storelog.New(slog.New(slog.NewTextHandler(heard, nil)), -1)})
 	t.Cleanup(e.Log().Close)
 	t.Cleanup(e.Close)
@@ -62,7 +62,7 @@ func startFaulty(t *testing.T) (s *Server, addr string, log func() *oracle.Heard
 	s.scripts.Init(s.ctx, e, s.table, &engineStateOf(e).scriptMemory)
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
-	return s, serve(t, s), func() *oracle.Heard { e.Log().Flush(); return heard }
+	return s, serve(t, s), func() *oracle.LogBuffer { e.Log().Flush(); return heard }
 }
 
 const panicReply = "-ERR reside: internal error: panic in client connection; the log has the stack\r\n"

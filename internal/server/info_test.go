@@ -132,7 +132,7 @@ func TestInfoCountsLazyFreedObjects(t *testing.T) {
 
 // keysOf are the keys of a map, and of the maps in it.
 func keysOf(v oracle.Value) (names []string) {
-	for i, kid := range v.Kids {
+	for i, kid := range v.Elems {
 		if i%2 == 0 {
 			names = append(names, kid.Text)
 		} else {

@@ -60,7 +60,7 @@ func TestCorruptionIsLocated(t *testing.T) {
 // TestRedisRejectsSameCorruption checks that redis-check-aof rejects corruptInputs at the same command, or that
 // redis-server rejects the inputs that the tool does not detect.
 func TestRedisRejectsSameCorruption(t *testing.T) {
-	bin := oracle.Program(t, "redis-check-aof")
+	bin := oracle.LookPath(t, "redis-check-aof")
 	before := respCommand("SET", "a", "1")
 	valid := regexp.MustCompile(`ok_up_to=(\d+)`)
 	for _, d := range corruptInputs {

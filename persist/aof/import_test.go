@@ -201,7 +201,7 @@ func TestUntil(t *testing.T) {
 	require.EqualValues(t, 4, report.Keys)
 
 	dir := write(t, map[string]string{"x": text})
-	cmd := exec.Command(oracle.Program(t, "redis-check-aof"), "--truncate-to-timestamp", "2000", filepath.Join(dir, "x"))
+	cmd := exec.Command(oracle.LookPath(t, "redis-check-aof"), "--truncate-to-timestamp", "2000", filepath.Join(dir, "x"))
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	left, err := os.ReadFile(filepath.Join(dir, "x"))

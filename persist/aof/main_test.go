@@ -38,7 +38,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 
 // redisStartupError requires redis-server to fail to start in dir and returns its output.
 func redisStartupError(t testing.TB, dir string) string {
-	bin := oracle.Program(t, "redis-server")
+	bin := oracle.LookPath(t, "redis-server")
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, bin, "--appendonly", "yes", "--dir", dir, "--port", "0", "--unixsocket", filepath.Join(dir, "socket")).CombinedOutput()

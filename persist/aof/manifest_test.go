@@ -59,7 +59,7 @@ var manifests = []struct {
 
 // TestManifests checks that Open rejects the same manifests as redis-server.
 func TestManifests(t *testing.T) {
-	oracle.Program(t, "redis-server")
+	oracle.LookPath(t, "redis-server")
 	for _, m := range manifests {
 		t.Run(m.name, func(t *testing.T) {
 			files := map[string]string{"appendonly.aof.manifest": m.text, "x:6379": "", "x": respCommand("SET", "a", "1"), "b": respCommand("SET", "b", "1")}

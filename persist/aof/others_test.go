@@ -15,7 +15,7 @@ import (
 // TestImportFromOtherServers imports the AOF of other Redis and Valkey versions before and after a rewrite. Redis 6
 // writes a single file.
 func TestImportFromOtherServers(t *testing.T) {
-	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		for _, preamble := range []string{"yes", "no"} {
 			t.Run(name+", preamble "+preamble, func(t *testing.T) {
 				dir := t.TempDir()
@@ -30,7 +30,7 @@ func TestImportFromOtherServers(t *testing.T) {
 					report, err := s.ImportAOF(t.Context(), path, store.AOFOptions{})
 					require.NoError(t, err)
 					require.Nil(t, report.Cut)
-					requireSame(t, oracle.Timeless(oracle.Contents(t, c)), oracle.Timeless(contents(t, s)))
+					requireSame(t, oracle.WithoutTTLs(oracle.Contents(t, c)), oracle.WithoutTTLs(contents(t, s)))
 					at, ok, err := s.ExpireTime(t.Context(), "set")
 					require.NoError(t, err)
 					require.True(t, ok)

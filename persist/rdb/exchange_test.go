@@ -30,7 +30,7 @@ func exchange(t *testing.T, ours, redis *oracle.Client) {
 		for _, db := range []string{"3", "15", "0"} {
 			do(t, c.from, "SELECT", db)
 			do(t, c.to, "SELECT", db)
-			for _, k := range do(t, c.from, "KEYS", "*").Kids {
+			for _, k := range do(t, c.from, "KEYS", "*").Elems {
 				at := do(t, c.from, "PEXPIRETIME", k.Text)
 				if at.Text == "-1" || at.Kind == '-' { // no TTL, or Redis 6, which lacks PEXPIRETIME
 					at.Text = "0"
@@ -45,7 +45,7 @@ func exchange(t *testing.T, ours, redis *oracle.Client) {
 		}
 		from, to := oracle.Contents(t, c.from), oracle.Contents(t, c.to)
 		if old {
-			from, to = oracle.Timeless(from), oracle.Timeless(to)
+			from, to = oracle.WithoutTTLs(from), oracle.WithoutTTLs(to)
 		}
 		require.Equal(t, from, to)
 		requireStringsAlike(t, ours, redis)

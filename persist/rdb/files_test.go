@@ -87,7 +87,7 @@ func TestFieldTTLsInRealFiles(t *testing.T) {
 		require.NoError(t, err)
 		v := do(t, dial(t, serve(t, s)), "HPEXPIRETIME", want[0], "FIELDS", "4", "F1", "F2", "F3", "F4")
 		var got []string
-		for _, k := range v.Kids {
+		for _, k := range v.Elems {
 			got = append(got, k.Text)
 		}
 		require.Equal(t, want[1:], got, name)

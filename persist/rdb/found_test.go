@@ -79,7 +79,7 @@ func TestRedisAcceptsTrailingZeros(t *testing.T) {
 	file := append([]byte("REDIS0010"+pair), make([]byte, 512)...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dump.rdb"), file, 0o600))
 	require.Equal(t, "b", do(t, dial(t, oracle.StartRedis(t, "--dir", dir)), "GET", "a").Text)
-	out, err := exec.Command(oracle.Program(t, "redis-check-rdb"), os.DevNull).CombinedOutput()
+	out, err := exec.Command(oracle.LookPath(t, "redis-check-rdb"), os.DevNull).CombinedOutput()
 	require.Error(t, err)
 	require.True(t, bytes.Contains(out, []byte("Unexpected EOF")), "%s", out)
 }

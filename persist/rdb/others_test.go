@@ -19,7 +19,7 @@ import (
 // TestExportToOtherServers checks that other Redis and Valkey versions load an exported file with the same
 // contents, including hash field TTLs where the server supports them.
 func TestExportToOtherServers(t *testing.T) {
-	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
@@ -62,12 +62,12 @@ func requireAlike(t testing.TB, own, other *oracle.Client) {
 	t.Helper()
 	want, got := oracle.Contents(t, own), oracle.Contents(t, other)
 	if do(t, other, "PEXPIRETIME", "").Kind == '-' {
-		want, got = oracle.Timeless(want), oracle.Timeless(got)
+		want, got = oracle.WithoutTTLs(want), oracle.WithoutTTLs(got)
 		require.NotEqual(t, "-1", do(t, other, "PTTL", "hash513").Text)
 	}
 	require.Equal(t, want, got)
-	for _, k := range do(t, own, "KEYS", "timed*").Kids {
-		fields := do(t, own, "HKEYS", k.Text).Kids
+	for _, k := range do(t, own, "KEYS", "timed*").Elems {
+		fields := do(t, own, "HKEYS", k.Text).Elems
 		ask := []string{"HPEXPIRETIME", k.Text, "FIELDS", fmt.Sprint(len(fields))}
 		for _, f := range fields {
 			ask = append(ask, f.Text)
@@ -79,7 +79,7 @@ func requireAlike(t testing.TB, own, other *oracle.Client) {
 // TestLoadFromOtherServers checks that a store loads files saved by other Redis and Valkey versions.
 func TestLoadFromOtherServers(t *testing.T) {
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
-	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		for _, compress := range testenv.Long([]string{"no", "yes"}, []string{"yes"}) {
 			t.Run(name+", rdbcompression "+compress, func(t *testing.T) {
 				dir := t.TempDir()
@@ -108,7 +108,7 @@ func TestLoadFromOtherServers(t *testing.T) {
 // TestPayloadExchangeWithOtherServers checks that a store and another server can RESTORE each other's DUMP
 // payloads.
 func TestPayloadExchangeWithOtherServers(t *testing.T) {
-	for _, name := range testenv.Short(oracle.Others(), []string{"redis-8.0"}) {
+	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
@@ -122,7 +122,7 @@ func TestPayloadExchangeWithOtherServers(t *testing.T) {
 				do(t, c.from, "FLUSHALL")
 				do(t, c.to, "FLUSHALL")
 				fillFields(t, c.from)
-				for _, k := range do(t, c.from, "KEYS", "*").Kids {
+				for _, k := range do(t, c.from, "KEYS", "*").Elems {
 					require.Equal(t, "OK", do(t, c.to, "RESTORE", k.Text, "0", do(t, c.from, "DUMP", k.Text).Text).Text)
 				}
 				requireAlike(t, own, other)
@@ -134,7 +134,7 @@ func TestPayloadExchangeWithOtherServers(t *testing.T) {
 // TestSkipUnsupportedFromOtherServers checks that unsupported values in each server's files cause ErrUnsupported
 // or, with Skip, are listed in the report while the other keys are loaded.
 func TestSkipUnsupportedFromOtherServers(t *testing.T) {
-	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
+	for _, name := range append([]string{"redis-server"}, oracle.OtherVersions()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			var addr string
@@ -180,14 +180,14 @@ func TestFarFutureFieldTTLIsClamped(t *testing.T) {
 	dir := t.TempDir()
 	valkey := dial(t, oracle.StartOther(t, "valkey-9.1", "--dir", dir))
 	do(t, valkey, "HSET", "h", "f", "v", "g", "w")
-	require.Equal(t, "1", do(t, valkey, "HEXPIREAT", "h", "1797568670000", "FIELDS", "1", "f").Kids[0].Text)
+	require.Equal(t, "1", do(t, valkey, "HEXPIREAT", "h", "1797568670000", "FIELDS", "1", "f").Elems[0].Text)
 	require.Equal(t, "OK", do(t, valkey, "SAVE").Text)
 	b, err := os.ReadFile(filepath.Join(dir, rdb.FileName))
 	require.NoError(t, err)
 	s, err := openFile(t, b)
 	require.NoError(t, err)
 	own := dial(t, serve(t, s))
-	require.Equal(t, strconv.Itoa(1<<46-1), do(t, own, "HPEXPIRETIME", "h", "FIELDS", "1", "f").Kids[0].Text)
+	require.Equal(t, strconv.Itoa(1<<46-1), do(t, own, "HPEXPIRETIME", "h", "FIELDS", "1", "f").Elems[0].Text)
 	to := t.TempDir()
 	f, err := os.Create(filepath.Join(to, rdb.FileName))
 	require.NoError(t, err)

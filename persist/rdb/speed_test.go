@@ -122,7 +122,7 @@ func measureRedis(t *testing.T, dir string, compress bool) (loads, saves float64
 	require.NoError(t, l.Close())
 	log := filepath.Join(dir, "log")
 	_ = os.Remove(log)
-	server := exec.Command(oracle.Program(t, "redis-server"), "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", dir, "--logfile", log,
+	server := exec.Command(oracle.LookPath(t, "redis-server"), "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", dir, "--logfile", log,
 		"--rdbcompression", map[bool]string{true: "yes", false: "no"}[compress])
 	require.NoError(t, server.Start())
 	defer func() {
@@ -139,7 +139,7 @@ func measureRedis(t *testing.T, dir string, compress bool) (loads, saves float64
 	require.NoError(t, err)
 	peak = peakRSS(t, server.Process.Pid)
 	start := time.Now()
-	out, err := exec.Command(oracle.Program(t, "redis-cli"), "-p", port, "SAVE").CombinedOutput()
+	out, err := exec.Command(oracle.LookPath(t, "redis-cli"), "-p", port, "SAVE").CombinedOutput()
 	require.NoError(t, err)
 	require.Equal(t, "OK\n", string(out))
 	return loads, time.Since(start).Seconds(), peak

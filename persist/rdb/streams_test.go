@@ -70,7 +70,7 @@ func streamsOf(t testing.TB, addr string, but ...string) (all []string) {
 	c, err := oracle.Dial(addr, 3)
 	require.NoError(t, err)
 	defer c.Close()
-	for _, k := range do(t, c, "KEYS", "*").Sorted().Kids {
+	for _, k := range do(t, c, "KEYS", "*").Sorted().Elems {
 		told := without(do(t, c, "XINFO", "STREAM", k.Text, "FULL", "COUNT", "0"), but)
 		all = append(append(all, k.Text), strings.Fields(told.String())...)
 	}
@@ -80,14 +80,14 @@ func streamsOf(t testing.TB, addr string, but ...string) (all []string) {
 // without returns v with the given names removed from all its maps.
 func without(v oracle.Value, names []string) oracle.Value {
 	var kids []oracle.Value
-	for i := 0; i < len(v.Kids); i++ {
-		if v.Kind == '%' && slices.Contains(names, v.Kids[i].Text) {
+	for i := 0; i < len(v.Elems); i++ {
+		if v.Kind == '%' && slices.Contains(names, v.Elems[i].Text) {
 			i++
 			continue
 		}
-		kids = append(kids, without(v.Kids[i], names))
+		kids = append(kids, without(v.Elems[i], names))
 	}
-	v.Kids = kids
+	v.Elems = kids
 	return v
 }
 
@@ -97,7 +97,7 @@ var unknown = map[string][]string{
 	"redis-server": {"active-time"},
 }
 
-// startAny starts redis-server, or one of oracle.Others.
+// startAny starts redis-server, or one of oracle.OtherVersions.
 func startAny(t testing.TB, name string, args ...string) (addr string) {
 	if name == "redis-server" {
 		return oracle.StartRedis(t, args...)
@@ -110,7 +110,7 @@ func startAny(t testing.TB, name string, args ...string) (addr string) {
 func copyStreams(t testing.TB, from, to string) (refused []string) {
 	a, b := dial(t, from), dial(t, to)
 	do(t, b, "FLUSHALL")
-	for _, k := range do(t, a, "KEYS", "*").Kids {
+	for _, k := range do(t, a, "KEYS", "*").Elems {
 		if do(t, b, "RESTORE", k.Text, "0", do(t, a, "DUMP", k.Text).Text).Kind == '-' {
 			refused = append(refused, k.Text)
 		}
@@ -121,7 +121,7 @@ func copyStreams(t testing.TB, from, to string) (refused []string) {
 // TestStreamsFromOtherServers checks that a stream loaded from a file or a DUMP payload has the same XINFO output
 // as on the server that wrote it. A stream from Redis 6.0 must be upgraded as Redis 7.0 upgrades it.
 func TestStreamsFromOtherServers(t *testing.T) {
-	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
+	for _, name := range append([]string{"redis-server"}, oracle.OtherVersions()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			other := startAny(t, name, "--dir", dir)
@@ -133,7 +133,7 @@ func TestStreamsFromOtherServers(t *testing.T) {
 			s, err := openFile(t, b)
 			require.NoError(t, err)
 			own, want := serve(t, s), streamsOf(t, other, unknown[name]...)
-			require.Len(t, do(t, c, "KEYS", "*").Kids, 6)
+			require.Len(t, do(t, c, "KEYS", "*").Elems, 6)
 			require.Equal(t, want, streamsOf(t, own, unknown[name]...))
 			if name == "redis-6.0" {
 				later := []string{"active-time", "recorded-first-entry-id"} // 7.0 reports the maximum ID for an empty stream
@@ -152,7 +152,7 @@ func TestStreamsToOtherServers(t *testing.T) {
 	defer func() { _ = s.Close() }()
 	own := serve(t, s)
 	fillGroups(t, dial(t, own))
-	for _, name := range append([]string{"redis-server"}, oracle.Others()...) {
+	for _, name := range append([]string{"redis-server"}, oracle.OtherVersions()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			f, err := os.Create(filepath.Join(dir, rdb.FileName))

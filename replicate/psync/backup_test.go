@@ -33,7 +33,7 @@ func restored(t *testing.T, path string) *node {
 
 func TestFullSyncBacksUpUnrelatedData(t *testing.T) {
 	t.Parallel()
-	var log oracle.Heard
+	var log oracle.LogBuffer
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{Logger: log.Logger()})
 	require.NoError(t, err)

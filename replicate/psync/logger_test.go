@@ -20,10 +20,10 @@ const secret = "hunter2"
 
 func TestPrimaryAndReplicaLogLinkEvents(t *testing.T) {
 	t.Parallel()
-	var above, below oracle.Heard
+	var above, below oracle.LogBuffer
 	p := serve(t, store.New(store.Options{Logger: above.Logger(), SlowTransaction: 1}), resp.Options{})
 	r := serve(t, store.New(store.Options{Logger: below.Logger()}), resp.Options{})
-	hears := func(h *oracle.Heard, times int, text string) {
+	hears := func(h *oracle.LogBuffer, times int, text string) {
 		p.Until(text, func() bool { return h.Count(text) >= times })
 	}
 	link := behindProxy(t, p.Node, r.Node)
@@ -48,7 +48,7 @@ func TestLinkFailureIsLoggedOnce(t *testing.T) {
 		"-WRONGPASS " + secret:           "given up.*access denied by the server",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var h oracle.Heard
+			var h oracle.LogBuffer
 			s := store.New(store.Options{Follower: true, Logger: h.Logger()})
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()

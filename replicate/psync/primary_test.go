@@ -33,7 +33,7 @@ func TestStoresFollowEveryCommand(t *testing.T) {
 	times := regexp.MustCompile(`"(seen-time|active-time|radix-tree-\w+)" :-?\d+`)
 	all := func(n *node) string {
 		text := oracle.Contents(t, n.Client)
-		for _, k := range do(t, n.Client, "SCAN", "0", "COUNT", "10000", "TYPE", "stream").Kids[1].Sorted().Kids {
+		for _, k := range do(t, n.Client, "SCAN", "0", "COUNT", "10000", "TYPE", "stream").Elems[1].Sorted().Elems {
 			text += times.ReplaceAllString(n.Ask("XINFO STREAM", k.Text, "FULL"), "")
 		}
 		return text
@@ -185,7 +185,7 @@ func TestRedisCliTakesABackup(t *testing.T) {
 	for _, c := range [][3]string{{"yes", "--rdb", "5000"}, {"no", "--rdb", "5000"}, {"yes", "--functions-rdb", "0"}} {
 		p.Must("CONFIG SET repl-diskless-sync", c[0])
 		dir := t.TempDir()
-		out, err := exec.CommandContext(t.Context(), oracle.Program(t, "redis-cli"), "-u", "redis://"+p.Addr, c[1], filepath.Join(dir, "dump.rdb")).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), oracle.LookPath(t, "redis-cli"), "-u", "redis://"+p.Addr, c[1], filepath.Join(dir, "dump.rdb")).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		loaded := redis(t, "--dir", dir)
 		require.Equal(t, c[2], loaded.Must("DBSIZE"))

@@ -135,7 +135,7 @@ func (c *liveCopy) requireSame(t *testing.T, what string) {
 	both := func() (server, own string) {
 		server, own = oracle.Contents(t, c.server), oracle.Contents(t, c.own)
 		if do(t, c.server, "PEXPIRETIME", "").Kind == '-' {
-			return oracle.Timeless(server), oracle.Timeless(own)
+			return oracle.WithoutTTLs(server), oracle.WithoutTTLs(own)
 		}
 		return server, own
 	}
@@ -165,7 +165,7 @@ func start(t testing.TB, args ...string) string {
 // servers are those that the tests follow.
 func servers() map[string]func(t testing.TB, args ...string) string {
 	all := map[string]func(t testing.TB, args ...string) string{"redis-server": start}
-	for _, name := range oracle.Others() {
+	for _, name := range oracle.OtherVersions() {
 		all[name] = func(t testing.TB, args ...string) string {
 			return oracle.StartOther(t, name, append(args, noSyncDelay...)...)
 		}
@@ -187,7 +187,7 @@ func TestCopyOfEveryCommand(t *testing.T) {
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	for _, name := range testenv.Long(append(oracle.Others(), "redis-server"), testenv.Short([]string{"redis-8.0", "valkey-9.1"}, []string{"redis-8.0"})) {
+	for _, name := range testenv.Long(append(oracle.OtherVersions(), "redis-server"), testenv.Short([]string{"redis-8.0", "valkey-9.1"}, []string{"redis-8.0"})) {
 		t.Run(name, func(t *testing.T) {
 			addr := servers()[name](t)
 			first := dial(t, addr)

@@ -147,7 +147,7 @@ func TestRedisCLIAsAReplica(t *testing.T) {
 	p := inMemory(t)
 	p.Must("HSETEX h EX 1000 FIELDS 1 f v") // which no snapshot for Redis 6.0 can hold
 	host, port, _ := net.SplitHostPort(p.Addr)
-	cli := exec.CommandContext(t.Context(), oracle.Program(t, "stdbuf"), "-oL", oracle.Program(t, "redis-cli"), "-h", host, "-p", port, "--replica")
+	cli := exec.CommandContext(t.Context(), oracle.LookPath(t, "stdbuf"), "-oL", oracle.LookPath(t, "redis-cli"), "-h", host, "-p", port, "--replica")
 	out, err := cli.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cli.Start())

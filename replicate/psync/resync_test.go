@@ -65,7 +65,7 @@ func TestModuleCommandEndsTheLinkAfterAResync(t *testing.T) {
 // TestUnknownCommandResyncs uses a renamed command, which Redis propagates under its new name.
 func TestUnknownCommandResyncs(t *testing.T) {
 	t.Parallel()
-	p, log := redis(t, "--rename-command", "APPEND", "GLUE"), new(oracle.Heard)
+	p, log := redis(t, "--rename-command", "APPEND", "GLUE"), new(oracle.LogBuffer)
 	s, err := store.Open(t.TempDir(), store.Options{Logger: log.Logger()})
 	require.NoError(t, err)
 	r := serve(t, s, resp.Options{})

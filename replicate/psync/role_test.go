@@ -180,7 +180,7 @@ func TestConfigRewriteKeepsTheRole(t *testing.T) {
 
 	r = again()
 	r.CatchUp(other.Node)
-	require.Equal(t, "a \"b\"\n\xff", do(t, r.Client, "CONFIG", "GET", "masteruser").Kids[1].Text)
+	require.Equal(t, "a \"b\"\n\xff", do(t, r.Client, "CONFIG", "GET", "masteruser").Elems[1].Text)
 	r.Must("REPLICAOF NO ONE")
 	r.Must("CONFIG REWRITE")
 	require.False(t, o.Follows())

@@ -91,18 +91,18 @@ func (s *clusterRunner) normalize(v oracle.Value, anyOrder bool) oracle.Value {
 	if strings.Contains(v.Text, "myself") && strings.Contains(v.Text, "\n") {
 		v.Text = "txt:" + strings.Join(slices.Sorted(strings.Lines(strings.TrimPrefix(v.Text, "txt:"))), "")
 	}
-	for i, k := range v.Kids {
+	for i, k := range v.Elems {
 		if i > 0 {
-			switch before := v.Kids[i-1].Text; {
+			switch before := v.Elems[i-1].Text; {
 			case k.Kind == ':' && (before == "port" || before == "127.0.0.1"):
 				k.Text = "127.0.0.1:" + k.Text
 			case before == "version", before == "replication-offset", before == "id" && k.Kind == ':':
 				k.Text = ""
 			}
 		}
-		v.Kids[i] = s.normalize(k, anyOrder)
+		v.Elems[i] = s.normalize(k, anyOrder)
 	}
-	if anyOrder && len(v.Kids) > 0 && v.Kids[0].Kids != nil {
+	if anyOrder && len(v.Elems) > 0 && v.Elems[0].Elems != nil {
 		return v.Sorted()
 	}
 	return v

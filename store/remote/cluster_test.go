@@ -74,7 +74,7 @@ func TestFailover(t *testing.T) {
 		c.Kill(i)
 		oracle.NodeAt(t, "127.0.0.1:"+port).Await("role", "master")
 		c.Start(i)
-		c.Settle()
+		c.AwaitStable()
 		killed++
 	}
 }

@@ -47,7 +47,7 @@ func (p *process) kill() {
 // A deployment is a primary with replicas, possibly with a sentinel or as one shard of a cluster.
 type deployment struct {
 	t        *testing.T
-	version  string   // "redis-7.0", or one of oracle.Others
+	version  string   // "redis-7.0", or one of oracle.OtherVersions
 	config   []string // lines for every server
 	options  remote.Options
 	primary  *process
@@ -59,9 +59,9 @@ type deployment struct {
 func deploy(t *testing.T, version string) *deployment { return &deployment{t: t, version: version} }
 
 func (d *deployment) start(sentinel bool, config ...string) *process {
-	t, bin := d.t, oracle.Other(d.t, d.version)
+	t, bin := d.t, oracle.OtherPath(d.t, d.version)
 	if d.version == "redis-7.0" {
-		bin = oracle.Program(t, "redis-server")
+		bin = oracle.LookPath(t, "redis-server")
 	} else if bin == "" {
 		t.Skip(d.version + " is not there: .ci/servers fetches it")
 	}
@@ -198,7 +198,7 @@ func (d *deployment) migrate() {
 	d.other.Must("CLUSTER SETSLOT", tagSlot, "IMPORTING", d.primary.Must("CLUSTER MYID"))
 	d.primary.Must("CLUSTER SETSLOT", tagSlot, "MIGRATING", d.other.Must("CLUSTER MYID"))
 	args := []string{"127.0.0.1", d.other.port, "", "0", "60000", "KEYS"}
-	for _, key := range must(d.primary.Do("CLUSTER", "GETKEYSINSLOT", tagSlot, "100000")).Kids {
+	for _, key := range must(d.primary.Do("CLUSTER", "GETKEYSINSLOT", tagSlot, "100000")).Elems {
 		args = append(args, key.Text)
 	}
 	d.primary.Must("MIGRATE", args...)

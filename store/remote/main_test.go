@@ -39,7 +39,7 @@ func served(t testing.TB) (addr string) {
 
 // valkeyOrRedis is the name of the server for clusters.
 func valkeyOrRedis(t testing.TB) string {
-	if oracle.Other(t, "valkey-8.1") == "" {
+	if oracle.OtherPath(t, "valkey-8.1") == "" {
 		return ""
 	}
 	return "valkey-8.1"

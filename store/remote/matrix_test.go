@@ -26,7 +26,7 @@ func TestMatrix(t *testing.T) {
 	testenv.SkipShort(t, "starts dozens of servers")
 	t.Parallel()
 	versions := []string{"valkey-9.1"}
-	if oracle.Other(t, versions[0]) == "" {
+	if oracle.OtherPath(t, versions[0]) == "" {
 		versions[0] = "redis-7.0"
 	}
 	for _, version := range testenv.Long([]string{"redis-7.0", "redis-8.0", "valkey-9.1"}, versions) {

@@ -19,7 +19,7 @@ import (
 func TestRateLimitLogsLastRecord(t *testing.T) {
 	for _, end := range []func(*Log){(*Log).Close, func(*Log) { time.Sleep(period); synctest.Wait() }} {
 		synctest.Test(t, func(t *testing.T) {
-			var h oracle.Heard
+			var h oracle.LogBuffer
 			l := New(h.Logger(), 0)
 			for i := range 100 {
 				l.Emit("a", slog.LevelInfo, "often", "i", i)
@@ -44,7 +44,7 @@ func TestBlockedHandlerDoesNotBlockEmit(t *testing.T) {
 		}
 		require.Len(t, l.topics, maxTopics+1)
 		l.Close()
-		var h oracle.Heard
+		var h oracle.LogBuffer
 		go func() { _, _ = io.Copy(&h, r) }()
 		synctest.Wait()
 		require.NoError(t, w.Close())

@@ -75,7 +75,7 @@ func number(t *testing.T, text string) float64 {
 
 // position parses the GEOPOS reply for one member.
 func position(t *testing.T, v oracle.Value) geohash.Point {
-	at := v.Kids[0].Kids
+	at := v.Elems[0].Elems
 	return geohash.Point{Lon: number(t, at[0].Text), Lat: number(t, at[1].Text)}
 }
 
@@ -102,7 +102,7 @@ func TestPointsMatchRedis(t *testing.T) {
 		v, err = c.Do("GEOHASH", "k", p.name)
 		require.NoError(t, err)
 		hash := geohash.Text(p.score)
-		require.Equal(t, v.Kids[0].Text, string(hash[:]), p.name)
+		require.Equal(t, v.Elems[0].Text, string(hash[:]), p.name)
 		other := list[(i+1)%len(list)]
 		v, err = c.Do("GEODIST", "k", p.name, other.name)
 		require.NoError(t, err)
@@ -128,8 +128,8 @@ func TestDistancesMatchRedis(t *testing.T) {
 		v, err := c.Do("ZRANGE", "far", "0", "-1", "WITHSCORES")
 		require.NoError(t, err)
 		far := map[string]float64{}
-		for i := 0; i < len(v.Kids); i += 2 {
-			far[v.Kids[i].Text] = number(t, v.Kids[i+1].Text)
+		for i := 0; i < len(v.Elems); i += 2 {
+			far[v.Elems[i].Text] = number(t, v.Elems[i+1].Text)
 		}
 		for _, p := range list {
 			meters := geohash.Distance(center, geohash.At(p.score))
@@ -183,7 +183,7 @@ func TestAreasMatchRedis(t *testing.T) {
 		v, err := c.Do(line...)
 		require.NoError(t, err)
 		var want []string
-		for _, kid := range v.Kids {
+		for _, kid := range v.Elems {
 			want = append(want, kid.Text)
 		}
 		require.Equal(t, want, search(list, a), line)

@@ -30,7 +30,7 @@ func (c content) forVersion(v propagate.Version) content {
 		c.fields = ""
 	}
 	if v < propagate.Redis70 {
-		c.keys, c.streams = oracle.Timeless(c.keys), counts.ReplaceAllString(c.streams, "")
+		c.keys, c.streams = oracle.WithoutTTLs(c.keys), counts.ReplaceAllString(c.streams, "")
 	}
 	return c
 }
@@ -64,7 +64,7 @@ func (a inspector) each(kind string, say func(key string) string) string {
 	var all strings.Builder
 	for db := range 3 {
 		a.do("SELECT", strconv.Itoa(db))
-		keys := a.do("SCAN", "0", "COUNT", "100000", "TYPE", kind).Kids[1].Kids
+		keys := a.do("SCAN", "0", "COUNT", "100000", "TYPE", kind).Elems[1].Elems
 		slices.SortFunc(keys, func(a, b oracle.Value) int { return strings.Compare(a.Text, b.Text) })
 		for _, k := range keys {
 			all.WriteString("\n" + strconv.Itoa(db) + " " + strconv.Quote(k.Text) + say(k.Text))
@@ -76,13 +76,13 @@ func (a inspector) each(kind string, say func(key string) string) string {
 // fields are those of a hash that have deadlines.
 func (a inspector) fields(key string) string {
 	words := []string{"HPEXPIRETIME", key, "FIELDS", ""}
-	for _, f := range a.do("HKEYS", key).Kids {
+	for _, f := range a.do("HKEYS", key).Elems {
 		words = append(words, f.Text)
 	}
 	words[3] = strconv.Itoa(len(words) - 4)
 	slices.Sort(words[4:])
 	var all strings.Builder
-	for i, at := range a.do(words...).Kids {
+	for i, at := range a.do(words...).Elems {
 		if at.Text != "-1" {
 			all.WriteString(" " + strconv.Quote(words[4+i]) + " at " + at.Text)
 		}
@@ -94,14 +94,14 @@ func (a inspector) fields(key string) string {
 func (a inspector) stream(key string) string {
 	var all strings.Builder
 	all.WriteString(formatFields(a.do("XINFO", "STREAM", key), "length", "last-generated-id", "max-deleted-entry-id", "entries-added", "groups"))
-	for _, g := range a.do("XINFO", "GROUPS", key).Kids {
+	for _, g := range a.do("XINFO", "GROUPS", key).Elems {
 		all.WriteString(formatFields(g, "name", "last-delivered-id", "entries-read", "pending", "consumers"))
-		name := g.Kids[1].Text
-		for _, one := range a.do("XINFO", "CONSUMERS", key, name).Kids {
+		name := g.Elems[1].Text
+		for _, one := range a.do("XINFO", "CONSUMERS", key, name).Elems {
 			all.WriteString(formatFields(one, "name", "pending"))
 		}
-		for _, p := range a.do("XPENDING", key, name, "-", "+", "1000").Kids {
-			all.WriteString(" " + p.Kids[0].Text + p.Kids[1].Text + " " + p.Kids[3].String())
+		for _, p := range a.do("XPENDING", key, name, "-", "+", "1000").Elems {
+			all.WriteString(" " + p.Elems[0].Text + p.Elems[1].Text + " " + p.Elems[3].String())
 		}
 	}
 	return all.String()
@@ -110,9 +110,9 @@ func (a inspector) stream(key string) string {
 // formatFields of the values of a map.
 func formatFields(v oracle.Value, names ...string) string {
 	all := map[string]string{}
-	for i := 0; i+1 < len(v.Kids); i += 2 {
-		if slices.Contains(names, v.Kids[i].Text) {
-			all[v.Kids[i].Text] = v.Kids[i+1].String()
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		if slices.Contains(names, v.Elems[i].Text) {
+			all[v.Elems[i].Text] = v.Elems[i+1].String()
 		}
 	}
 	var s strings.Builder

@@ -79,7 +79,7 @@ func (r *replica) handshake(in *bufio.Reader) error {
 			return err
 		}
 		answer := "+OK\r\n"
-		switch strings.ToUpper(v.Kids[0].Text) {
+		switch strings.ToUpper(v.Elems[0].Text) {
 		case "PING":
 			answer = "+PONG\r\n"
 		case "PSYNC":
@@ -101,7 +101,7 @@ func (r *replica) readAcks(in *bufio.Reader) {
 		if err != nil {
 			return
 		}
-		if n, err := strconv.ParseInt(v.Kids[len(v.Kids)-1].Text, 10, 64); err == nil {
+		if n, err := strconv.ParseInt(v.Elems[len(v.Elems)-1].Text, 10, 64); err == nil {
 			r.acked <- n
 		}
 	}

@@ -47,8 +47,8 @@ func commands(t testing.TB, b []byte) (all [][]string) {
 		}
 		v, err := oracle.ReadValue(r)
 		require.NoError(t, err)
-		words := make([]string, len(v.Kids))
-		for i, k := range v.Kids {
+		words := make([]string, len(v.Elems))
+		for i, k := range v.Elems {
 			words[i] = k.Text
 		}
 		all = append(all, words)

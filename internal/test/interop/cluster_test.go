@@ -144,7 +144,7 @@ func ioredisOnCluster(t *testing.T, addr string) func([]string) string {
 }
 
 func cliOnCluster(t *testing.T, addr string) func([]string) string {
-	cli := oracle.Program(t, "redis-cli")
+	cli := oracle.LookPath(t, "redis-cli")
 	return converse(t, exec.CommandContext(t.Context(), cli, "-c", "--csv", "-u", "redis://"+addr))
 }
 
@@ -173,7 +173,7 @@ func converse(t *testing.T, c *exec.Cmd) func([]string) string {
 
 func TestCLIChecksTheFakeCluster(t *testing.T) {
 	fake := redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1, Ports: true})
-	out, err := exec.CommandContext(t.Context(), oracle.Program(t, "redis-cli"), "--cluster", "check", fake.Addrs()[0]).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), oracle.LookPath(t, "redis-cli"), "--cluster", "check", fake.Addrs()[0]).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "All 16384 slots covered")
 }

@@ -167,7 +167,7 @@ func commandsHere(t *testing.T) map[string]bool {
 	v, err := c.Do("COMMAND", "LIST")
 	require.NoError(t, err)
 	names := map[string]bool{}
-	for _, k := range v.Kids {
+	for _, k := range v.Elems {
 		if name, _, sub := strings.Cut(k.Text, "|"); !sub {
 			names[strings.ToUpper(name)] = true
 		}

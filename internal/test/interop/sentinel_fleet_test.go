@@ -47,7 +47,7 @@ type fleet struct {
 // startFleet starts a fleet whose first node is the primary. Distinct priorities make sentinel's choice predictable.
 func startFleet(t *testing.T, program []string, storages []storage) *fleet {
 	f, root := &fleet{t: t, repaired: time.Now()}, t.TempDir()
-	f.sentinel = &process{addr: lastingAddr(t), words: []string{oracle.Program(t, "redis-sentinel"), filepath.Join(root, "sentinel.conf")}}
+	f.sentinel = &process{addr: lastingAddr(t), words: []string{oracle.LookPath(t, "redis-sentinel"), filepath.Join(root, "sentinel.conf")}}
 	for i, s := range storages {
 		n := &member{process: process{addr: lastingAddr(t)}, name: fmt.Sprint("node", i), storage: s}
 		n.dir = filepath.Join(root, n.name)
@@ -109,7 +109,7 @@ func (n *member) info() map[string]string {
 }
 
 func (n *member) keys() (keys []string) {
-	for _, k := range n.do("KEYS", "*").Kids {
+	for _, k := range n.do("KEYS", "*").Elems {
 		keys = append(keys, k.Text)
 	}
 	slices.Sort(keys)

@@ -73,7 +73,7 @@ func serverProgram(t *testing.T) string {
 
 // startGroup starts one whose first node is the primary. The nodes with these numbers keep their data on disk.
 func startGroup(t *testing.T, program string, kept ...int) *group {
-	g, sentinel, dir := new(group), oracle.Program(t, "redis-sentinel"), t.TempDir()
+	g, sentinel, dir := new(group), oracle.LookPath(t, "redis-sentinel"), t.TempDir()
 	for i := range 3 {
 		p, at := &process{addr: lastingAddr(t)}, filepath.Join(dir, fmt.Sprint("node", i))
 		p.words = []string{program, "-addr", p.addr, "-config", at + ".conf"}

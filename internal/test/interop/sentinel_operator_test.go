@@ -109,7 +109,7 @@ func newComparison(t *testing.T, program string, storages []storage) *comparison
 	t.Logf("storages: %q", storages)
 	c := &comparison{t: t, models: map[*member]*model{}}
 	c.reside = startFleet(t, []string{program, "serve"}, storages)
-	c.redis = startFleet(t, []string{oracle.Program(t, "redis-server")}, storages)
+	c.redis = startFleet(t, []string{oracle.LookPath(t, "redis-server")}, storages)
 	for _, n := range c.reside.nodes {
 		c.models[n] = new(model)
 	}

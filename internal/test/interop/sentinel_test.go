@@ -62,8 +62,8 @@ func (w *writer) lost(t *testing.T, at *oracle.Node) (n int) {
 	w.goesOn(at)
 	v, err := at.Do(append([]string{"SMISMEMBER", w.key}, w.members()...)...)
 	require.NoError(t, err)
-	require.NotEmpty(t, v.Kids)
-	return len(slices.DeleteFunc(v.Kids, func(is oracle.Value) bool { return is.Text == "1" }))
+	require.NotEmpty(t, v.Elems)
+	return len(slices.DeleteFunc(v.Elems, func(is oracle.Value) bool { return is.Text == "1" }))
 }
 
 // load has go-redis write with WAIT 2, and rueidis without, and a store follow: all find the primary by sentinels.

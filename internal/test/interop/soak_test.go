@@ -186,7 +186,7 @@ func digestOf(t *testing.T, s *store.Store) string {
 }
 
 // serveWithReplica serves the primary and starts a replica of it. Both end with the test.
-func serveWithReplica(t *testing.T, primary *store.Store, log *oracle.Heard) (addr string, replica *store.Store) {
+func serveWithReplica(t *testing.T, primary *store.Store, log *oracle.LogBuffer) (addr string, replica *store.Store) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	srv := resp.NewServer(primary, resp.Options{})
@@ -210,7 +210,7 @@ func TestSoak(t *testing.T) {
 	if d == 0 {
 		d = testenv.Short(3*time.Second, time.Second)
 	}
-	var log oracle.Heard
+	var log oracle.LogBuffer
 	dir, goroutines := t.TempDir(), runtime.NumGoroutine()
 	o := store.Options{MaxMemory: soakMemory, Eviction: store.AllKeysLRU, Logger: log.Logger(), SlowTransaction: -1}
 	primary, err := store.Open(dir, o)

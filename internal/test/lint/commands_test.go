@@ -44,11 +44,11 @@ func commandGroups(t *testing.T, addr string) map[string]string {
 	docs, err := c.Do("COMMAND", "DOCS")
 	require.NoError(t, err)
 	groups := map[string]string{}
-	for i := 0; i+1 < len(docs.Kids); i += 2 {
-		facts := docs.Kids[i+1].Kids
+	for i := 0; i+1 < len(docs.Elems); i += 2 {
+		facts := docs.Elems[i+1].Elems
 		for j := 0; j+1 < len(facts); j += 2 {
 			if facts[j].Text == "group" {
-				groups[strings.ToUpper(docs.Kids[i].Text)] = facts[j+1].Text
+				groups[strings.ToUpper(docs.Elems[i].Text)] = facts[j+1].Text
 			}
 		}
 	}

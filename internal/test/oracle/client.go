@@ -15,8 +15,8 @@ type Client struct {
 	r    *bufio.Reader
 }
 
-// patience is how long a client waits for a reply.
-const patience = 20 * time.Second
+// replyTimeout is how long a client waits for a reply.
+const replyTimeout = 20 * time.Second
 
 // Dial connects in the protocol 2 or 3.
 func Dial(addr string, proto int) (*Client, error) {
@@ -42,14 +42,14 @@ func Dial(addr string, proto int) (*Client, error) {
 func (c *Client) Close() { _ = c.conn.Close() }
 
 // Send writes a command.
-func (c *Client) Send(words ...string) error {
-	_, err := c.conn.Write(appendCommand(nil, words))
+func (c *Client) Send(args ...string) error {
+	_, err := c.conn.Write(appendCommand(nil, args))
 	return err
 }
 
-func appendCommand(b []byte, words []string) []byte {
-	b = fmt.Appendf(b, "*%d\r\n", len(words))
-	for _, w := range words {
+func appendCommand(b []byte, args []string) []byte {
+	b = fmt.Appendf(b, "*%d\r\n", len(args))
+	for _, w := range args {
 		b = append(strconv.AppendInt(append(b, '$'), int64(len(w)), 10), "\r\n"...)
 		b = append(append(b, w...), "\r\n"...)
 	}
@@ -59,8 +59,8 @@ func appendCommand(b []byte, words []string) []byte {
 // pipeline sends the commands in one write and returns their replies.
 func (c *Client) pipeline(commands [][]string) (replies []Value, err error) {
 	var b []byte
-	for _, words := range commands {
-		b = appendCommand(b, words)
+	for _, args := range commands {
+		b = appendCommand(b, args)
 	}
 	_, err = c.conn.Write(b)
 	replies = make([]Value, len(commands))
@@ -72,15 +72,15 @@ func (c *Client) pipeline(commands [][]string) (replies []Value, err error) {
 
 // Receive reads one reply.
 func (c *Client) Receive() (Value, error) {
-	if err := c.conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.conn.SetReadDeadline(time.Now().Add(replyTimeout)); err != nil {
 		return Value{}, err
 	}
 	return ReadValue(c.r)
 }
 
 // Do sends a command and reads its reply.
-func (c *Client) Do(words ...string) (Value, error) {
-	if err := c.Send(words...); err != nil {
+func (c *Client) Do(args ...string) (Value, error) {
+	if err := c.Send(args...); err != nil {
 		return Value{}, err
 	}
 	return c.Receive()

@@ -21,16 +21,16 @@ type Cluster struct {
 	// Addrs has the primaries first, with the slots of cluster.EvenRange. Node i begins in shard i % primaries.
 	Addrs []string
 
-	t       testing.TB
-	lines   [][]string // by which the nodes are started
-	running []*process // nil for one that is down
+	t            testing.TB
+	commandLines [][]string // by which the nodes are started
+	running      []*process // nil for one that is down
 }
 
 // process is a node that was started.
 type process struct {
 	*os.Process
-	log   string // the file with its output
-	ended chan struct{}
+	log    string // the file with its output
+	exited chan struct{}
 }
 
 // busOffset is how far above its port a node listens for the others.
@@ -42,8 +42,8 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	t.Helper()
 	var bin string
 	if name == "" {
-		bin = Program(t, "redis-server")
-	} else if bin = Other(t, name); bin == "" {
+		bin = LookPath(t, "redis-server")
+	} else if bin = OtherPath(t, name); bin == "" {
 		t.Skip(name + " is not there: .ci/servers fetches it")
 	}
 	if name != "redis-6.0" {
@@ -52,26 +52,26 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	c := &Cluster{t: t, running: make([]*process, primaries*(1+replicasEach))}
 	var dirs []string
 	for i := range c.running {
-		port, dir := strconv.Itoa(lowPort(t)), t.TempDir()
+		port, dir := strconv.Itoa(freeClusterPort(t)), t.TempDir()
 		dirs = append(dirs, dir)
 		c.Addrs = append(c.Addrs, "127.0.0.1:"+port)
-		c.lines = append(c.lines, append([]string{bin, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir,
+		c.commandLines = append(c.commandLines, append([]string{bin, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir,
 			"--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1"}, args...))
 		t.Cleanup(func() {
 			c.Kill(i)
-			c.until("no child of a node writes", func() bool { return os.RemoveAll(dir) == nil })
+			c.waitFor("no child of a node writes", func() bool { return os.RemoveAll(dir) == nil })
 		})
 		c.Start(i)
 	}
 	c.join(primaries)
-	c.Settle()
+	c.AwaitStable()
 	// Valkey 8.1.1 does not start from a file of its own in which a replica has another shard than its primary.
-	c.until("the files of the nodes agree on the shards", func() bool { return shardsIn(dirs) <= primaries })
+	c.waitFor("the files of the nodes agree on the shards", func() bool { return countShardIDs(dirs) <= primaries })
 	return c
 }
 
-// shardsIn counts the ids of shards that the files of some nodes have; before 7.2 there are none.
-func shardsIn(dirs []string) int {
+// countShardIDs counts the ids of shards that the files of some nodes have; before 7.2 there are none.
+func countShardIDs(dirs []string) int {
 	ids := map[string]bool{}
 	for _, dir := range dirs {
 		text, _ := os.ReadFile(filepath.Join(dir, "nodes.conf"))
@@ -82,9 +82,9 @@ func shardsIn(dirs []string) int {
 	return len(ids)
 }
 
-// lowPort is a free port with a free bus port. The system gives neither to a connection, so they stay free
+// freeClusterPort is a free port with a free bus port. The system gives neither to a connection, so they stay free
 // while their node is down.
-func lowPort(t testing.TB) int {
+func freeClusterPort(t testing.TB) int {
 	free := func(port int) bool {
 		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
 		return err == nil && l.Close() == nil
@@ -105,21 +105,21 @@ func (c *Cluster) join(primaries int) {
 		for r := cluster.EvenRange(i, primaries); r.First <= r.Last; r.First++ {
 			add = append(add, strconv.Itoa(r.First))
 		}
-		c.order(i, add...)
+		c.doUntilOK(i, add...)
 	}
 	for i := range c.Addrs {
-		c.order(i, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
+		c.doUntilOK(i, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1))
 		c.meet(i, c.Addrs[:i])
 	}
 	for i := primaries; i < len(c.Addrs); i++ {
-		c.order(i, "CLUSTER", "REPLICATE", c.ask(i%primaries, "CLUSTER", "MYID").Text)
+		c.doUntilOK(i, "CLUSTER", "REPLICATE", c.do(i%primaries, "CLUSTER", "MYID").Text)
 	}
 }
 
 func (c *Cluster) meet(i int, addrs []string) {
 	for _, addr := range addrs {
 		host, port, _ := net.SplitHostPort(addr)
-		c.order(i, "CLUSTER", "MEET", host, port)
+		c.doUntilOK(i, "CLUSTER", "MEET", host, port)
 	}
 }
 
@@ -127,7 +127,7 @@ func (c *Cluster) meet(i int, addrs []string) {
 func (c *Cluster) Kill(i int) {
 	if p := c.running[i]; p != nil {
 		_ = p.Kill()
-		<-p.ended
+		<-p.exited
 		c.running[i] = nil
 	}
 }
@@ -139,14 +139,14 @@ func (c *Cluster) Start(i int) {
 		return
 	}
 	c.launch(i)
-	c.until(c.Addrs[i]+" answers", func() bool {
+	c.waitFor(c.Addrs[i]+" answers", func() bool {
 		select {
-		case <-c.running[i].ended:
+		case <-c.running[i].exited:
 			said, _ := os.ReadFile(c.running[i].log)
 			c.t.Fatalf("script: %s has ended:\n%.4000s", c.Addrs[i], said)
 		default:
 		}
-		return c.ask(i, "PING").Text == "PONG"
+		return c.do(i, "PING").Text == "PONG"
 	})
 }
 
@@ -156,7 +156,7 @@ func (c *Cluster) launch(i int) {
 		c.t.Fatal(err)
 	}
 	defer func() { _ = log.Close() }()
-	cmd := exec.Command(c.lines[i][0], c.lines[i][1:]...)
+	cmd := exec.Command(c.commandLines[i][0], c.commandLines[i][1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
@@ -165,13 +165,13 @@ func (c *Cluster) launch(i int) {
 	c.running[i] = p
 	go func() {
 		_ = cmd.Wait()
-		close(p.ended)
+		close(p.exited)
 	}()
 }
 
-// Settle waits until the nodes that run say cluster_state:ok, agree that the slots are served by them
+// AwaitStable waits until the nodes that run say cluster_state:ok, agree that the slots are served by them
 // alone, and replicas have what their primaries had a moment ago. After a Kill that takes a failover.
-func (c *Cluster) Settle() {
+func (c *Cluster) AwaitStable() {
 	c.t.Helper()
 	var up []int
 	for i, p := range c.running {
@@ -179,19 +179,19 @@ func (c *Cluster) Settle() {
 			up = append(up, i)
 		}
 	}
-	c.until("the nodes agree", func() bool {
-		first := c.view(up[0])
-		return first != nil && !slices.ContainsFunc(up[1:], func(i int) bool { return !slices.Equal(first, c.view(i)) })
+	c.waitFor("the nodes agree", func() bool {
+		first := c.slotMap(up[0])
+		return first != nil && !slices.ContainsFunc(up[1:], func(i int) bool { return !slices.Equal(first, c.slotMap(i)) })
 	})
 	for _, i := range up {
 		want := -1
-		c.until(c.Addrs[i]+" is in sync", func() bool {
-			role := c.ask(i, "ROLE").Kids
+		c.waitFor(c.Addrs[i]+" is in sync", func() bool {
+			role := c.do(i, "ROLE").Elems
 			if len(role) != 5 {
 				return len(role) > 0 // a primary
 			}
 			if want < 0 {
-				if of := c.ask(slices.Index(c.Addrs, "127.0.0.1:"+role[2].Text), "ROLE").Kids; len(of) == 3 {
+				if of := c.do(slices.Index(c.Addrs, "127.0.0.1:"+role[2].Text), "ROLE").Elems; len(of) == 3 {
 					want, _ = strconv.Atoi(of[1].Text)
 				}
 			}
@@ -201,16 +201,16 @@ func (c *Cluster) Settle() {
 	}
 }
 
-// view is who serves what in a node's eyes. It is nil unless all is well, and those are the nodes that run.
-func (c *Cluster) view(i int) (parts []string) {
-	if !strings.Contains(c.ask(i, "CLUSTER", "INFO").Text, "cluster_state:ok") {
+// slotMap is who serves what in a node's eyes. It is nil unless all is well, and those are the nodes that run.
+func (c *Cluster) slotMap(i int) (parts []string) {
+	if !strings.Contains(c.do(i, "CLUSTER", "INFO").Text, "cluster_state:ok") {
 		return nil
 	}
 	named := map[string]bool{}
-	for _, r := range c.ask(i, "CLUSTER", "SLOTS").Kids {
-		for _, node := range r.Kids[2:] {
-			named["127.0.0.1:"+node.Kids[1].Text] = true
-			parts = append(parts, r.Kids[0].Text+" "+r.Kids[2].Kids[1].Text+" "+node.Kids[1].Text)
+	for _, r := range c.do(i, "CLUSTER", "SLOTS").Elems {
+		for _, node := range r.Elems[2:] {
+			named["127.0.0.1:"+node.Elems[1].Text] = true
+			parts = append(parts, r.Elems[0].Text+" "+r.Elems[2].Elems[1].Text+" "+node.Elems[1].Text)
 		}
 	}
 	for j, addr := range c.Addrs {
@@ -222,25 +222,25 @@ func (c *Cluster) view(i int) (parts []string) {
 	return parts
 }
 
-// ask is a node's reply, the zero Value if there is none.
-func (c *Cluster) ask(i int, words ...string) (v Value) {
+// do is a node's reply, the zero Value if there is none.
+func (c *Cluster) do(i int, args ...string) (v Value) {
 	if client, err := Dial(c.Addrs[i], 2); err == nil {
 		defer client.Close()
-		v, _ = client.Do(words...)
+		v, _ = client.Do(args...)
 	}
 	return v
 }
 
-// order repeats a command until the node takes it.
-func (c *Cluster) order(i int, words ...string) {
-	c.until(c.Addrs[i]+" takes "+words[1], func() bool { return c.ask(i, words...).Kind == '+' })
+// doUntilOK repeats a command until the node takes it.
+func (c *Cluster) doUntilOK(i int, args ...string) {
+	c.waitFor(c.Addrs[i]+" takes "+args[1], func() bool { return c.do(i, args...).Kind == '+' })
 }
 
-func (c *Cluster) until(what string, so func() bool) {
+func (c *Cluster) waitFor(what string, cond func() bool) {
 	c.t.Helper()
-	for end := time.Now().Add(3 * patience); !so(); time.Sleep(25 * time.Millisecond) {
+	for end := time.Now().Add(3 * replyTimeout); !cond(); time.Sleep(25 * time.Millisecond) {
 		if time.Now().After(end) {
-			c.t.Fatalf("script: not so: %s\n%s", what, c.ask(0, "CLUSTER", "NODES").Text)
+			c.t.Fatalf("script: not so: %s\n%s", what, c.do(0, "CLUSTER", "NODES").Text)
 		}
 	}
 }

@@ -24,7 +24,7 @@ type mover struct {
 }
 
 func (m *mover) set(at, slot int, state string, node int) {
-	m.c.order(at, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, m.c.ask(node, "CLUSTER", "MYID").Text)
+	m.c.doUntilOK(at, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, m.c.do(node, "CLUSTER", "MYID").Text)
 }
 
 func (m *mover) BeginMove(slot, shard int) {
@@ -35,11 +35,11 @@ func (m *mover) BeginMove(slot, shard int) {
 
 func (m *mover) MoveKey(key string) {
 	host, port, _ := net.SplitHostPort(m.c.Addrs[m.to])
-	m.c.order(m.from, "MIGRATE", host, port, key, "0", "20000")
+	m.c.doUntilOK(m.from, "MIGRATE", host, port, key, "0", "20000")
 }
 
 func (m *mover) MoveSlot(slot, shard int) {
-	for _, key := range m.c.ask(m.from, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), "1000000").Kids {
+	for _, key := range m.c.do(m.from, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), "1000000").Elems {
 		m.MoveKey(key.Text)
 	}
 	m.set(shard, slot, "NODE", shard)

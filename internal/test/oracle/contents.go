@@ -11,7 +11,7 @@ import (
 // Contents is all that a server shows of its content, a line a key: its database, name,
 // type, deadline and value, and one a library of functions. Two servers with the same content show the same. Scores are
 // written as Reside does, where Redis 7.0 has 17 digits. Of a server before 7.0 a deadline
-// is shown as "some": see Timeless.
+// is shown as "some": see WithoutTTLs.
 func Contents(t testing.TB, c *Client) string {
 	t.Helper()
 	pipeline := func(commands ...[]string) []Value {
@@ -21,14 +21,14 @@ func Contents(t testing.TB, c *Client) string {
 		}
 		return replies
 	}
-	ask := func(words ...string) Value { return pipeline(words)[0] }
+	ask := func(args ...string) Value { return pipeline(args)[0] }
 	var listings [][]string
 	for db := range 16 {
 		listings = append(listings, []string{"SELECT", strconv.Itoa(db)}, []string{"KEYS", "*"})
 	}
 	var all []string
 	for db, keys := 0, pipeline(listings...); db < 16; db++ {
-		for _, k := range keys[2*db+1].Kids {
+		for _, k := range keys[2*db+1].Elems {
 			about := pipeline(listings[2*db], []string{"TYPE", k.Text}, []string{"PEXPIRETIME", k.Text})
 			kind, at := about[1].Text, about[2]
 			if at.Kind == '-' {
@@ -40,15 +40,15 @@ func Contents(t testing.TB, c *Client) string {
 		}
 	}
 	ask("SELECT", "0")
-	for _, l := range ask("FUNCTION", "LIST", "WITHCODE").Kids {
-		all = append(all, fmt.Sprintf("library %q", l.Kids[7].Text))
+	for _, l := range ask("FUNCTION", "LIST", "WITHCODE").Elems {
+		all = append(all, fmt.Sprintf("library %q", l.Elems[7].Text))
 	}
 	slices.Sort(all)
 	return strings.Join(all, "\n")
 }
 
-// Timeless are contents as a server before 7.0 has them: without the deadlines, and without functions.
-func Timeless(contents string) string {
+// WithoutTTLs are contents as a server before 7.0 has them: without the deadlines, and without functions.
+func WithoutTTLs(contents string) string {
 	var lines []string
 	for line := range strings.SplitSeq(contents, "\n") {
 		if strings.HasPrefix(line, "library ") {
@@ -76,7 +76,7 @@ func quoteText(s string) string {
 }
 
 // valueOf is the value of a key, in an order of its own where the type has none.
-func valueOf(ask func(words ...string) Value, kind, key string) string {
+func valueOf(ask func(args ...string) Value, kind, key string) string {
 	var v Value
 	switch kind {
 	case "string":
@@ -91,8 +91,8 @@ func valueOf(ask func(words ...string) Value, kind, key string) string {
 		v = ask("HGETALL", key)
 	case "stream":
 		all := []string{ask("XRANGE", key, "-", "+").String()}
-		for _, g := range ask("XINFO", "GROUPS", key).Kids {
-			name, last := g.Kids[1].Text, g.Kids[7].Text
+		for _, g := range ask("XINFO", "GROUPS", key).Elems {
+			name, last := g.Elems[1].Text, g.Elems[7].Text
 			all = append(all, fmt.Sprintf("%q at %s: %s", name, last, ask("XPENDING", key, name)))
 		}
 		return strings.Join(all, " ")
@@ -101,11 +101,11 @@ func valueOf(ask func(words ...string) Value, kind, key string) string {
 }
 
 func elements(kind string, v Value) (all []string) {
-	for i := 0; i < len(v.Kids); i++ {
-		text := quoteText(v.Kids[i].Text)
+	for i := 0; i < len(v.Elems); i++ {
+		text := quoteText(v.Elems[i].Text)
 		if kind == "zset" || kind == "hash" {
 			i++
-			text += "=" + quoteText(shortest(kind, v.Kids[i].Text))
+			text += "=" + quoteText(formatScore(kind, v.Elems[i].Text))
 		}
 		all = append(all, text)
 	}
@@ -115,8 +115,8 @@ func elements(kind string, v Value) (all []string) {
 	return all
 }
 
-// shortest is a score in as few digits as it needs.
-func shortest(kind, text string) string {
+// formatScore is a score in as few digits as it needs.
+func formatScore(kind, text string) string {
 	if kind != "zset" {
 		return text
 	}

@@ -74,9 +74,9 @@ func (n *Node) Number(name string) int {
 }
 
 // Until waits until something is so.
-func (n *Node) Until(what string, so func() bool) {
+func (n *Node) Until(what string, cond func() bool) {
 	n.t.Helper()
-	for end := time.Now().Add(2 * patience); !so(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(2 * replyTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			n.t.Fatalf("not so: %s\n%s", what, n.Must("INFO replication"))
 		}

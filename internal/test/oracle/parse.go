@@ -23,16 +23,16 @@ type Case struct {
 
 // Step is one line that does something, with the reply under it.
 type Step struct {
-	Line   int // from 0
-	Conn   string
-	Send   []string // words of the command; nil to read a reply only
-	Text   string
-	Blocks bool // the reply comes later
-	Any    bool // the order of elements does not matter
-	Regex  bool
-	Want2  string
-	Want3  string // Want2 if the script has no line for RESP3
-	after  int    // the line behind the expected replies
+	Line      int // from 0
+	Conn      string
+	Send      []string // words of the command; nil to read a reply only
+	Text      string
+	Blocks    bool // the reply comes later
+	Unordered bool // the order of elements does not matter
+	Regex     bool
+	Want2     string
+	Want3     string // Want2 if the script has no line for RESP3
+	next      int    // the line behind the expected replies
 }
 
 // Parse reads a script.
@@ -60,7 +60,7 @@ func Parse(path string) (*File, error) {
 			}
 			c := &f.Cases[len(f.Cases)-1]
 			c.Steps = append(c.Steps, s)
-			i = s.after
+			i = s.next
 		default:
 			return nil, fmt.Errorf("%s:%d: what is %q?", path, i+1, line)
 		}
@@ -76,24 +76,24 @@ func (f *File) step(i int) (Step, error) {
 		s.Conn, mark = mark[1:len(mark)-1], mark[len(mark)-1:]
 		s.Blocks = mark == ">"
 	}
-	s.Any, s.Regex, s.Text = mark == ">~" || mark == "~", mark == ">?" || mark == "?", text
+	s.Unordered, s.Regex, s.Text = mark == ">~" || mark == "~", mark == ">?" || mark == "?", text
 	if mark != "<" {
 		var ok bool
 		if s.Send, ok = splitargs.Words(text); !ok || len(s.Send) == 0 {
 			return s, fmt.Errorf("%s:%d: unbalanced quotes or no command", f.Path, i+1)
 		}
 	}
-	s.after = i + 1
+	s.next = i + 1
 	if s.Blocks {
 		return s, nil
 	}
-	if s.Want2 = f.want(s.after); s.Want2 != "" {
-		s.after++
+	if s.Want2 = f.want(s.next); s.Want2 != "" {
+		s.next++
 	}
 	s.Want3 = s.Want2
-	if w := f.want(s.after); strings.HasPrefix(w, "3 ") {
+	if w := f.want(s.next); strings.HasPrefix(w, "3 ") {
 		s.Want3 = w[2:]
-		s.after++
+		s.next++
 	}
 	return s, nil
 }

@@ -12,7 +12,7 @@ type Proxy struct {
 	Addr string // for the clients
 
 	mu      sync.Mutex
-	goOn    sync.Cond
+	resumed sync.Cond
 	to      string
 	conns   []net.Conn
 	left    int // bytes from the server before a cut, -1 for any number
@@ -28,30 +28,30 @@ func StartProxy(t testing.TB, to string) *Proxy {
 		t.Fatal(err)
 	}
 	p := &Proxy{Addr: l.Addr().String(), to: to, left: -1}
-	p.goOn.L = &p.mu
+	p.resumed.L = &p.mu
 	var work sync.WaitGroup
 	work.Go(func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-			p.join(c, &work)
+			p.forward(c, &work)
 		}
 	})
 	t.Cleanup(func() {
 		_ = l.Close()
-		p.change(func() { p.closed, p.stalled = true, false })
+		p.update(func() { p.closed, p.stalled = true, false })
 		p.Route("")
 		work.Wait()
 	})
 	return p
 }
 
-func (p *Proxy) change(f func()) {
+func (p *Proxy) update(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f()
-	p.goOn.Broadcast()
+	p.resumed.Broadcast()
 }
 
-func (p *Proxy) join(client net.Conn, work *sync.WaitGroup) {
+func (p *Proxy) forward(client net.Conn, work *sync.WaitGroup) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var server net.Conn
@@ -65,28 +65,28 @@ func (p *Proxy) join(client net.Conn, work *sync.WaitGroup) {
 	p.conns = append(p.conns, client, server)
 	for from, to := range map[net.Conn]net.Conn{client: server, server: client} {
 		work.Go(func() {
-			_, _ = io.Copy(gate{p, to, from == server}, from)
-			p.pass(0, false)
+			_, _ = io.Copy(proxyWriter{p, to, from == server}, from)
+			p.admit(0, false)
 			_, _ = to.Close(), from.Close()
 		})
 	}
 }
 
-// gate is one direction of a connection.
-type gate struct {
+// proxyWriter is one direction of a connection.
+type proxyWriter struct {
 	*Proxy
 	out     net.Conn
 	counted bool
 }
 
-func (g gate) Write(b []byte) (int, error) { return g.out.Write(b[:g.pass(len(b), g.counted)]) }
+func (g proxyWriter) Write(b []byte) (int, error) { return g.out.Write(b[:g.admit(len(b), g.counted)]) }
 
-// pass waits until bytes may pass, and says how many.
-func (p *Proxy) pass(n int, counted bool) int {
+// admit waits until bytes may pass, and says how many.
+func (p *Proxy) admit(n int, counted bool) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.stalled {
-		p.goOn.Wait()
+		p.resumed.Wait()
 	}
 	switch {
 	case !counted || p.left < 0:
@@ -100,20 +100,20 @@ func (p *Proxy) pass(n int, counted bool) int {
 }
 
 // CutAfter cuts the connection by which the server sends more than so many bytes from now on.
-func (p *Proxy) CutAfter(bytes int) { p.change(func() { p.left = bytes }) }
+func (p *Proxy) CutAfter(bytes int) { p.update(func() { p.left = bytes }) }
 
 // Cuts is how often that has happened.
 func (p *Proxy) Cuts() (n int) {
-	p.change(func() { n = p.cuts })
+	p.update(func() { n = p.cuts })
 	return n
 }
 
 // Stall says whether nothing passes, not even the end of a connection.
-func (p *Proxy) Stall(stalled bool) { p.change(func() { p.stalled = stalled }) }
+func (p *Proxy) Stall(stalled bool) { p.update(func() { p.stalled = stalled }) }
 
 // Route cuts all connections, and leads the next ones to a server, to none for "".
 func (p *Proxy) Route(to string) {
-	p.change(func() {
+	p.update(func() {
 		for _, c := range p.conns {
 			_ = c.Close()
 		}

@@ -20,7 +20,7 @@ func Record(path, addr string) error {
 			}
 		}
 	}
-	return os.WriteFile(path, []byte(f.with(replies)), 0o644)
+	return os.WriteFile(path, []byte(f.withReplies(replies)), 0o644)
 }
 
 func recordCase(c Case, addr string, proto int, replies map[int][2]string) error {
@@ -38,19 +38,19 @@ func recordCase(c Case, addr string, proto int, replies map[int][2]string) error
 			continue
 		}
 		two := replies[s.Line]
-		two[proto-2] = s.show(got)
+		two[proto-2] = s.format(got)
 		replies[s.Line] = two
 	}
 	return nil
 }
 
-// with is the script's text with the replies in the place of those it had.
-func (f *File) with(replies map[int][2]string) string {
+// withReplies is the script's text with the replies in the place of those it had.
+func (f *File) withReplies(replies map[int][2]string) string {
 	skip := map[int]bool{}
 	for _, c := range f.Cases {
 		for _, s := range c.Steps {
 			if _, ok := replies[s.Line]; ok {
-				for i := s.Line + 1; i < s.after; i++ {
+				for i := s.Line + 1; i < s.next; i++ {
 					skip[i] = true
 				}
 			}

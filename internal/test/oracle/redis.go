@@ -17,28 +17,28 @@ import (
 // test is skipped, or fails where CI is set.
 func StartRedis(t testing.TB, args ...string) (addr string) {
 	t.Helper()
-	return start(t, Program(t, "redis-server"), append([]string{"--enable-debug-command", "yes"}, args...))
+	return start(t, LookPath(t, "redis-server"), append([]string{"--enable-debug-command", "yes"}, args...))
 }
 
-// Others are the servers of other versions that .ci/servers fetches.
-func Others() []string { return []string{"redis-6.0", "redis-8.0", "valkey-8.1", "valkey-9.1"} }
+// OtherVersions are the servers of other versions that .ci/servers fetches.
+func OtherVersions() []string { return []string{"redis-6.0", "redis-8.0", "valkey-8.1", "valkey-9.1"} }
 
-// StartOther is StartRedis for a server of another version, one of Others. If it was not
+// StartOther is StartRedis for a server of another version, one of OtherVersions. If it was not
 // fetched the test is skipped, even where CI is set: other releases of Debian go.
 func StartOther(t testing.TB, name string, args ...string) (addr string) {
 	t.Helper()
 	if name != "redis-6.0" {
 		args = append([]string{"--enable-debug-command", "yes"}, args...)
 	}
-	path := Other(t, name)
+	path := OtherPath(t, name)
 	if path == "" {
 		t.Skip(name + " is not there: .ci/servers fetches it")
 	}
 	return start(t, path, args)
 }
 
-// Other is where the program of another version is, one of Others, "" if it was not fetched.
-func Other(t testing.TB, name string) (path string) {
+// OtherPath is where the program of another version is, one of OtherVersions, "" if it was not fetched.
+func OtherPath(t testing.TB, name string) (path string) {
 	t.Helper()
 	dir, err := os.Getwd()
 	if err != nil {
@@ -64,7 +64,7 @@ func start(t testing.TB, bin string, args []string) (addr string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		end(addr) // or else a child of its own may write to the directory still
+		shutdown(addr) // or else a child of its own may write to the directory still
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
@@ -74,17 +74,17 @@ func start(t testing.TB, bin string, args []string) (addr string) {
 	return addr
 }
 
-// end asks a server to end, with its children.
-func end(addr string) {
+// shutdown asks a server to end, with its children.
+func shutdown(addr string) {
 	if c, err := Dial(addr, 2); err == nil {
 		_, _ = c.Do("SHUTDOWN", "NOSAVE", "FORCE")
 		c.Close()
 	}
 }
 
-// Program is where a program is that a test compares Reside with. If it is not
+// LookPath is where a program is that a test compares Reside with. If it is not
 // installed the test is skipped, or fails where CI is set.
-func Program(t testing.TB, name string) (path string) {
+func LookPath(t testing.TB, name string) (path string) {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
@@ -120,7 +120,7 @@ func FreePort(t testing.TB) int {
 }
 
 func awaitServer(addr string) error {
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(replyTimeout); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
 		if c, err := Dial(addr, 2); err == nil {
 			v, err := c.Do("PING")
 			c.Close()

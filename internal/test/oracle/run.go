@@ -47,7 +47,7 @@ func Run(t *testing.T, f *File, addr string, proto int, done func(t *testing.T))
 					t.Fatalf("%s:%d: %s: %v", f.Path, s.Line+1, s.Text, err)
 				}
 				if want := s.want(proto); replied && !s.matches(got, want) {
-					t.Errorf("%s:%d: RESP%d: %s\n got %s\nwant %s", f.Path, s.Line+1, proto, s.Text, s.show(got), want)
+					t.Errorf("%s:%d: RESP%d: %s\n got %s\nwant %s", f.Path, s.Line+1, proto, s.Text, s.format(got), want)
 				}
 			}
 			if done != nil {
@@ -64,9 +64,9 @@ func (s *Step) want(proto int) string {
 	return s.Want2
 }
 
-// show is the reply as it is compared.
-func (s *Step) show(v Value) string {
-	if s.Any {
+// format is the reply as it is compared.
+func (s *Step) format(v Value) string {
+	if s.Unordered {
 		v = v.Sorted()
 	}
 	return v.String()
@@ -77,7 +77,7 @@ func (s *Step) matches(got Value, want string) bool {
 		re, err := regexp.Compile("^(?:" + strings.Trim(want, "/") + ")$")
 		return err == nil && re.MatchString(got.String())
 	}
-	return s.show(got) == want
+	return s.format(got) == want
 }
 
 // runner is the connections of a running case.
@@ -146,7 +146,7 @@ func (r *runner) block(c *Client, s Step) error {
 	if err := c.Send(s.Send...); err != nil {
 		return err
 	}
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(replyTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		if now, err := r.admin.Blocked(); err != nil || now > before {
 			return err
 		}

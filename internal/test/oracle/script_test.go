@@ -18,16 +18,16 @@ func TestRecord(t *testing.T) {
 	require.NoError(t, Record(*record, StartRedis(t)))
 }
 
-// notThere matches scripts about what the oracle does not have: newer versions, and what
+// unsupportedScripts matches scripts about what the oracle does not have: newer versions, and what
 // is Reside's own.
-var notThere = regexp.MustCompile(`_(\d+\.\d+|own)\.script$`)
+var unsupportedScripts = regexp.MustCompile(`_(\d+\.\d+|own)\.script$`)
 
 func TestScriptsOnRedis(t *testing.T) {
 	paths, err := filepath.Glob("../../*/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
-		if notThere.MatchString(path) {
+		if unsupportedScripts.MatchString(path) {
 			continue
 		}
 		f, err := Parse(path)
@@ -38,9 +38,9 @@ func TestScriptsOnRedis(t *testing.T) {
 	}
 }
 
-// newer are the scripts about what came after the oracle, as Redis 8.0 has it too. What
+// newerScripts are the scripts about what came after the oracle, as Redis 8.0 has it too. What
 // that does otherwise than 7.2 is not among them.
-var newer = regexp.MustCompile(`(generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)`)
+var newerScripts = regexp.MustCompile(`(generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)`)
 
 func TestNewerScriptsOnRedis8(t *testing.T) {
 	addr := StartOther(t, "redis-8.0")
@@ -48,7 +48,7 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 	require.NoError(t, err)
 	run := 0
 	for _, path := range paths {
-		if !newer.MatchString(filepath.Base(path)) {
+		if !newerScripts.MatchString(filepath.Base(path)) {
 			continue
 		}
 		run++
@@ -62,11 +62,11 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 }
 
 func TestStepMatches(t *testing.T) {
-	ab := Value{Kind: '*', Kids: []Value{{Kind: '$', Text: "a"}, {Kind: '$', Text: "b"}}}
-	ba := Value{Kind: '*', Kids: []Value{{Kind: '$', Text: "b"}, {Kind: '$', Text: "a"}}}
+	ab := Value{Kind: '*', Elems: []Value{{Kind: '$', Text: "a"}, {Kind: '$', Text: "b"}}}
+	ba := Value{Kind: '*', Elems: []Value{{Kind: '$', Text: "b"}, {Kind: '$', Text: "a"}}}
 	require.True(t, (&Step{}).matches(ab, `["a" "b"]`))
 	require.False(t, (&Step{}).matches(ba, `["a" "b"]`))
-	require.True(t, (&Step{Any: true}).matches(ba, `["a" "b"]`))
+	require.True(t, (&Step{Unordered: true}).matches(ba, `["a" "b"]`))
 	require.True(t, (&Step{Regex: true}).matches(ab, `/\["a" .*\]/`))
 	require.False(t, (&Step{Regex: true}).matches(ab, `/"a"/`))
 }

@@ -12,9 +12,9 @@ import (
 
 // Value is one reply.
 type Value struct {
-	Kind byte // its mark in RESP: + - : $ * % ~ , # ( = > and _; null strings and arrays are '0' and '1'
-	Text string
-	Kids []Value
+	Kind  byte // its mark in RESP: + - : $ * % ~ , # ( = > and _; null strings and arrays are '0' and '1'
+	Text  string
+	Elems []Value
 }
 
 // ReadValue reads one reply.
@@ -63,7 +63,7 @@ func (v Value) aggregate(r *bufio.Reader, each int) (Value, error) {
 		if err != nil {
 			return v, err
 		}
-		v.Kids = append(v.Kids, kid)
+		v.Elems = append(v.Elems, kid)
 	}
 	return v, nil
 }
@@ -82,18 +82,18 @@ func (v Value) String() string {
 	case '_':
 		return "nil"
 	case '*':
-		return "[" + v.kids() + "]"
+		return "[" + v.joinElems() + "]"
 	case '~', '>':
-		return string(v.Kind) + "[" + v.kids() + "]"
+		return string(v.Kind) + "[" + v.joinElems() + "]"
 	case '%':
-		return "{" + v.kids() + "}"
+		return "{" + v.joinElems() + "}"
 	}
 	return string(v.Kind) + v.Text
 }
 
-func (v Value) kids() string {
-	parts := make([]string, len(v.Kids))
-	for i, k := range v.Kids {
+func (v Value) joinElems() string {
+	parts := make([]string, len(v.Elems))
+	for i, k := range v.Elems {
 		parts[i] = k.String()
 	}
 	return strings.Join(parts, " ")
@@ -106,13 +106,13 @@ func (v Value) Sorted() Value {
 		step = 2
 	}
 	var groups []Value
-	for i := 0; i+step <= len(v.Kids); i += step {
-		groups = append(groups, Value{Kind: '*', Kids: v.Kids[i : i+step]})
+	for i := 0; i+step <= len(v.Elems); i += step {
+		groups = append(groups, Value{Kind: '*', Elems: v.Elems[i : i+step]})
 	}
 	slices.SortFunc(groups, func(a, b Value) int { return strings.Compare(a.String(), b.String()) })
-	v.Kids = nil
+	v.Elems = nil
 	for _, g := range groups {
-		v.Kids = append(v.Kids, g.Kids...)
+		v.Elems = append(v.Elems, g.Elems...)
 	}
 	return v
 }

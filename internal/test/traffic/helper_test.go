@@ -39,7 +39,7 @@ func (stoppedClock) Stop() bool                                  { return true }
 
 // options returns the options of a deterministic store. The test fails if the store logs an error.
 func options(t *testing.T) store.Options {
-	var log oracle.Heard
+	var log oracle.LogBuffer
 	t.Cleanup(func() { require.Zero(t, log.Count("level=ERROR"), "%s", &log) })
 	return store.Options{Clock: stoppedClock{}, Seed: 1, Logger: log.Logger()}
 }

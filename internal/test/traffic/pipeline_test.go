@@ -116,7 +116,7 @@ func withoutMessages(output []byte) (replies []byte) {
 			return append(replies, output[from:]...)
 		}
 		to := len(output) - rest.Len() - in.Buffered()
-		if v.Kind != '>' || strings.HasSuffix(v.Kids[0].Text, "subscribe") {
+		if v.Kind != '>' || strings.HasSuffix(v.Elems[0].Text, "subscribe") {
 			replies = append(replies, output[from:to]...)
 		}
 		from = to

@@ -61,7 +61,7 @@ func TestCompare(t *testing.T) {
 func TestCompareWithOtherVersions(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serveFilled()
-	for _, name := range oracle.Others() {
+	for _, name := range oracle.OtherVersions() {
 		other := sh.dial(oracle.StartOther(t, name))
 		other.do(seedCommands...)
 		sh.requireOutput(0, "compare --tolerance 1m "+s.addr+" "+other.addr, "8 keys")

@@ -27,8 +27,8 @@ import (
 func (p peer) config(name string) string {
 	v, err := p.Do("CONFIG", "GET", name)
 	require.NoError(p, err)
-	require.Len(p, v.Kids, 2, v.Text)
-	return v.Kids[1].Text
+	require.Len(p, v.Elems, 2, v.Text)
+	return v.Elems[1].Text
 }
 
 func TestServeKeepsData(t *testing.T) {
@@ -97,8 +97,8 @@ func TestServeKnowsEveryDirective(t *testing.T) {
 	sh := newShell(t)
 	all, err := sh.dial(oracle.StartRedis(t)).Do("CONFIG", "GET", "*")
 	require.NoError(t, err)
-	require.Greater(t, len(all.Kids), 300)
-	for pair := range slices.Chunk(all.Kids, 2) {
+	require.Greater(t, len(all.Elems), 300)
+	for pair := range slices.Chunk(all.Elems, 2) {
 		sh.stdin += fmt.Sprintf("%s %q\n", pair[0].Text, pair[1].Text)
 	}
 	sh.ok("serve - --bind 127.0.0.1 --dry-run")

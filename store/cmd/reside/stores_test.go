@@ -164,7 +164,7 @@ func commands(lines ...string) string {
 
 // redisCheckAOF runs redis-check-aof, and reports whether that succeeds.
 func (sh *shell) redisCheckAOF(line string) bool {
-	cmd := exec.Command(oracle.Program(sh, "redis-check-aof"), words(line)...)
+	cmd := exec.Command(oracle.LookPath(sh, "redis-check-aof"), words(line)...)
 	cmd.Dir, cmd.Stdin = sh.dir, strings.NewReader("y\n")
 	return cmd.Run() == nil
 }
