@@ -28,7 +28,7 @@ func Dial(addr string, proto int) (*Client, error) {
 	if proto == 3 {
 		v, err := c.Do("HELLO", "3")
 		if err == nil && v.Kind != '%' {
-			err = fmt.Errorf("script: HELLO 3 was answered with %s", v)
+			err = fmt.Errorf("oracle: HELLO 3: unexpected reply %s", v)
 		}
 		if err != nil {
 			_ = conn.Close()

@@ -44,7 +44,7 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	if name == "" {
 		bin = LookPath(t, "redis-server")
 	} else if bin = OtherPath(t, name); bin == "" {
-		t.Skip(name + " is not there: .ci/servers fetches it")
+		t.Skip(name + " is not installed: run .ci/servers to fetch it")
 	}
 	if name != "redis-6.0" {
 		args = append([]string{"--enable-debug-command", "yes"}, args...)
@@ -59,14 +59,14 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 			"--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "1"}, args...))
 		t.Cleanup(func() {
 			c.Kill(i)
-			c.waitFor("no child of a node writes", func() bool { return os.RemoveAll(dir) == nil })
+			c.waitFor("the node's directory can be removed", func() bool { return os.RemoveAll(dir) == nil })
 		})
 		c.Start(i)
 	}
 	c.join(primaries)
 	c.AwaitStable()
 	// Valkey 8.1.1 does not start from a file of its own in which a replica has another shard than its primary.
-	c.waitFor("the files of the nodes agree on the shards", func() bool { return countShardIDs(dirs) <= primaries })
+	c.waitFor("all nodes.conf files agree on the shard IDs", func() bool { return countShardIDs(dirs) <= primaries })
 	return c
 }
 
@@ -94,7 +94,7 @@ func freeClusterPort(t testing.TB) int {
 			return port
 		}
 	}
-	t.Fatal("script: no free port")
+	t.Fatal("oracle: no free port for a cluster node")
 	return 0
 }
 
@@ -143,7 +143,7 @@ func (c *Cluster) Start(i int) {
 		select {
 		case <-c.running[i].exited:
 			said, _ := os.ReadFile(c.running[i].log)
-			c.t.Fatalf("script: %s has ended:\n%.4000s", c.Addrs[i], said)
+			c.t.Fatalf("oracle: node %s exited during startup:\n%.4000s", c.Addrs[i], said)
 		default:
 		}
 		return c.do(i, "PING").Text == "PONG"
@@ -179,7 +179,7 @@ func (c *Cluster) AwaitStable() {
 			up = append(up, i)
 		}
 	}
-	c.waitFor("the nodes agree", func() bool {
+	c.waitFor("the nodes agree on the slot map", func() bool {
 		first := c.slotMap(up[0])
 		return first != nil && !slices.ContainsFunc(up[1:], func(i int) bool { return !slices.Equal(first, c.slotMap(i)) })
 	})
@@ -233,14 +233,14 @@ func (c *Cluster) do(i int, args ...string) (v Value) {
 
 // doUntilOK repeats a command until the node takes it.
 func (c *Cluster) doUntilOK(i int, args ...string) {
-	c.waitFor(c.Addrs[i]+" takes "+args[1], func() bool { return c.do(i, args...).Kind == '+' })
+	c.waitFor(c.Addrs[i]+" accepts "+args[1], func() bool { return c.do(i, args...).Kind == '+' })
 }
 
 func (c *Cluster) waitFor(what string, cond func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(3 * replyTimeout); !cond(); time.Sleep(25 * time.Millisecond) {
 		if time.Now().After(end) {
-			c.t.Fatalf("script: not so: %s\n%s", what, c.do(0, "CLUSTER", "NODES").Text)
+			c.t.Fatalf("oracle: timed out waiting until %s\n%s", what, c.do(0, "CLUSTER", "NODES").Text)
 		}
 	}
 }

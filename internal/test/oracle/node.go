@@ -78,7 +78,7 @@ func (n *Node) Until(what string, cond func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(2 * replyTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			n.t.Fatalf("not so: %s\n%s", what, n.Must("INFO replication"))
+			n.t.Fatalf("oracle: timed out waiting for condition: %s\n%s", what, n.Must("INFO replication"))
 		}
 	}
 }

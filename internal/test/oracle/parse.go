@@ -52,7 +52,7 @@ func Parse(path string) (*File, error) {
 			i++
 		case line[0] == '>' || line[0] == '@':
 			if len(f.Cases) == 0 {
-				return nil, fmt.Errorf("%s:%d: a command before the first case", path, i+1)
+				return nil, fmt.Errorf("%s:%d: command before the first \"===\" line", path, i+1)
 			}
 			s, err := f.step(i)
 			if err != nil {
@@ -62,7 +62,7 @@ func Parse(path string) (*File, error) {
 			c.Steps = append(c.Steps, s)
 			i = s.next
 		default:
-			return nil, fmt.Errorf("%s:%d: what is %q?", path, i+1, line)
+			return nil, fmt.Errorf("%s:%d: line %q is not a command, a case name or a comment", path, i+1, line)
 		}
 	}
 	return f, nil

@@ -32,7 +32,7 @@ func StartOther(t testing.TB, name string, args ...string) (addr string) {
 	}
 	path := OtherPath(t, name)
 	if path == "" {
-		t.Skip(name + " is not there: .ci/servers fetches it")
+		t.Skip(name + " is not installed: run .ci/servers to fetch it")
 	}
 	return start(t, path, args)
 }
@@ -129,5 +129,5 @@ func awaitServer(addr string) error {
 			}
 		}
 	}
-	return fmt.Errorf("script: redis-server at %s does not answer", addr)
+	return fmt.Errorf("oracle: timed out waiting for redis-server at %s to reply to PING", addr)
 }

@@ -15,7 +15,7 @@ import (
 func RunAll(t *testing.T, pattern string, start func(t *testing.T) (addr string, done func(t *testing.T))) {
 	paths, err := filepath.Glob(pattern)
 	if err != nil || len(paths) == 0 {
-		t.Fatalf("no scripts fit %s: %v", pattern, err)
+		t.Fatalf("no scripts match %s: %v", pattern, err)
 	}
 	for _, path := range paths {
 		f, err := Parse(path)
@@ -151,5 +151,5 @@ func (r *runner) block(c *Client, s Step) error {
 			return err
 		}
 	}
-	return errors.New("the client does not block")
+	return errors.New("oracle: timed out waiting for the client to block")
 }

@@ -25,7 +25,7 @@ func ReadValue(r *bufio.Reader) (Value, error) {
 	}
 	line = strings.TrimSuffix(line, "\r\n")
 	if line == "" {
-		return Value{}, errors.New("script: empty line in a reply")
+		return Value{}, errors.New("oracle: empty line in a RESP reply")
 	}
 	v := Value{Kind: line[0], Text: line[1:]}
 	switch v.Kind {
@@ -38,7 +38,7 @@ func ReadValue(r *bufio.Reader) (Value, error) {
 	case '+', '-', ':', ',', '#', '(', '_':
 		return v, nil
 	}
-	return v, fmt.Errorf("script: unknown mark in reply %q", line)
+	return v, fmt.Errorf("oracle: unknown RESP type in reply %q", line)
 }
 
 func (v Value) bulk(r *bufio.Reader) (Value, error) {
