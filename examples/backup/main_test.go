@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// call runs the program and returns what it says.
+// call runs the program and returns its output.
 func call(t *testing.T, args ...string) string {
 	t.Helper()
 	var out, progress bytes.Buffer
@@ -30,7 +30,7 @@ func requireFails(t *testing.T, want error, args ...string) {
 	require.ErrorIs(t, run(t.Context(), args, new(bytes.Buffer), new(bytes.Buffer)), want)
 }
 
-// visits is what the counter of a store in a directory says.
+// visits opens the store in dir and returns the value of its "visits" counter.
 func visits(t *testing.T, dir string) int64 {
 	s, err := store.Open(dir, store.Options{})
 	require.NoError(t, err)
@@ -40,7 +40,7 @@ func visits(t *testing.T, dir string) int64 {
 	return n
 }
 
-// TestCommandsOnOpenStore goes through all commands beside a store that is open.
+// TestCommandsOnOpenStore runs every subcommand on the directory of a store that is still open.
 func TestCommandsOnOpenStore(t *testing.T) {
 	dir, archived, place := t.TempDir(), t.TempDir(), t.TempDir()
 	archive, err := appendlog.ArchiveTo(archived)
@@ -91,7 +91,8 @@ func TestCommandsOnOpenStore(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestRestoreIntoANewVolume, which is not quite empty, until there is a store.
+// TestRestoreIntoANewVolume checks that restore accepts a directory that contains only lost+found, and rejects one
+// that contains a store.
 func TestRestoreIntoANewVolume(t *testing.T) {
 	from, volume, place := t.TempDir(), t.TempDir(), t.TempDir()
 	s, err := store.Open(from, store.Options{Databases: 64})
@@ -123,7 +124,7 @@ func TestRestoreIntoANewVolume(t *testing.T) {
 	require.ErrorContains(t, run(t.Context(), []string{"verify", filepath.Join(from, "LOCK")}, new(bytes.Buffer), new(bytes.Buffer)), "LOCK is not a Reside backup")
 }
 
-// TestVerifyReportsCorruption with file and offset.
+// TestVerifyReportsCorruption checks that the error names the corrupt file.
 func TestVerifyReportsCorruption(t *testing.T) {
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})

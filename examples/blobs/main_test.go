@@ -22,14 +22,14 @@ func TestRun(t *testing.T) {
 	require.Equal(t, "4 visits", lines[2])
 }
 
-// TestSnapshots holds the snapshots to what a store expects of any.
+// TestSnapshots runs the Snapshotter conformance suite.
 func TestSnapshots(t *testing.T) {
 	bucket := new(Memory)
 	persisttest.TestSnapshotter(t, func() persist.Snapshotter { return Snapshots{bucket} })
 }
 
-// TestOutside builds and tests this package in a module that is none of Reside's: whoever
-// writes a persister needs nothing that only Reside may import.
+// TestOutside builds and tests this package in a separate module, to check that a persistence backend needs no
+// internal package.
 func TestOutside(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: it runs the go command")

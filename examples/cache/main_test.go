@@ -37,7 +37,7 @@ func TestHandler(t *testing.T) {
 	})
 }
 
-// TestProgram runs the whole and asks as it tells to.
+// TestProgram runs the program and requests the URL that it prints.
 func TestProgram(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	out, in := io.Pipe()

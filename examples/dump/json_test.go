@@ -16,7 +16,7 @@ const two = `{"key":"a","type":"string","value":"Zürich"}
 {"db":1,"key":"s","type":"zset","value":[["ada","1"]]}
 `
 
-// TestJSONAcceptsCommonLayouts reads the same keys, however the file was saved.
+// TestJSONAcceptsCommonLayouts checks that encoding, line endings and layout do not affect the keys that are read.
 func TestJSONAcceptsCommonLayouts(t *testing.T) {
 	both := strings.Split(strings.TrimSpace(two), "\n")
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(two)
@@ -43,8 +43,7 @@ func TestJSONAcceptsCommonLayouts(t *testing.T) {
 	}
 }
 
-// TestJSONRejectsInvalidInput gives what can only be understood in part, or in two ways: nothing
-// is guessed.
+// TestJSONRejectsInvalidInput checks that incomplete or ambiguous input is an error rather than guessed at.
 func TestJSONRejectsInvalidInput(t *testing.T) {
 	for text, why := range map[string]string{
 		`{"key":"a","type":"string","value":{"hex":"00ff"}}`:                    `key "a": invalid value: hex: unknown`,
@@ -88,7 +87,7 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 	}
 }
 
-// TestConvertCountsExpiredKeys reads lines of which some are about the past.
+// TestConvertCountsExpiredKeys checks that expired keys, expired fields and empty keys are skipped and reported.
 func TestConvertCountsExpiredKeys(t *testing.T) {
 	var out, log bytes.Buffer
 	in := `{"key":"old","type":"string","value":"x","expires":"2020-01-01T00:00:00Z"}
@@ -101,7 +100,7 @@ func TestConvertCountsExpiredKeys(t *testing.T) {
 	require.Equal(t, "left out: 1 expired keys\nleft out: 1 empty keys\nleft out: 1 expired fields\n", log.String())
 }
 
-// TestJSONStreamOptionalFields have what somebody has to write, and no more.
+// TestJSONStreamOptionalFields checks that a stream with only the required fields is completed with defaults.
 func TestJSONStreamOptionalFields(t *testing.T) {
 	var out, log bytes.Buffer
 	in := `{"key":"x","type":"stream","value":{"entries":[["1-0","f","v"]],"last":"3","groups":[{"name":"g","last":"2-0","pending":[` +
@@ -112,7 +111,7 @@ func TestJSONStreamOptionalFields(t *testing.T) {
 	require.Equal(t, "left out: 1 pending messages whose entries are deleted\n", log.String())
 }
 
-// TestJSONExpirationAfterYear9999 are behind the years that the usual form of a time has.
+// TestJSONExpirationAfterYear9999 checks that a time that RFC 3339 cannot represent survives conversion.
 func TestJSONExpirationAfterYear9999(t *testing.T) {
 	const far = `{"key":"k","type":"string","value":"x","expires":1767225600000000}` + "\n"
 	out, err := call(t, far, "convert", "-", "-")
@@ -120,7 +119,7 @@ func TestJSONExpirationAfterYear9999(t *testing.T) {
 	require.Equal(t, far, out)
 }
 
-// TestOutputFormatFollowsExtension, and a name that says none is refused before anything is read.
+// TestOutputFormatFollowsExtension also checks that an unsupported extension is rejected before the input is read.
 func TestOutputFormatFollowsExtension(t *testing.T) {
 	from, dir := writeTempFile(t, "from.jsonl", two), t.TempDir()
 	for name, begin := range map[string]string{
@@ -144,8 +143,7 @@ func TestOutputFormatFollowsExtension(t *testing.T) {
 	require.Equal(t, "[\n\n]\n", must(t, "convert", "-as", "json", "-match", "none", from, "-"))
 }
 
-// TestFailedConvertKeepsOutputFile has nothing or half a dump come from a program before
-// this one.
+// TestFailedConvertKeepsOutputFile checks that empty or truncated input does not overwrite an existing file.
 func TestFailedConvertKeepsOutputFile(t *testing.T) {
 	good := writeTempFile(t, "today.backup", "good")
 	for _, in := range []string{"", "REDIS0009\xfe", "RSNAP\n", two + "{"} {
@@ -157,8 +155,8 @@ func TestFailedConvertKeepsOutputFile(t *testing.T) {
 	}
 }
 
-// TestManyDatabases takes a key wherever it is, and has a file want no more databases than
-// that.
+// TestManyDatabases checks that keys in any database are accepted, and that the output requires no more databases
+// than it uses.
 func TestManyDatabases(t *testing.T) {
 	const far = `{"db":63,"key":"k","type":"string","value":"v"}` + "\n"
 	for _, name := range []string{"a.rdb", "a.backup", "a.jsonl"} {

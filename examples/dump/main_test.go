@@ -27,7 +27,7 @@ func call(t *testing.T, in string, args ...string) (out string, err error) {
 	return b.String(), err
 }
 
-// must runs the program, which is to succeed.
+// must runs the program and returns its output. An error fails the test.
 func must(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := call(t, "", args...)
@@ -35,10 +35,10 @@ func must(t *testing.T, args ...string) string {
 	return out
 }
 
-// inAnHour is a deadline.
+// inAnHour is the expiration time of the test keys.
 var inAnHour = time.Now().Add(time.Hour).Truncate(time.Millisecond).UTC()
 
-// allTypesJSON are lines that use all there is.
+// allTypesJSON returns JSON lines that cover every data type and every feature of the format.
 func allTypesJSON() string {
 	at := inAnHour.Format(time.RFC3339Nano)
 	return `{"key":"greeting","type":"string","value":"<hello>"}
@@ -53,14 +53,14 @@ func allTypesJSON() string {
 ` + streams
 }
 
-// streams have been read and trimmed, but for the last one, which never had an entry.
+// streams holds streams that have been read or trimmed, and a last one that never had an entry.
 const streams = `{"db":3,"key":"orders","type":"stream","value":{"entries":[["1-0","item","tea","item",{"base64":"/w=="}],["1-1","b","","a","2"]],"last":"5-0","added":4,"deleted":"4-0",` +
 	`"groups":[{"name":"packers","last":"1-1","read":2,"consumers":["ada","bob"],"pending":[{"id":"1-1","consumer":"bob","given":"2026-11-29T12:00:00.001Z","tries":3}]},{"name":{"base64":"/w=="},"last":"1-0"}]}}
 {"key":"over","type":"stream","value":{"entries":[],"last":"7-0","added":1,"deleted":"7-0"}}
 {"key":"quiet","type":"stream","value":{"entries":[],"last":"0-0","deleted":"0-0","groups":[{"name":"g","last":"0-0","read":0}]}}
 `
 
-// writeTempFile writes a file.
+// writeTempFile writes content to a file in a temporary directory and returns its path.
 func writeTempFile(t *testing.T, name, content string) string {
 	t.Helper()
 	name = filepath.Join(t.TempDir(), name)
@@ -68,7 +68,7 @@ func writeTempFile(t *testing.T, name, content string) string {
 	return name
 }
 
-// TestConvertRoundTrip turns lines into each kind of file and back.
+// TestConvertRoundTrip converts JSON lines to each file format and back.
 func TestConvertRoundTrip(t *testing.T) {
 	lines := writeTempFile(t, "lines.jsonl", allTypesJSON())
 	for _, kind := range []string{"jsonl", "rdb", "backup"} {
@@ -89,7 +89,6 @@ func TestConvertRoundTrip(t *testing.T) {
 	}
 }
 
-// TestLoadedJSONIsReadableByHandles loads lines by the program, and looks with handles.
 func TestLoadedJSONIsReadableByHandles(t *testing.T) {
 	o := &dump.Options{Console: new(console.Console), Databases: 4}
 	s, err := o.Load(t.Context(), writeTempFile(t, "x", allTypesJSON()))
@@ -110,7 +109,7 @@ func TestLoadedJSONIsReadableByHandles(t *testing.T) {
 	require.Equal(t, "elsewhere", v)
 }
 
-// TestDiff compares two files that differ in all ways.
+// TestDiff checks that diff reports every kind of difference.
 func TestDiff(t *testing.T) {
 	out, err := call(t, strings.NewReplacer(
 		`["b","a","b"]`, `["a","b","b"]`, `"key":"tags","type":"set"`, `"key":"tags","type":"list"`, `"greeting","type":"string","value":"<`, `"new","type":"string","value":"<`,
@@ -123,7 +122,6 @@ func TestDiff(t *testing.T) {
 	}, strings.Split(out, "\n"))
 }
 
-// TestSummary counts keys.
 func TestSummary(t *testing.T) {
 	out := must(t, "summary", "-top", "2", writeTempFile(t, "x", allTypesJSON()+
 		`{"key":"biggest","type":"string","value":"`+strings.Repeat("x", 5000)+`"}`))
@@ -133,13 +131,12 @@ func TestSummary(t *testing.T) {
 	require.Equal(t, 2, strings.Count(out, `"`)/2, "the two biggest: %s", out)
 }
 
-// TestExpired leaves keys out whose time has come.
+// TestExpired checks that convert omits expired keys.
 func TestExpired(t *testing.T) {
 	old := writeTempFile(t, "x", `{"key":"k","type":"string","value":"v","expires":"2001-01-01T00:00:00Z"}`)
 	require.Empty(t, must(t, "convert", old, "-"))
 }
 
-// TestInvalidInputIsRejected gives the program what it cannot read.
 func TestInvalidInputIsRejected(t *testing.T) {
 	for in, why := range map[string]string{
 		"hello":                    "unknown file format",
@@ -163,7 +160,7 @@ func TestInvalidInputIsRejected(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// TestRealDumps reads the dumps of real servers, where they are.
+// TestRealDumps reads RDB files written by real servers. It is skipped if the files are missing.
 func TestRealDumps(t *testing.T) {
 	dumps := filepath.Join("..", "..", "..", "shared", "rdb")
 	if _, err := os.Stat(dumps); err != nil {
@@ -195,7 +192,7 @@ func TestRealDumps(t *testing.T) {
 	require.NotContains(t, must(t, "convert", filepath.Join(dumps, "expiration.rdb"), "-"), `"expired"`)
 }
 
-// TestAppendOnlyData reads a directory as Redis 7 writes it, and a file of an older one.
+// TestAppendOnlyData reads a Redis 7 append-only directory and the single AOF file of older versions.
 func TestAppendOnlyData(t *testing.T) {
 	words := func(words ...string) string {
 		b := fmt.Sprintf("*%d\r\n", len(words))

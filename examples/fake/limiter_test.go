@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// wantWait asks and compares.
+// wantWait calls l.Allow and checks that it returns wait.
 func wantWait(t *testing.T, l *Limiter, who string, wait time.Duration) {
 	t.Helper()
 	got, err := l.Allow(t.Context(), who)
@@ -28,20 +28,20 @@ func TestWindowSlides(t *testing.T) {
 		wantWait(t, l, "ada", 0)
 		time.Sleep(6 * time.Second)
 		wantWait(t, l, "ada", 0)
-		wantWait(t, l, "ada", 4*time.Second) // until the first one is ten seconds old
+		wantWait(t, l, "ada", 4*time.Second) // until the first visit is ten seconds old
 		wantWait(t, l, "grace", 0)
 		time.Sleep(4*time.Second - time.Microsecond)
 		wantWait(t, l, "ada", time.Microsecond)
 		time.Sleep(time.Microsecond)
 		wantWait(t, l, "ada", 0)
-		wantWait(t, l, "ada", 6*time.Second) // until the second one is
+		wantWait(t, l, "ada", 6*time.Second) // until the second visit is ten seconds old
 		time.Sleep(10*time.Second + time.Millisecond)
 		require.Empty(t, redistest.Dump(fake.Store()), "who stays away leaves nothing behind")
 	})
 }
 
-// TestLimiterOverOneDay comes every minute for a day, where 30 an hour are allowed: every
-// hour has 30 visits and 30 refusals.
+// TestLimiterOverOneDay makes one request a minute with a limit of 30 an hour. In every hour, 30 are allowed and 30
+// rejected.
 func TestLimiterOverOneDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := newFake(t)
@@ -57,8 +57,7 @@ func TestLimiterOverOneDay(t *testing.T) {
 	})
 }
 
-// TestLimitHoldsUnderConcurrency delays each transaction behind what it has read, so that
-// the others come in between.
+// TestLimitHoldsUnderConcurrency delays each transaction after its reads, so that the transactions interleave.
 func TestLimitHoldsUnderConcurrency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
@@ -81,7 +80,7 @@ func TestLimitHoldsUnderConcurrency(t *testing.T) {
 	})
 }
 
-// TestVisitIsCountedOnceWhenTheConnectionBreaks, wherever in the transaction that is.
+// TestVisitIsCountedOnceWhenTheConnectionBreaks drops the connection at each command of the transaction.
 func TestVisitIsCountedOnceWhenTheConnectionBreaks(t *testing.T) {
 	for _, command := range []string{"WATCH", "TIME", "MULTI", "ZADD", "EXEC"} {
 		for _, cut := range []redistest.Cut{redistest.CutBefore, redistest.CutAfter, redistest.CutWithin} {
@@ -101,8 +100,8 @@ func TestVisitIsCountedOnceWhenTheConnectionBreaks(t *testing.T) {
 	}
 }
 
-// TestLastVisitIsAllowedAfterLostReply: it was counted, the reply was lost, and there
-// is no room for another.
+// TestLastVisitIsAllowedAfterLostReply checks that a retry is not rejected when its own first attempt used up the
+// limit.
 func TestLastVisitIsAllowedAfterLostReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
@@ -117,7 +116,7 @@ func TestLimiterWhileRedisIsLoading(t *testing.T) {
 		fake, client := newFake(t)
 		l := NewLimiter(client, 1, time.Minute)
 		loading := fake.Fault(redistest.Fault{Error: redistest.Loading, First: 2})
-		wantWait(t, l, "ada", 0) // go-redis tries again
+		wantWait(t, l, "ada", 0) // go-redis retries
 		require.Equal(t, 2, loading.Fired())
 
 		loading = fake.Fault(redistest.Fault{Error: redistest.Loading})

@@ -19,20 +19,20 @@ import (
 
 func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
-	logging.Disable() // go-redis tells of connections that fail
+	logging.Disable() // go-redis logs failed connections
 	goleak.VerifyTestMain(m)
 }
 
-// newFake makes a fake and a client of it, for a bubble: time.Sleep takes no time there,
-// and everything on the fake happens at the moment at which it should.
+// newFake returns a fake server and a client for use in a synctest bubble. Time is virtual there, so time.Sleep
+// returns immediately and timings are exact.
 func newFake(t *testing.T) (*redistest.Server, *redis.Client) {
 	fake := redistest.New(t, redistest.Options{})
-	client := redis.NewClient(&redis.Options{Addr: ":0", Dialer: fake.Dial}) // see redistest about Addr
+	client := redis.NewClient(&redis.Options{Addr: ":0", Dialer: fake.Dial}) // see the redistest documentation about Addr
 	t.Cleanup(func() { require.NoError(t, client.Close()) })
 	return fake, client
 }
 
-// TestProgram holds the program to every line and every tenth of a second.
+// TestProgram checks the program's exact output, including its timestamps.
 func TestProgram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
@@ -56,7 +56,7 @@ A job queue: a lease is three seconds
 	})
 }
 
-// cancelWriter is a writer that cancels when a text has come.
+// cancelWriter is a writer that calls cancel once its output contains text.
 type cancelWriter struct {
 	strings.Builder
 	text   string
@@ -71,7 +71,7 @@ func (u *cancelWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestProgramConnects over the network, in real time: it sees the first visit.
+// TestProgramConnects runs the program over TCP, in real time, until it prints the first visit.
 func TestProgramConnects(t *testing.T) {
 	fake := redistest.New(t, redistest.Options{})
 	for name, addr := range map[string]string{"to a store of its own": "", "to a given address": fake.Addr()} {

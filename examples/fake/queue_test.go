@@ -18,7 +18,8 @@ func push(t *testing.T, q *Queue, body string, delay time.Duration) {
 	require.NoError(t, err)
 }
 
-// wantJob takes a job and compares: what it is, "" for none, and how long it takes.
+// wantJob takes a job from q and returns its ID. It checks the job's body ("" for no job) and that the call lasted
+// exactly took.
 func wantJob(t *testing.T, q *Queue, wait time.Duration, body string, took time.Duration) (id string) {
 	t.Helper()
 	began := time.Now()
@@ -60,7 +61,7 @@ func TestJobIsRedeliveredAfterLeaseExpires(t *testing.T) {
 		push(t, q, "letter", 0)
 		dead := wantJob(t, q, time.Second, "letter", 0)
 		time.Sleep(time.Minute - 2*time.Second)
-		wantJob(t, q, time.Second, "", time.Second) // it is his
+		wantJob(t, q, time.Second, "", time.Second) // the job is still leased
 		time.Sleep(time.Second)
 		given := wantJob(t, q, time.Second, "letter", 0)
 		require.Equal(t, dead, given)
@@ -71,7 +72,7 @@ func TestJobIsRedeliveredAfterLeaseExpires(t *testing.T) {
 	})
 }
 
-// TestJobIsRedeliveredAfterLostReply: Redis has moved it, and no worker knows.
+// TestJobIsRedeliveredAfterLostReply covers a job that BLMOVE has moved but no worker has received.
 func TestJobIsRedeliveredAfterLostReply(t *testing.T) {
 	for _, cut := range []redistest.Cut{redistest.CutAfter, redistest.CutWithin} {
 		synctest.Test(t, func(t *testing.T) {
@@ -79,11 +80,11 @@ func TestJobIsRedeliveredAfterLostReply(t *testing.T) {
 			q := NewQueue(client, "mail", time.Minute)
 			push(t, q, "letter", 0)
 			broken := fake.Fault(redistest.Fault{Command: "BLMOVE", Cut: cut, First: 1})
-			job, ok, err := q.Take(t.Context(), time.Second) // go-redis tries again, and there is no job
+			job, ok, err := q.Take(t.Context(), time.Second) // go-redis retries and finds no job
 			require.NoError(t, err)
 			require.False(t, ok, job)
 			require.Equal(t, 1, broken.Fired())
-			wantJob(t, q, time.Second, "", time.Second) // here it gets a lease
+			wantJob(t, q, time.Second, "", time.Second) // this call gives the job a lease
 			time.Sleep(time.Minute - time.Second)
 			wantJob(t, q, time.Second, "letter", 0)
 		})
@@ -97,7 +98,7 @@ func TestFinishedJobIsNotRedelivered(t *testing.T) {
 		push(t, q, "letter", 0)
 		slow := wantJob(t, q, time.Second, "letter", 0)
 		time.Sleep(time.Minute)
-		require.NoError(t, q.makeReady(t.Context())) // it is ready again
+		require.NoError(t, q.makeReady(t.Context())) // the job is ready again
 		require.NoError(t, q.Done(t.Context(), slow))
 		wantJob(t, q, time.Second, "", 0)
 		require.Empty(t, redistest.Dump(fake.Store()))

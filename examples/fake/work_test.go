@@ -15,14 +15,14 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// workerPool is workers, and when they began which job.
+// workerPool is a group of workers. It records the times at which each job was started.
 type workerPool struct {
 	mu    sync.Mutex
 	began map[string][]time.Duration
 	stop  func()
 }
 
-// startWorkers sets workers to a queue. They do a job in no time if do is nil.
+// startWorkers starts workers that call do for each job in q. If do is nil, jobs succeed immediately.
 func startWorkers(t *testing.T, q *Queue, workers int, do func(ctx context.Context, body string) error) *workerPool {
 	ctx, cancel := context.WithCancel(t.Context())
 	c, hired := &workerPool{began: map[string][]time.Duration{}}, time.Now()
@@ -44,7 +44,7 @@ func startWorkers(t *testing.T, q *Queue, workers int, do func(ctx context.Conte
 	return c
 }
 
-// TestDelayedJobsAreDoneInTime looks every minute for a day.
+// TestDelayedJobsAreDoneInTime polls once a minute for a day of virtual time.
 func TestDelayedJobsAreDoneInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
@@ -114,8 +114,7 @@ func TestJobIsCanceledWhenLeaseExpires(t *testing.T) {
 	})
 }
 
-// TestWorkResumesAfterOutage: it loads for a minute, and nobody can connect in the
-// next.
+// TestWorkResumesAfterOutage simulates one minute of LOADING errors followed by one minute of refused connections.
 func TestWorkResumesAfterOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, client := newFake(t)
@@ -138,8 +137,7 @@ func TestWorkResumesAfterOutage(t *testing.T) {
 	})
 }
 
-// TestNoJobIsLost on connections that break all the time, before a command, within
-// its reply and after it.
+// TestNoJobIsLost drops connections at random: before a command, during its reply and after it.
 func TestNoJobIsLost(t *testing.T) {
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

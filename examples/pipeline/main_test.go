@@ -16,10 +16,10 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// wantSummary is what the program says at last: each order has counted once, but for the first.
+// wantSummary is the end of the program's output. Every order but the first is counted exactly once.
 const wantSummary = "order 1 is given up after 3 tries\nsold: 57 spoons\nsold: 63 cups\nsold: 70 forks"
 
-// sortedSummary are the last lines, in an order.
+// sortedSummary returns the last four lines of out, sorted.
 func sortedSummary(out string) string {
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	lines = lines[max(0, len(lines)-4):]
@@ -27,7 +27,7 @@ func sortedSummary(out string) string {
 	return strings.Join(lines, "\n")
 }
 
-// TestRun lets a worker die, in virtual time.
+// TestRun runs the pipeline in virtual time, including the crash of a worker.
 func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
@@ -43,8 +43,8 @@ func TestRun(t *testing.T) {
 	})
 }
 
-// TestKilled kills the program twice, with orders in hand, and lets it end twice: no order is
-// done by two of them.
+// TestKilled kills the program twice with orders in progress, then runs it to completion twice. No order may be
+// processed by two runs.
 func TestKilled(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "pipeline")

@@ -14,8 +14,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// expected finds the answers out another way: with regular expressions and Go's
-// maps over the whole text.
+// expected holds the answers, computed independently of Reside with regular expressions and Go maps.
 type expected struct {
 	actions             map[string]int64
 	unpacked, installed map[string]bool
@@ -100,7 +99,7 @@ func TestRunOnAFile(t *testing.T) {
 	require.ErrorContains(t, run(t.Context(), &out, []string{path}), "line 1: ")
 }
 
-// TestLogFileVariants reads a log that was saved by other programs, or is cut off.
+// TestLogFileVariants checks that a BOM, CRLF and blank lines are accepted, and that malformed logs are rejected.
 func TestLogFileVariants(t *testing.T) {
 	const log = `2025-06-24 14:36:25 startup archives unpack
 2025-06-24 14:36:25 status installed tree:amd64 2.1

@@ -26,8 +26,7 @@ func TestRun(t *testing.T) {
 	}, strings.Split(strings.TrimSpace(out.String()), "\n"))
 }
 
-// TestLink holds a link and what is at its other end to what a primary expects of any
-// follower.
+// TestLink runs the Follower conformance suite over a Link.
 func TestLink(t *testing.T) {
 	replicatetest.TestFollower(t, func(t *testing.T) replicatetest.Subject {
 		s := store.New(store.Options{Follower: true})
@@ -43,8 +42,8 @@ func TestLink(t *testing.T) {
 	})
 }
 
-// TestOutside builds and tests this package in a module that is none of Reside's: whoever
-// writes a follower needs nothing that only Reside may import.
+// TestOutside builds and tests this package in a separate module, to check that a follower needs no internal
+// package.
 func TestOutside(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: it runs the go command")

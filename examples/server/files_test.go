@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOpenFileLimit has more clients than the system lets the server have open files: each
-// is told, and the store can be saved.
+// TestOpenFileLimit connects more clients than the open file limit allows. The excess clients must receive an
+// error, and the store must still be able to save.
 func TestOpenFileLimit(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("there is no ulimit")
@@ -56,7 +56,7 @@ func TestOpenFileLimit(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 }
 
-// roundTrip sends a line and reads its reply, which is a line or a text.
+// roundTrip sends an inline command and returns its reply, which must be a single line or a bulk string.
 func roundTrip(t *testing.T, rw *bufio.ReadWriter, line string) string {
 	t.Helper()
 	_, err := rw.WriteString(line + "\r\n")

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// program is the built server.
+// program is the path of the server binary.
 var program string
 
 func TestMain(m *testing.M) { os.Exit(build(m)) }
@@ -40,7 +40,7 @@ type process struct {
 	*exec.Cmd
 	t    *testing.T
 	port string
-	more *bufio.Reader // what it prints after its first line
+	more *bufio.Reader // output after the first line
 }
 
 // start runs the server on a free port and waits until it accepts connections.
@@ -51,13 +51,14 @@ func start(t *testing.T, flags ...string) *process {
 	return p
 }
 
-// launch is start for a server that says something before.
+// launch is like start, but also returns the output that the server prints before it accepts connections.
 func launch(t *testing.T, flags ...string) (p *process, said string) {
 	t.Helper()
 	return startCommand(t, exec.Command(program, append([]string{"-addr", ":0"}, flags...)...))
 }
 
-// startCommand runs a command until the server in it accepts connections.
+// startCommand starts cmd, waits until the server accepts connections, and returns the process and its earlier
+// output.
 func startCommand(t *testing.T, cmd *exec.Cmd) (p *process, said string) {
 	t.Helper()
 	cmd.Stderr = os.Stderr
@@ -80,7 +81,7 @@ func startCommand(t *testing.T, cmd *exec.Cmd) (p *process, said string) {
 	}
 }
 
-// stop ends the server by a signal: cleanly, and without another word.
+// stop sends sig to the server and checks that it exits with status 0 and no further output.
 func (p *process) stop(sig os.Signal) {
 	p.t.Helper()
 	require.NoError(p.t, p.Process.Signal(sig))
@@ -90,7 +91,7 @@ func (p *process) stop(sig os.Signal) {
 	require.NoError(p.t, p.Wait(), "exit status 0")
 }
 
-// do sends one line to the server and returns the line of its reply.
+// do sends an inline command to the server and returns the first line of the reply.
 func (p *process) do(line string) string {
 	p.t.Helper()
 	nc, err := net.Dial("tcp", "127.0.0.1:"+p.port)
@@ -154,7 +155,8 @@ func TestBadFlags(t *testing.T) {
 	}
 }
 
-// runClient runs a client to its end and returns what it prints. It must not complain.
+// runClient runs the named client program and returns its standard output. Any output on standard error fails the
+// test.
 func runClient(t *testing.T, input, name string, args ...string) string {
 	t.Helper()
 	bin, err := exec.LookPath(name)
@@ -174,7 +176,7 @@ func runClient(t *testing.T, input, name string, args ...string) string {
 	return string(out)
 }
 
-// fill makes a key of each type.
+// fill holds commands that create a key of each type.
 const fill = "SET s hello\nRPUSH l a b c\nSADD set a b\nZADD z 1 a 2 b\nHSET h f v g w\nSET n 41\nINCR n\n"
 
 func TestCLI(t *testing.T) {
@@ -201,7 +203,7 @@ func TestCLI(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 }
 
-// TestCLIStat reads some lines of a mode that never ends.
+// TestCLIStat checks the first lines of redis-cli --stat, which never exits.
 func TestCLIStat(t *testing.T) {
 	p := start(t)
 	runClient(t, fill, "redis-cli", "-p", p.port)
@@ -221,8 +223,7 @@ func TestCLIStat(t *testing.T) {
 	require.Regexp(t, `(?m)^6 +\S+ +\d+ +0 +\d+ \(\+\d+\) +\d+ *$`, text.String(), "keys, memory, clients, blocked, requests, connections")
 }
 
-// requests is how often redis-benchmark calls each command; five times as often with
-// RESIDE_LONG=1.
+// requests is the number of times redis-benchmark calls each command. RESIDE_LONG=1 multiplies it by five.
 const requests = 4000
 
 // TestBenchmark runs every default test of redis-benchmark but XADD.

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// tearLogTail cuts the last byte off the file of the log that was written last.
+// tearLogTail removes the last byte of the newest log file in dir.
 func tearLogTail(t *testing.T, dir string) {
 	t.Helper()
 	var last string
@@ -32,7 +32,7 @@ func tearLogTail(t *testing.T, dir string) {
 	require.NoError(t, os.Truncate(last, size-1))
 }
 
-// TestDir kills a server that has answered, and starts it again.
+// TestDir checks that an acknowledged write survives a kill and restart.
 func TestDir(t *testing.T) {
 	dir := t.TempDir()
 	flags := []string{"-dir", dir, "-appendfsync", "always"}
@@ -55,7 +55,7 @@ func TestDir(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 }
 
-// startupError is what a server says that does not start.
+// startupError runs a server that must fail to start, and returns its output.
 func startupError(t *testing.T, flags ...string) string {
 	t.Helper()
 	out, err := exec.Command(program, append([]string{"-addr", ":0"}, flags...)...).CombinedOutput()
@@ -75,7 +75,7 @@ func TestTornLog(t *testing.T) {
 	require.Regexp(t, `The log's end was torn: [1-9]\d* bytes behind transaction 1 were cut off\n`, said)
 }
 
-// TestPersistenceFlags asks a server how its store is kept.
+// TestPersistenceFlags checks that CONFIG GET reflects the persistence flags.
 func TestPersistenceFlags(t *testing.T) {
 	p, _ := launch(t, "-dir", t.TempDir(), "-appendonly", "no", "-appendfsync", "no", "-save", "3600 1 300 100")
 	cli := func(name string) string { return runClient(t, "", "redis-cli", "-p", p.port, "CONFIG", "GET", name) }
@@ -95,8 +95,7 @@ func TestPersistenceFlags(t *testing.T) {
 	require.Contains(t, startupError(t, "-appendonly", "yes"), "need -dir")
 }
 
-// TestShutdownCommand ends a server from a client: it saves by its rules, unless it is
-// told not to.
+// TestShutdownCommand checks that SHUTDOWN saves a snapshot and SHUTDOWN NOSAVE does not.
 func TestShutdownCommand(t *testing.T) {
 	flags := []string{"-dir", t.TempDir(), "-appendonly", "no"}
 	end := func(command string) {
@@ -112,7 +111,7 @@ func TestShutdownCommand(t *testing.T) {
 	require.Equal(t, "$-1", p.do("GET SHUTDOWNNOSAVE"))
 }
 
-// TestSignalWhileLoading ends the program, and that is no failure.
+// TestSignalWhileLoading checks that a signal during loading stops the program without an error.
 func TestSignalWhileLoading(t *testing.T) {
 	dir := t.TempDir()
 	p, _ := launch(t, "-dir", dir)

@@ -24,15 +24,15 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// certFiles is a certificate with its key, in files.
+// certFiles is a certificate and its private key, with the files that hold them.
 type certFiles struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
-	crt  string // files
+	crt  string // paths of the certificate and key files
 	pem  string
 }
 
-// issue makes a certificate that by has signed, or that has signed itself.
+// issue creates a certificate signed by the authority by, or a self-signed one if by is nil.
 func issue(t *testing.T, name string, by *certFiles) *certFiles {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -18,7 +18,7 @@ type Client struct {
 // replyTimeout is how long a client waits for a reply.
 const replyTimeout = 20 * time.Second
 
-// Dial connects in the protocol 2 or 3.
+// Dial connects to addr using RESP version proto, which is 2 or 3.
 func Dial(addr string, proto int) (*Client, error) {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -38,10 +38,10 @@ func Dial(addr string, proto int) (*Client, error) {
 	return c, nil
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (c *Client) Close() { _ = c.conn.Close() }
 
-// Send writes a command.
+// Send writes a command without waiting for the reply.
 func (c *Client) Send(args ...string) error {
 	_, err := c.conn.Write(appendCommand(nil, args))
 	return err
@@ -86,7 +86,7 @@ func (c *Client) Do(args ...string) (Value, error) {
 	return c.Receive()
 }
 
-// Blocked asks how many clients the server has blocked.
+// Blocked returns the server's number of blocked clients, as reported by INFO.
 func (c *Client) Blocked() (int, error) {
 	v, err := c.Do("INFO", "clients")
 	if err != nil {

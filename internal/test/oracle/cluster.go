@@ -16,28 +16,30 @@ import (
 	"github.com/residedb/reside/internal/cluster"
 )
 
-// Cluster is a cluster of real servers on loopback. Its methods are for the test's goroutine.
+// Cluster is a Redis Cluster of real servers on the loopback interface. Its methods must be called from the test's
+// goroutine.
 type Cluster struct {
-	// Addrs has the primaries first, with the slots of cluster.EvenRange. Node i begins in shard i % primaries.
+	// Addrs lists the node addresses, primaries first. Slots are assigned by cluster.EvenRange, and node i starts
+	// in shard i % primaries.
 	Addrs []string
 
 	t            testing.TB
-	commandLines [][]string // by which the nodes are started
-	running      []*process // nil for one that is down
+	commandLines [][]string // of each node
+	running      []*process // nil for a node that is down
 }
 
-// process is a node that was started.
+// process is the operating system process of a node.
 type process struct {
 	*os.Process
-	log    string // the file with its output
+	log    string // path of the file that receives its output
 	exited chan struct{}
 }
 
-// busOffset is how far above its port a node listens for the others.
+// busOffset is the distance from a node's client port to its cluster bus port.
 const busOffset = 10000
 
-// StartCluster starts a cluster, waits until it has settled, and ends it with the test. The name is one of
-// Others, or "" for redis-server. Nodes store nothing, unless args say so.
+// StartCluster starts a cluster, waits until it is stable, and stops it when the test ends. The name is one of
+// OtherVersions, or "" for the installed redis-server. Persistence is off unless args enables it.
 func StartCluster(t testing.TB, name string, primaries, replicasEach int, args ...string) *Cluster {
 	t.Helper()
 	var bin string
@@ -65,12 +67,13 @@ func StartCluster(t testing.TB, name string, primaries, replicasEach int, args .
 	}
 	c.join(primaries)
 	c.AwaitStable()
-	// Valkey 8.1.1 does not start from a file of its own in which a replica has another shard than its primary.
+	// Valkey 8.1.1 cannot restart from a nodes.conf in which a replica's shard ID differs from its primary's.
 	c.waitFor("all nodes.conf files agree on the shard IDs", func() bool { return countShardIDs(dirs) <= primaries })
 	return c
 }
 
-// countShardIDs counts the ids of shards that the files of some nodes have; before 7.2 there are none.
+// countShardIDs returns the number of distinct shard IDs in the nodes.conf files in dirs. Servers before 7.2 have
+// none.
 func countShardIDs(dirs []string) int {
 	ids := map[string]bool{}
 	for _, dir := range dirs {
@@ -82,8 +85,8 @@ func countShardIDs(dirs []string) int {
 	return len(ids)
 }
 
-// freeClusterPort is a free port with a free bus port. The system gives neither to a connection, so they stay free
-// while their node is down.
+// freeClusterPort returns a free port whose cluster bus port is also free. Both are below the ephemeral port range,
+// so they stay free while the node is down.
 func freeClusterPort(t testing.TB) int {
 	free := func(port int) bool {
 		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
@@ -98,7 +101,8 @@ func freeClusterPort(t testing.TB) int {
 	return 0
 }
 
-// join gives the nodes their parts. Each meets every other, as gossip takes seconds.
+// join assigns slots and roles to the nodes. It introduces every pair with CLUSTER MEET, because gossip takes
+// seconds.
 func (c *Cluster) join(primaries int) {
 	for i := range primaries {
 		add := []string{"CLUSTER", "ADDSLOTS"}
@@ -123,7 +127,7 @@ func (c *Cluster) meet(i int, addrs []string) {
 	}
 }
 
-// Kill ends a node by SIGKILL, if it runs.
+// Kill stops node i with SIGKILL if it is running.
 func (c *Cluster) Kill(i int) {
 	if p := c.running[i]; p != nil {
 		_ = p.Kill()
@@ -132,7 +136,7 @@ func (c *Cluster) Kill(i int) {
 	}
 }
 
-// Start starts a node that was killed, with its directory and port, and waits until it has read its files.
+// Start restarts node i with its previous directory and port, and waits until it has loaded its data.
 func (c *Cluster) Start(i int) {
 	c.t.Helper()
 	if c.running[i] != nil {
@@ -169,8 +173,8 @@ func (c *Cluster) launch(i int) {
 	}()
 }
 
-// AwaitStable waits until the nodes that run say cluster_state:ok, agree that the slots are served by them
-// alone, and replicas have what their primaries had a moment ago. After a Kill that takes a failover.
+// AwaitStable waits until all running nodes report cluster_state:ok and agree on a slot map that lists exactly the
+// running nodes, and until the replicas have caught up. After Kill, this requires a failover.
 func (c *Cluster) AwaitStable() {
 	c.t.Helper()
 	var up []int
@@ -201,7 +205,8 @@ func (c *Cluster) AwaitStable() {
 	}
 }
 
-// slotMap is who serves what in a node's eyes. It is nil unless all is well, and those are the nodes that run.
+// slotMap returns node i's view of the slot assignment. It returns nil unless the cluster state is ok and the map
+// lists exactly the running nodes.
 func (c *Cluster) slotMap(i int) (parts []string) {
 	if !strings.Contains(c.do(i, "CLUSTER", "INFO").Text, "cluster_state:ok") {
 		return nil
@@ -222,7 +227,7 @@ func (c *Cluster) slotMap(i int) (parts []string) {
 	return parts
 }
 
-// do is a node's reply, the zero Value if there is none.
+// do sends a command to node i and returns the reply, or the zero Value if the node is unreachable.
 func (c *Cluster) do(i int, args ...string) (v Value) {
 	if client, err := Dial(c.Addrs[i], 2); err == nil {
 		defer client.Close()
@@ -231,7 +236,7 @@ func (c *Cluster) do(i int, args ...string) (v Value) {
 	return v
 }
 
-// doUntilOK repeats a command until the node takes it.
+// doUntilOK retries a command until node i returns a status reply.
 func (c *Cluster) doUntilOK(i int, args ...string) {
 	c.waitFor(c.Addrs[i]+" accepts "+args[1], func() bool { return c.do(i, args...).Kind == '+' })
 }

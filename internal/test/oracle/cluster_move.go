@@ -5,17 +5,18 @@ import (
 	"strconv"
 )
 
-// Mover is a cluster, real or fake, whose slots a test moves.
+// Mover migrates slots in a real or fake cluster.
 type Mover interface {
-	// BeginMove lets a slot begin to move to a shard.
+	// BeginMove starts migrating slot to shard.
 	BeginMove(slot, shard int)
-	// MoveKey takes one of its keys there.
+	// MoveKey migrates one key of that slot.
 	MoveKey(key string)
-	// MoveSlot ends the move.
+	// MoveSlot migrates the remaining keys and assigns slot to shard.
 	MoveSlot(slot, shard int)
 }
 
-// From moves slots of a primary, one at a time. Shards are known by the places of their primaries in Addrs.
+// From returns a Mover that migrates slots away from the given primary, one at a time. A shard is identified by the
+// index of its primary in Addrs.
 func (c *Cluster) From(node int) Mover { return &mover{c: c, from: node} }
 
 type mover struct {

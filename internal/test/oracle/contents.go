@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// Contents is all that a server shows of its content, a line a key: its database, name,
-// type, deadline and value, and one a library of functions. Two servers with the same content show the same. Scores are
-// written as Reside does, where Redis 7.0 has 17 digits. Of a server before 7.0 a deadline
-// is shown as "some": see WithoutTTLs.
+// Contents returns a canonical text dump of a server's data, so that two servers can be compared. It has one line
+// per key (database, name, type, expiration time and value) and one per function library. Scores are written in
+// their shortest form, although Redis 7.0 replies with 17 digits. For servers before 7.0, every expiration time is
+// shown as "some"; see WithoutTTLs.
 func Contents(t testing.TB, c *Client) string {
 	t.Helper()
 	pipeline := func(commands ...[]string) []Value {
@@ -47,7 +47,8 @@ func Contents(t testing.TB, c *Client) string {
 	return strings.Join(all, "\n")
 }
 
-// WithoutTTLs are contents as a server before 7.0 has them: without the deadlines, and without functions.
+// WithoutTTLs removes expiration times and function libraries from the result of Contents, for comparison with a
+// server before 7.0.
 func WithoutTTLs(contents string) string {
 	var lines []string
 	for line := range strings.SplitSeq(contents, "\n") {
@@ -75,7 +76,7 @@ func quoteText(s string) string {
 	return `"` + s + `"`
 }
 
-// valueOf is the value of a key, in an order of its own where the type has none.
+// valueOf returns the value of key as text. The elements of sets and hashes are sorted.
 func valueOf(ask func(args ...string) Value, kind, key string) string {
 	var v Value
 	switch kind {
@@ -115,7 +116,7 @@ func elements(kind string, v Value) (all []string) {
 	return all
 }
 
-// formatScore is a score in as few digits as it needs.
+// formatScore returns text as the shortest equivalent number if kind is "zset", and unchanged otherwise.
 func formatScore(kind, text string) string {
 	if kind != "zset" {
 		return text

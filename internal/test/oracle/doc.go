@@ -1,5 +1,7 @@
-// Package oracle runs test scripts, commands with the replies they must get,
-// against anything that speaks RESP: a real redis-server and Reside alike.
+// Package oracle runs test scripts against any RESP server, so that Reside can be compared with a real redis-server
+// (the oracle). It also starts real servers, clusters and proxies for tests.
+//
+// A script lists commands and their expected replies:
 //
 //	# a comment
 //	=== name of the case
@@ -9,25 +11,24 @@
 //	["f" "v"]
 //	3 {"f" "v"}
 //
-// A case starts on fresh connections with an empty server (FLUSHALL). A command
-// is split into words as redis-cli does. The line under it is the reply; where
-// RESP3's differs it stands on a second line behind "3 ". Replies are written
+// Each case starts with new connections and an empty server (FLUSHALL). A command is split into arguments as in
+// redis-cli. The next line is the expected reply. If the RESP3 reply differs, it follows on a second line with the
+// prefix "3 ". Replies use this notation:
 //
 //	+OK  -ERR text  :12  "bulk\r\n"  nil  nil[] (null array)  ["a" :1]
 //	{"k" :1} (map)  ~["a"] (set)  ,1.5 (double)  #t  (123 (big number)  =txt:"..."  >["push"]
 //
-// Other marks than > change how the reply is compared or who sends:
+// Prefixes other than > select the connection or change how the reply is compared:
 //
 //	>~ SMEMBERS s      the order of the elements does not matter
 //	>? PTTL k          the next line is /a regular expression/ over the notation
-//	@2> BLPOP k 0      connection 2 sends; the runner waits until it is blocked
-//	@2! SET k v        connection 2 sends and gets its reply, on the next line
-//	@2~ SMEMBERS s     so, in any order
-//	@2? PTTL k         so, by a regular expression
-//	@2<                connection 2's reply to what it sent, or a push, on the next line
+//	@2> BLPOP k 0      send on connection 2, and wait until it is blocked
+//	@2! SET k v        send on connection 2; the next line is the reply
+//	@2~ SMEMBERS s     like @2!, in any order
+//	@2? PTTL k         like @2!, with a regular expression
+//	@2<                read a pending reply or a push on connection 2; the next line is the reply
 //
-// Record writes the replies of a real server under the commands; whoever records
-// reads them before he believes them:
+// Record fills in the expected replies from a real server. Review them before committing:
 //
 //	go test ./internal/test/oracle -run TestRecord -record ../../command/testdata/list.script
 package oracle

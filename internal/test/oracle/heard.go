@@ -6,28 +6,28 @@ import (
 	"sync"
 )
 
-// LogBuffer is what a logger was told, a line a record.
+// LogBuffer collects log output, one line per record. It is safe for concurrent use.
 type LogBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-// Logger is one that tells it.
+// Logger returns a logger that writes to the buffer.
 func (h *LogBuffer) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(h, nil)) }
 
-// Write takes a line.
+// Write appends b to the buffer.
 func (h *LogBuffer) Write(b []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.text.Write(b)
 }
 
-// String is all lines.
+// String returns the output logged so far.
 func (h *LogBuffer) String() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.text.String()
 }
 
-// Count is how often a text stands in them.
+// Count returns the number of occurrences of text in the logged output.
 func (h *LogBuffer) Count(text string) int { return strings.Count(h.String(), text) }

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Node is a server as tests of replication ask it. What goes wrong fails the test.
+// Node is a connection to a server, with helpers for replication tests. Its methods fail the test on error.
 type Node struct {
 	*Client
 	Addr string
 	t    testing.TB
 }
 
-// NodeAt connects to a server until the test ends.
+// NodeAt connects to the server at addr. The connection is closed when the test ends.
 func NodeAt(t testing.TB, addr string) *Node {
 	t.Helper()
 	c, err := Dial(addr, 2)
@@ -26,7 +26,8 @@ func NodeAt(t testing.TB, addr string) *Node {
 	return &Node{c, addr, t}
 }
 
-// Ask is the reply to the words of a line, and more behind them, in the notation of scripts.
+// Ask sends the space-separated command in line, with more as further arguments, and returns the reply in script
+// notation.
 func (n *Node) Ask(line string, more ...string) string {
 	n.t.Helper()
 	return n.value(line, more).String()
@@ -41,7 +42,7 @@ func (n *Node) value(line string, more []string) Value {
 	return v
 }
 
-// Must is the text of a reply that is no error.
+// Must sends a command as Ask does and returns the text of the reply. An error reply fails the test.
 func (n *Node) Must(line string, more ...string) string {
 	n.t.Helper()
 	v := n.value(line, more)
@@ -51,7 +52,7 @@ func (n *Node) Must(line string, more ...string) string {
 	return v.Text
 }
 
-// Info is a field of INFO, "" if there is none.
+// Info returns the named INFO field, or "" if it is missing.
 func (n *Node) Info(name string) string {
 	n.t.Helper()
 	section := "replication"
@@ -63,7 +64,7 @@ func (n *Node) Info(name string) string {
 	return value
 }
 
-// Number is a field of INFO that is one.
+// Number returns the named INFO field as an integer.
 func (n *Node) Number(name string) int {
 	n.t.Helper()
 	v, err := strconv.Atoi(n.Info(name))
@@ -73,7 +74,7 @@ func (n *Node) Number(name string) int {
 	return v
 }
 
-// Until waits until something is so.
+// Until polls cond until it returns true. On timeout it fails the test with a message that includes what.
 func (n *Node) Until(what string, cond func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(2 * replyTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
@@ -83,20 +84,20 @@ func (n *Node) Until(what string, cond func() bool) {
 	}
 }
 
-// Await waits until a field of INFO has a text in it.
+// Await waits until the named INFO field contains text.
 func (n *Node) Await(name, text string) {
 	n.t.Helper()
 	n.Until(name+" has "+text, func() bool { return strings.Contains(n.Info(name), text) })
 }
 
-// Follow makes the server a replica.
+// Follow makes the server a replica of addr.
 func (n *Node) Follow(addr string) {
 	n.t.Helper()
 	host, port, _ := net.SplitHostPort(addr)
 	n.Must("REPLICAOF", host, port)
 }
 
-// CatchUp waits until the server has all that another one has now, in the same history.
+// CatchUp waits until n has the same replication ID as the node with, and has reached that node's current offset.
 func (n *Node) CatchUp(with *Node) {
 	n.t.Helper()
 	offset := with.Number("master_repl_offset")

@@ -21,18 +21,18 @@ type Case struct {
 	Steps []Step
 }
 
-// Step is one line that does something, with the reply under it.
+// Step is one command line of a script and its expected reply.
 type Step struct {
-	Line      int // from 0
+	Line      int // zero-based
 	Conn      string
-	Send      []string // words of the command; nil to read a reply only
+	Send      []string // command and arguments; nil to only read a reply
 	Text      string
-	Blocks    bool // the reply comes later
+	Blocks    bool // a later step reads the reply
 	Unordered bool // the order of elements does not matter
 	Regex     bool
 	Want2     string
-	Want3     string // Want2 if the script has no line for RESP3
-	next      int    // the line behind the expected replies
+	Want3     string // equals Want2 if the script has no RESP3 line
+	next      int    // index of the line after the expected replies
 }
 
 // Parse reads a script.
@@ -98,7 +98,7 @@ func (f *File) step(i int) (Step, error) {
 	return s, nil
 }
 
-// want is the expected reply on a line, if it has one.
+// want returns the expected reply on line i, or "" if that line is not a reply.
 func (f *File) want(i int) string {
 	if i >= len(f.Lines) || f.Lines[i] == "" || strings.ContainsRune("@=", rune(f.Lines[i][0])) && !strings.HasPrefix(f.Lines[i], "=txt") {
 		return ""

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFreePortIsReserved checks that no listener gets a port that waits for its server.
+// TestFreePortIsReserved checks that the system does not assign a port returned by FreePort to another listener.
 func TestFreePortIsReserved(t *testing.T) {
 	reserved := map[int]bool{}
 	for range 250 {

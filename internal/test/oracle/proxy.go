@@ -7,21 +7,21 @@ import (
 	"testing"
 )
 
-// Proxy stands between clients and a server, as a network that a test can cut and stall.
+// Proxy is a TCP proxy that lets a test drop or stall the connections to a server.
 type Proxy struct {
-	Addr string // for the clients
+	Addr string // address that clients connect to
 
 	mu      sync.Mutex
 	resumed sync.Cond
 	to      string
 	conns   []net.Conn
-	left    int // bytes from the server before a cut, -1 for any number
+	left    int // bytes to forward from the server before disconnecting; -1 for no limit
 	cuts    int
 	stalled bool
 	closed  bool
 }
 
-// StartProxy starts one for a server, and ends it with the test.
+// StartProxy starts a proxy for the server at address to, and stops it when the test ends.
 func StartProxy(t testing.TB, to string) *Proxy {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -72,7 +72,7 @@ func (p *Proxy) forward(client net.Conn, work *sync.WaitGroup) {
 	}
 }
 
-// proxyWriter is one direction of a connection.
+// proxyWriter forwards one direction of a proxied connection.
 type proxyWriter struct {
 	*Proxy
 	out     net.Conn
@@ -81,7 +81,7 @@ type proxyWriter struct {
 
 func (g proxyWriter) Write(b []byte) (int, error) { return g.out.Write(b[:g.admit(len(b), g.counted)]) }
 
-// admit waits until bytes may pass, and says how many.
+// admit blocks while the proxy is stalled, then returns how many of n bytes may be forwarded.
 func (p *Proxy) admit(n int, counted bool) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,19 +99,21 @@ func (p *Proxy) admit(n int, counted bool) int {
 	return n
 }
 
-// CutAfter cuts the connection by which the server sends more than so many bytes from now on.
+// CutAfter makes the proxy forward the given number of further bytes from the server and then close the connection
+// that exceeds the limit.
 func (p *Proxy) CutAfter(bytes int) { p.update(func() { p.left = bytes }) }
 
-// Cuts is how often that has happened.
+// Cuts returns the number of connections closed because of CutAfter.
 func (p *Proxy) Cuts() (n int) {
 	p.update(func() { n = p.cuts })
 	return n
 }
 
-// Stall says whether nothing passes, not even the end of a connection.
+// Stall pauses or resumes forwarding. While the proxy is stalled, it does not even propagate a close.
 func (p *Proxy) Stall(stalled bool) { p.update(func() { p.stalled = stalled }) }
 
-// Route cuts all connections, and leads the next ones to a server, to none for "".
+// Route closes all connections and forwards new ones to the address to. If to is "", new connections are closed
+// immediately.
 func (p *Proxy) Route(to string) {
 	p.update(func() {
 		for _, c := range p.conns {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Record runs a script against a real server and writes its replies into the
-// file. Regular expressions that are there stay.
+// Record runs the script at path against the server at addr and writes the replies into the file. Existing regular
+// expressions are preserved.
 func Record(path, addr string) error {
 	f, err := Parse(path)
 	if err != nil {
@@ -44,7 +44,8 @@ func recordCase(c Case, addr string, proto int, replies map[int][2]string) error
 	return nil
 }
 
-// withReplies is the script's text with the replies in the place of those it had.
+// withReplies returns the script's text with its expected replies replaced by replies, which is keyed by line
+// index.
 func (f *File) withReplies(replies map[int][2]string) string {
 	skip := map[int]bool{}
 	for _, c := range f.Cases {

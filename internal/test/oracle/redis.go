@@ -12,19 +12,18 @@ import (
 	"time"
 )
 
-// StartRedis starts a real redis-server on a free loopback port, without
-// persistence, and ends it with the test. Without redis-server on the path the
-// test is skipped, or fails where CI is set.
+// StartRedis starts a real redis-server on a free loopback port, without persistence, and stops it when the test
+// ends. If redis-server is not in PATH, the test is skipped, or fails if the CI environment variable is set.
 func StartRedis(t testing.TB, args ...string) (addr string) {
 	t.Helper()
 	return start(t, LookPath(t, "redis-server"), append([]string{"--enable-debug-command", "yes"}, args...))
 }
 
-// OtherVersions are the servers of other versions that .ci/servers fetches.
+// OtherVersions returns the names of the additional Redis and Valkey versions that .ci/servers fetches.
 func OtherVersions() []string { return []string{"redis-6.0", "redis-8.0", "valkey-8.1", "valkey-9.1"} }
 
-// StartOther is StartRedis for a server of another version, one of OtherVersions. If it was not
-// fetched the test is skipped, even where CI is set: other releases of Debian go.
+// StartOther is like StartRedis for one of OtherVersions. If that server has not been fetched, the test is skipped
+// even in CI, because the packages come from other Debian releases and may be withdrawn.
 func StartOther(t testing.TB, name string, args ...string) (addr string) {
 	t.Helper()
 	if name != "redis-6.0" {
@@ -37,7 +36,7 @@ func StartOther(t testing.TB, name string, args ...string) (addr string) {
 	return start(t, path, args)
 }
 
-// OtherPath is where the program of another version is, one of OtherVersions, "" if it was not fetched.
+// OtherPath returns the path of the executable for one of OtherVersions, or "" if it has not been fetched.
 func OtherPath(t testing.TB, name string) (path string) {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -64,7 +63,7 @@ func start(t testing.TB, bin string, args []string) (addr string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		shutdown(addr) // or else a child of its own may write to the directory still
+		shutdown(addr) // otherwise a child process could still be writing to the directory
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
@@ -74,7 +73,7 @@ func start(t testing.TB, bin string, args []string) (addr string) {
 	return addr
 }
 
-// shutdown asks a server to end, with its children.
+// shutdown sends SHUTDOWN NOSAVE FORCE to the server at addr, which also stops its child processes.
 func shutdown(addr string) {
 	if c, err := Dial(addr, 2); err == nil {
 		_, _ = c.Do("SHUTDOWN", "NOSAVE", "FORCE")
@@ -82,8 +81,8 @@ func shutdown(addr string) {
 	}
 }
 
-// LookPath is where a program is that a test compares Reside with. If it is not
-// installed the test is skipped, or fails where CI is set.
+// LookPath returns the path of an external program that a test needs. If the program is not installed, the test is
+// skipped, or fails if the CI environment variable is set.
 func LookPath(t testing.TB, name string) (path string) {
 	t.Helper()
 	path, err := exec.LookPath(name)

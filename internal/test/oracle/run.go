@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// RunAll runs every script that fits a pattern, in both protocols, each against what start
-// starts: at an address, with what is to be done after each case, nil for nothing.
+// RunAll runs every script that matches the glob pattern, in RESP2 and RESP3. For each run it calls start, which
+// returns the server's address and an optional function to call after each case.
 func RunAll(t *testing.T, pattern string, start func(t *testing.T) (addr string, done func(t *testing.T))) {
 	paths, err := filepath.Glob(pattern)
 	if err != nil || len(paths) == 0 {
@@ -64,7 +64,7 @@ func (s *Step) want(proto int) string {
 	return s.Want2
 }
 
-// format is the reply as it is compared.
+// format returns v in script notation, sorted if the step ignores order.
 func (s *Step) format(v Value) string {
 	if s.Unordered {
 		v = v.Sorted()
@@ -80,7 +80,7 @@ func (s *Step) matches(got Value, want string) bool {
 	return s.format(got) == want
 }
 
-// runner is the connections of a running case.
+// runner holds the connections of a running case.
 type runner struct {
 	addr  string
 	proto int
@@ -120,7 +120,7 @@ func (r *runner) conn(name string) (*Client, error) {
 	return c, err
 }
 
-// step does what a line says; replied is false if there is no reply to compare.
+// step executes one script step. The result replied is false if there is no reply to compare.
 func (r *runner) step(s Step) (got Value, replied bool, err error) {
 	c, err := r.conn(s.Conn)
 	if err != nil {
@@ -137,7 +137,7 @@ func (r *runner) step(s Step) (got Value, replied bool, err error) {
 	return got, true, err
 }
 
-// block sends a command and waits until the server counts one blocked client more.
+// block sends a blocking command and waits until the server's count of blocked clients increases.
 func (r *runner) block(c *Client, s Step) error {
 	before, err := r.admin.Blocked()
 	if err != nil {

@@ -18,8 +18,8 @@ func TestRecord(t *testing.T) {
 	require.NoError(t, Record(*record, StartRedis(t)))
 }
 
-// unsupportedScripts matches scripts about what the oracle does not have: newer versions, and what
-// is Reside's own.
+// unsupportedScripts matches the scripts that the installed redis-server cannot pass: those for newer versions and
+// for Reside's extensions.
 var unsupportedScripts = regexp.MustCompile(`_(\d+\.\d+|own)\.script$`)
 
 func TestScriptsOnRedis(t *testing.T) {
@@ -38,8 +38,8 @@ func TestScriptsOnRedis(t *testing.T) {
 	}
 }
 
-// newerScripts are the scripts about what came after the oracle, as Redis 8.0 has it too. What
-// that does otherwise than 7.2 is not among them.
+// newerScripts matches the scripts for versions after 7.0 that Redis 8.0 passes. It omits those where 8.0 differs
+// from 7.2.
 var newerScripts = regexp.MustCompile(`(generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)`)
 
 func TestNewerScriptsOnRedis8(t *testing.T) {

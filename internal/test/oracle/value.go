@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// Value is one reply.
+// Value is a RESP reply.
 type Value struct {
-	Kind  byte // its mark in RESP: + - : $ * % ~ , # ( = > and _; null strings and arrays are '0' and '1'
+	Kind  byte // RESP type byte: + - : $ * % ~ , # ( = > or _; '0' for a null string, '1' for a null array
 	Text  string
 	Elems []Value
 }
@@ -68,7 +68,7 @@ func (v Value) aggregate(r *bufio.Reader, each int) (Value, error) {
 	return v, nil
 }
 
-// String is the reply in the notation of scripts.
+// String returns the reply in script notation.
 func (v Value) String() string {
 	switch v.Kind {
 	case '$':
@@ -99,7 +99,7 @@ func (v Value) joinElems() string {
 	return strings.Join(parts, " ")
 }
 
-// Sorted is the reply with its elements in order, pairs of a map together.
+// Sorted returns a copy of v with its elements sorted. The key-value pairs of a map stay together.
 func (v Value) Sorted() Value {
 	step := 1
 	if v.Kind == '%' {
