@@ -35,9 +35,9 @@ func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfs.Fa
 	return s, disk
 }
 
-// hasTheDirectory writes to the store of a directory that another one was closed in, and
+// requireDirectoryReleased writes to the store of a directory that another one was closed in, and
 // looks whether that touches a file in the next hour, and whether all is there that was written.
-func hasTheDirectory(t *testing.T, dir string, disk *vfs.Faults, d store.Durability, keys ...string) {
+func requireDirectoryReleased(t *testing.T, dir string, disk *vfs.Faults, d store.Durability, keys ...string) {
 	s, err := store.Open(dir, store.Options{Durability: d})
 	require.NoError(t, err)
 	for _, k := range []string{"next1", "next2"} {
@@ -103,15 +103,15 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 				if err := <-called; err != nil {
 					require.ErrorIs(t, err, store.ErrClosed)
 				}
-				hasTheDirectory(t, dir, disk, d, c.left)
+				requireDirectoryReleased(t, dir, disk, d, c.left)
 			})
 		}
 	}
 }
 
-// TestWhatOutlivesItsStore touches no file: calls that wait for a reader or a writer of their
+// TestStreamingCallsTouchNoFilesAfterClose touches no file: calls that wait for a reader or a writer of their
 // caller's when the store is closed.
-func TestWhatOutlivesItsStore(t *testing.T) {
+func TestStreamingCallsTouchNoFilesAfterClose(t *testing.T) {
 	ctx := context.Background()
 	other, dump := new(bytes.Buffer), new(bytes.Buffer)
 	from := sized(t, 2000)
@@ -161,14 +161,14 @@ func TestWhatOutlivesItsStore(t *testing.T) {
 				require.ErrorIs(t, <-called, store.ErrClosed)
 			}
 			require.NoError(t, errors.Join(w.Close(), r.Close()))
-			hasTheDirectory(t, dir, disk, store.Durability{}, "before")
+			requireDirectoryReleased(t, dir, disk, store.Durability{}, "before")
 		})
 	}
 }
 
-// TestAClosedDirectoryStays as it is, by the byte, though the store was closed in the middle of
+// TestDirectoryUnchangedAfterClose as it is, by the byte, though the store was closed in the middle of
 // much: the file beside the log is mapped, so that no call tells of a change.
-func TestAClosedDirectoryStays(t *testing.T) {
+func TestDirectoryUnchangedAfterClose(t *testing.T) {
 	for _, policy := range []store.Sync{store.SyncEverySecond, store.SyncNever, store.SyncAlways} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()

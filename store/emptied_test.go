@@ -11,9 +11,9 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestFlushAllLasts: where snapshots alone keep a store, the keys that FlushAll has deleted are
+// TestFlushAllIsDurableWithoutLog: where snapshots alone keep a store, the keys that FlushAll has deleted are
 // not back though the process ends at once. Without rules for snapshots none is made.
-func TestFlushAllLasts(t *testing.T) {
+func TestFlushAllIsDurableWithoutLog(t *testing.T) {
 	for name, flush := range map[string]func(context.Context, *store.Store) error{
 		"call": func(ctx context.Context, s *store.Store) error { return s.FlushAll(ctx) },
 		"transaction": func(ctx context.Context, s *store.Store) error {

@@ -127,9 +127,9 @@ func TestEvictedKeysComeWithTheirValue(t *testing.T) {
 	}
 }
 
-// TestAnEventKeepsNoValue: whoever keeps the events of large keys that are gone keeps
+// TestEventDoesNotRetainValue: whoever keeps the events of large keys that are gone keeps
 // their names alone.
-func TestAnEventKeepsNoValue(t *testing.T) {
+func TestEventDoesNotRetainValue(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	e := listen(t, s, "*", store.EventOptions{})
 	const n, size = 64, 1 << 20
@@ -158,7 +158,7 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-func TestOneOldValueMayBeLarger(t *testing.T) {
+func TestSingleOldValueMayExceedLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
 		e := listen(t, s, "*", store.EventOptions{Names: []store.EventName{store.EventExpired}, OldBytes: 1})

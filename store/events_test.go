@@ -28,17 +28,17 @@ func listen(t testing.TB, s *store.Store, pattern string, o store.EventOptions) 
 // next reads one event, which must be there.
 func next(t testing.TB, e *store.Events) store.Event {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	ev, err := e.Next(ctx)
 	require.NoError(t, err)
 	return ev
 }
 
-const patience = 20 * time.Second
+const testTimeout = 20 * time.Second
 
-// progressReader reads events until one of the key "end" and returns them as words.
-func progressReader(t testing.TB, s *store.Store, e *store.Events) (words []string) {
+// drainEvents reads events until one of the key "end" and returns them as words.
+func drainEvents(t testing.TB, s *store.Store, e *store.Events) (words []string) {
 	t.Helper()
 	put(t, s, "end")
 	for ev := next(t, e); ev.Key != "end"; ev = next(t, e) {
@@ -66,11 +66,11 @@ func TestEventsOfKeysThatMatch(t *testing.T) {
 		put(t, s.Select(1), "a:1")
 		_, err = s.Delete(ctx, "a:1")
 		require.NoError(t, err)
-		require.Equal(t, c.want, progressReader(t, s, e), c.name)
+		require.Equal(t, c.want, drainEvents(t, s, e), c.name)
 	}
 }
 
-func TestRenameAndMoveTellBothNames(t *testing.T) {
+func TestRenameAndMoveEventsHaveBothKeys(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	put(t, s, "a")
 	e := listen(t, s, "*", store.EventOptions{AllDatabases: true})
@@ -103,7 +103,7 @@ func TestEventsOfTransactions(t *testing.T) {
 			panic("oops")
 		})
 	})
-	require.Empty(t, progressReader(t, s, e))
+	require.Empty(t, drainEvents(t, s, e))
 
 	const writers, rounds, keys = 8, 50, 4
 	all := inParallel(writers, func(w int) error {
@@ -133,7 +133,7 @@ func TestEventsOfTransactions(t *testing.T) {
 		require.Equal(t, store.EventRenameTo, to.Name)
 		require.Equal(t, from.Key, to.Other)
 	}
-	require.Empty(t, progressReader(t, s, e))
+	require.Empty(t, drainEvents(t, s, e))
 }
 
 // inParallel runs f for each of n goroutines.
@@ -149,7 +149,7 @@ func inParallel(n int, f func(i int) error) error {
 	return all
 }
 
-func TestSlowReaderLearnsWhatItLost(t *testing.T) {
+func TestSlowSubscriberGetsGapError(t *testing.T) {
 	s := newStore(t)
 	e := listen(t, s, "*", store.EventOptions{Buffer: 20})
 	gap := func(lost int64) {
@@ -187,9 +187,9 @@ func TestSlowReaderLearnsWhatItLost(t *testing.T) {
 	read(62, 70)
 }
 
-// TestReaderThatStallsStopsNobody: many write, one reads now and then; what it got and
+// TestStalledSubscriberDoesNotBlockWriters: many write, one reads now and then; what it got and
 // what it lost are all there is.
-func TestReaderThatStallsStopsNobody(t *testing.T) {
+func TestStalledSubscriberDoesNotBlockWriters(t *testing.T) {
 	s := newStore(t)
 	e := listen(t, s, "*", store.EventOptions{Buffer: 64, Names: []store.EventName{store.EventIncrBy, store.EventDel}})
 	const writers, rounds = 8, 400
@@ -226,8 +226,8 @@ func TestReaderThatStallsStopsNobody(t *testing.T) {
 	require.LessOrEqual(t, got, int64(10+64+64), "the buffer is bounded")
 }
 
-// TestOrderOfAKey: the events of a key come in the order of what is done to it.
-func TestOrderOfAKey(t *testing.T) {
+// TestEventsAreOrderedPerKey: the events of a key come in the order of what is done to it.
+func TestEventsAreOrderedPerKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	e := listen(t, s, "*", store.EventOptions{Buffer: 1 << 16})
 	const writers, rounds = 6, 200
@@ -259,9 +259,9 @@ func TestOrderOfAKey(t *testing.T) {
 	require.Equal(t, map[string]int{"l0": 0, "l1": 0}, have)
 }
 
-// TestListenersComeAndGo while others write: none hears twice, none misses what is
+// TestSubscribeDuringWrites while others write: none hears twice, none misses what is
 // written after it has come, and none is left.
-func TestListenersComeAndGo(t *testing.T) {
+func TestSubscribeDuringWrites(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	stop := make(chan struct{})
 	writing := make(chan error, 1)
@@ -300,7 +300,7 @@ func TestListenersComeAndGo(t *testing.T) {
 	require.NoError(t, <-writing)
 }
 
-func TestHowEventsEnd(t *testing.T) {
+func TestEventsTermination(t *testing.T) {
 	ended := func(e *store.Events) error {
 		var last error
 		for _, err := range e.All() {
@@ -373,8 +373,8 @@ func TestHowEventsEnd(t *testing.T) {
 	})
 }
 
-// TestStoreForgetsEventsThatEnded, however they did.
-func TestStoreForgetsEventsThatEnded(t *testing.T) {
+// TestEndedEventsAreCollected, however they did.
+func TestEndedEventsAreCollected(t *testing.T) {
 	s := newStore(t)
 	for _, end := range []func(*store.Events, context.CancelFunc){
 		func(e *store.Events, _ context.CancelFunc) { e.Close() },
@@ -388,15 +388,15 @@ func TestStoreForgetsEventsThatEnded(t *testing.T) {
 			end(e, cancel)
 			return weak.Make(e)
 		}()
-		for until := time.Now().Add(patience); ended.Value() != nil; runtime.GC() {
+		for until := time.Now().Add(testTimeout); ended.Value() != nil; runtime.GC() {
 			require.True(t, time.Now().Before(until), "it is kept")
 		}
 		cancel()
 	}
 }
 
-// TestEveryReaderThatWaitsIsWoken when there is something for each.
-func TestEveryReaderThatWaitsIsWoken(t *testing.T) {
+// TestEventsWakeAllReaders when there is something for each.
+func TestEventsWakeAllReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
 		e := listen(t, s, "*", store.EventOptions{})
@@ -453,7 +453,7 @@ func TestReadersShareAStream(t *testing.T) {
 	require.Len(t, seen, readers*each)
 }
 
-func TestEventsRefuses(t *testing.T) {
+func TestEventsRejectsInvalidUse(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	require.NoError(t, s.Update(ctx, func(ctx context.Context, _ *store.Tx) error {
 		_, err := s.Events(ctx, "*")
@@ -466,8 +466,8 @@ func TestEventsRefuses(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 }
 
-// TestCloseInsideATransaction does not wait for the transaction that it is in.
-func TestCloseInsideATransaction(t *testing.T) {
+// TestEventsCloseInsideTransaction does not wait for the transaction that it is in.
+func TestEventsCloseInsideTransaction(t *testing.T) {
 	s := newStore(t)
 	e := listen(t, s, "*", store.EventOptions{})
 	require.NoError(t, s.Update(t.Context(), func(_ context.Context, tx *store.Tx) error {

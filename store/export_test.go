@@ -13,14 +13,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// turns is a writer whose Writes wait until they are let go.
-type turns struct {
+// steppedWriter is a writer whose Writes wait until they are let go.
+type steppedWriter struct {
 	begun int
 	next  chan struct{}
 }
 
 // Write takes all, in its turn.
-func (w *turns) Write(b []byte) (int, error) {
+func (w *steppedWriter) Write(b []byte) (int, error) {
 	w.begun++
 	<-w.next
 	return len(b), nil
@@ -39,12 +39,12 @@ func putMany(t *testing.T, s *store.Store, kilobytes int) {
 	}
 }
 
-// TestExportTellsWhileOthersWait: Progress is told of a Write while all who read the store
+// TestExportReportsProgressPerWrite: Progress is told of a Write while all who read the store
 // wait for it to end.
-func TestExportTellsWhileOthersWait(t *testing.T) {
+func TestExportReportsProgressPerWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := sized(t, 8000)
-		to := &turns{next: make(chan struct{})}
+		to := &steppedWriter{next: make(chan struct{})}
 		told, done := 0, make(chan error, 1)
 		go func() {
 			_, err := s.Export(t.Context(), to, store.ExportOptions{Progress: func(rdb.Report) { told++ }})

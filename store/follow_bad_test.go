@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// thief is a follower that remembers what it is told, and hands it on.
-type thief struct {
+// recordingFollower is a follower that remembers what it is told, and hands it on.
+type recordingFollower struct {
 	replicate.Follower
 	mu      sync.Mutex
 	about   persist.Snapshot
@@ -24,14 +24,14 @@ type thief struct {
 }
 
 // Create remembers.
-func (s *thief) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s *recordingFollower) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.about = meta
 	w, err := s.Follower.Create(ctx, meta)
-	return &thiefWriter{w, s}, err
+	return &recordingWriter{w, s}, err
 }
 
 // Append remembers.
-func (s *thief) Append(ctx context.Context, records []persist.Record) error {
+func (s *recordingFollower) Append(ctx context.Context, records []persist.Record) error {
 	for _, r := range records {
 		r.Effects = slices.Clone(r.Effects)
 		s.records = append(s.records, r)
@@ -39,35 +39,35 @@ func (s *thief) Append(ctx context.Context, records []persist.Record) error {
 	return s.Follower.Append(ctx, records)
 }
 
-type thiefWriter struct {
+type recordingWriter struct {
 	persist.SnapshotWriter
-	from *thief
+	from *recordingFollower
 }
 
 // Write remembers.
-func (w *thiefWriter) Write(c persist.Chunk) error {
+func (w *recordingWriter) Write(c persist.Chunk) error {
 	w.from.mu.Lock()
 	w.from.chunks = append(w.from.chunks, persist.Chunk{Part: c.Part, Keys: c.Keys, Effects: slices.Clone(c.Effects)})
 	w.from.mu.Unlock()
 	return w.SnapshotWriter.Write(c)
 }
 
-// steal is what a primary tells.
-func steal(t *testing.T) *thief {
+// recordStream is what a primary tells.
+func recordStream(t *testing.T) *recordingFollower {
 	p, f := newPrimary(t, store.Options{}), newFollower(t, nil)
 	fillAll(t, p, "a")
-	s := &thief{Follower: f.Follower()}
+	s := &recordingFollower{Follower: f.Follower()}
 	r := follow(t, p, s, replicate.Options{})
 	requireEqual(t, p, f)
 	fillAll(t, p, "b")
 	requireEqual(t, p, f)
-	r.cut()
+	r.stop()
 	require.NotEmpty(t, s.records)
 	return s
 }
 
 // load hands a follower a snapshot, up to the first error.
-func (s *thief) load(ctx context.Context, f replicate.Follower, meta persist.Snapshot, chunks []persist.Chunk) error {
+func (s *recordingFollower) load(ctx context.Context, f replicate.Follower, meta persist.Snapshot, chunks []persist.Chunk) error {
 	if _, err := f.State(ctx); err != nil {
 		return err
 	}
@@ -84,9 +84,9 @@ func (s *thief) load(ctx context.Context, f replicate.Follower, meta persist.Sna
 	return w.Commit()
 }
 
-// TestBadSnapshots are refused with an error, and change nothing.
-func TestBadSnapshots(t *testing.T) {
-	s, f := steal(t), newFollower(t, nil)
+// TestFollowerRejectsInvalidSnapshots are refused with an error, and change nothing.
+func TestFollowerRejectsInvalidSnapshots(t *testing.T) {
+	s, f := recordStream(t), newFollower(t, nil)
 	in := f.Follower()
 	require.NoError(t, s.load(t.Context(), in, s.about, s.chunks))
 	want := digest(t, f)
@@ -110,8 +110,8 @@ func TestBadSnapshots(t *testing.T) {
 	}
 }
 
-// TestBadBytes never make more than an error: chunks and records with bytes changed.
-func TestBadBytes(t *testing.T) {
+// TestFollowerSurvivesCorruptEffects never make more than an error: chunks and records with bytes changed.
+func TestFollowerSurvivesCorruptEffects(t *testing.T) {
 	seed := seedOf(t)
 	r := rand.New(rand.NewPCG(seed, 1))
 	spoiled := func(b []byte) []byte {
@@ -121,7 +121,7 @@ func TestBadBytes(t *testing.T) {
 		}
 		return b
 	}
-	s, f := steal(t), newFollower(t, nil)
+	s, f := recordStream(t), newFollower(t, nil)
 	in := f.Follower()
 	for range 200 {
 		chunks := slices.Clone(s.chunks)
@@ -145,9 +145,9 @@ func TestBadBytes(t *testing.T) {
 	require.Positive(t, failed)
 }
 
-// TestTheLastStreamTakesOver: one that was there before it is refused, its snapshot too.
-func TestTheLastStreamTakesOver(t *testing.T) {
-	ctx, s, f := t.Context(), steal(t), newFollower(t, nil)
+// TestNewStreamSupersedesOld: one that was there before it is refused, its snapshot too.
+func TestNewStreamSupersedesOld(t *testing.T) {
+	ctx, s, f := t.Context(), recordStream(t), newFollower(t, nil)
 	first, second := f.Follower(), f.Follower()
 	_, err := first.State(ctx)
 	require.NoError(t, err)

@@ -15,14 +15,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// arriving knows the last record that a follower has.
-type arriving struct {
+// trackingFollower knows the last record that a follower has.
+type trackingFollower struct {
 	replicate.Follower
 	last atomic.Int64
 }
 
 // Append notes it.
-func (a *arriving) Append(ctx context.Context, records []persist.Record) error {
+func (a *trackingFollower) Append(ctx context.Context, records []persist.Record) error {
 	err := a.Follower.Append(ctx, records)
 	a.last.Store(records[len(records)-1].Position)
 	return err
@@ -35,7 +35,7 @@ func BenchmarkFollowed(b *testing.B) {
 		b.Run(fmt.Sprintf("followers=%d", followers), func(b *testing.B) {
 			ctx := context.Background()
 			p := store.New(store.Options{Backlog: replicate.Backlog{Lag: 1 << 40}})
-			all, told := make([]*store.Store, followers), make([]arriving, followers)
+			all, told := make([]*store.Store, followers), make([]trackingFollower, followers)
 			for i := range all {
 				all[i] = store.New(store.Options{Follower: true})
 				told[i].Follower = all[i].Follower()

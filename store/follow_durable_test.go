@@ -33,7 +33,7 @@ func TestADurableFollower(t *testing.T) {
 			o := store.Options{Clock: c, Backlog: replicate.Backlog{Bytes: 64 << 20}} // for all that some histories write
 			p, err := store.Open(source, o)
 			require.NoError(t, err)
-			busy(t, p, c, seed, 1, 300)
+			runWorkload(t, p, c, seed, 1, 300)
 			snapshots := []int64{1, 0, 0, 1, 0}
 			for round, want := range snapshots {
 				if round == 3 {
@@ -42,18 +42,18 @@ func TestADurableFollower(t *testing.T) {
 					require.NoError(t, err)
 				}
 				f := openFollower(t, dir, c, d)
-				s := &counting{Follower: f.Follower()}
+				s := &countingFollower{Follower: f.Follower()}
 				r := follow(t, p, s, replicate.Options{})
-				busy(t, p, c, seed+uint64(round), 2, 100)
+				runWorkload(t, p, c, seed+uint64(round), 2, 100)
 				requireEqual(t, p, f)
 				require.Equal(t, want, s.snapshots.Load(), "round %d", round)
 				require.Equal(t, p.ReplicationStatus().History, f.PersistenceStatus().History)
 				if round == 1 {
 					require.NoError(t, f.Save(t.Context()))
 				}
-				r.cut()
+				r.stop()
 				require.NoError(t, f.Close())
-				busy(t, p, c, seed+uint64(round)+100, 1, 50)
+				runWorkload(t, p, c, seed+uint64(round)+100, 1, 50)
 			}
 			require.NoError(t, p.Close())
 		})
@@ -71,7 +71,7 @@ func TestAFollowersDirectoryIsTakenOver(t *testing.T) {
 		r := follow(t, p, f.Follower(), replicate.Options{})
 		requireEqual(t, p, f)
 		want := digest(t, f)
-		r.cut()
+		r.stop()
 		if promote {
 			require.NoError(t, f.Promote(t.Context()))
 			require.NoError(t, types.NewString[string](f, "own").Set(t.Context(), "v"))
@@ -88,11 +88,11 @@ func TestAFollowersDirectoryIsTakenOver(t *testing.T) {
 		write(t, p, 1)
 
 		f = openFollower(t, dir, nil, store.Durability{})
-		s := &counting{Follower: f.Follower()}
+		s := &countingFollower{Follower: f.Follower()}
 		r = follow(t, p, s, replicate.Options{})
 		require.Eventually(t, func() bool { return s.snapshots.Load() == 1 }, time.Minute, time.Millisecond)
 		require.Eventually(t, func() bool { return digest(t, p) == digest(t, f) }, time.Minute, time.Millisecond)
-		r.cut()
+		r.stop()
 		require.NoError(t, f.Close())
 	}
 }
@@ -104,7 +104,7 @@ func TestAPromotedDirectoryFollowsAgain(t *testing.T) {
 	f := openFollower(t, dir, nil, store.Durability{})
 	r := follow(t, p, f.Follower(), replicate.Options{})
 	requireEqual(t, p, f)
-	r.cut()
+	r.stop()
 	require.NoError(t, f.Promote(t.Context()))
 	require.NoError(t, types.NewString[string](f, "own").Set(t.Context(), "v"))
 	require.NoError(t, f.Close())
@@ -112,13 +112,13 @@ func TestAPromotedDirectoryFollowsAgain(t *testing.T) {
 	f = openFollower(t, dir, nil, store.Durability{})
 	r = follow(t, p, f.Follower(), replicate.Options{})
 	requireEqual(t, p, f)
-	r.cut()
+	r.stop()
 	require.NoError(t, f.Close())
 }
 
-// TestAPrimaryThatHasLostItsLast changes when it starts again, and makes others: a follower
+// TestFullSyncAfterPrimaryLosesWrites changes when it starts again, and makes others: a follower
 // that has the old ones does not go on from them.
-func TestAPrimaryThatHasLostItsLast(t *testing.T) {
+func TestFullSyncAfterPrimaryLosesWrites(t *testing.T) {
 	o := store.Options{Durability: store.Durability{NoLog: true, Save: []store.SaveRule{}}}
 	dir, f, g := t.TempDir(), newFollower(t, nil), newFollower(t, nil)
 	p, err := store.Open(dir, o)
@@ -128,7 +128,7 @@ func TestAPrimaryThatHasLostItsLast(t *testing.T) {
 	require.NoError(t, types.NewString[string](p, "lost").Set(t.Context(), "v"))
 	r := follow(t, p, f.Follower(), replicate.Options{})
 	requireEqual(t, p, f)
-	r.cut()
+	r.stop()
 	require.NoError(t, p.Close())
 
 	p, err = store.Open(dir, o)
@@ -157,9 +157,9 @@ func (l *heldLog) Sync() error {
 	return l.MemoryLog.Sync()
 }
 
-// TestNothingLeavesBeforeItIsDurable, by record or by snapshot, with SyncAlways; with
+// TestReplicationWaitsForDurability, by record or by snapshot, with SyncAlways; with
 // other policies it does.
-func TestNothingLeavesBeforeItIsDurable(t *testing.T) {
+func TestReplicationWaitsForDurability(t *testing.T) {
 	for _, sync := range []store.Sync{store.SyncAlways, store.SyncEverySecond} {
 		synctest.Test(t, func(t *testing.T) {
 			log := new(heldLog)
@@ -187,7 +187,7 @@ func TestNothingLeavesBeforeItIsDurable(t *testing.T) {
 			synctest.Wait()
 			requireEqual(t, p, early)
 			requireEqual(t, p, late)
-			l.cut()
+			l.stop()
 			require.NoError(t, errors.Join(p.Close(), early.Close(), late.Close()))
 		})
 	}
@@ -201,8 +201,8 @@ func TestAFollowersAppendIsDurable(t *testing.T) {
 		f, err := store.OpenBackend(t.Context(), store.Options{Follower: true,
 			Durability: store.Durability{Snapshots: new(persist.MemorySnapshots), Log: log, Sync: store.SyncAlways}})
 		require.NoError(t, err)
-		s := newSlow(f.Follower())
-		s.goOn()
+		s := newSlowFollower(f.Follower())
+		s.resume()
 		r := follow(t, p, s, replicate.Options{})
 		synctest.Wait()
 		c := make(chan struct{})
@@ -214,7 +214,7 @@ func TestAFollowersAppendIsDurable(t *testing.T) {
 		close(c)
 		synctest.Wait()
 		require.EqualValues(t, 1, f.PersistenceStatus().Durable)
-		r.cut()
+		r.stop()
 		require.NoError(t, errors.Join(p.Close(), f.Close()))
 	})
 }
@@ -232,16 +232,16 @@ func TestAPrimaryIsRestored(t *testing.T) {
 	c := new(leapingClock)
 	p, from := newPrimary(t, store.Options{Clock: c}), newPrimary(t, store.Options{Clock: c})
 	f, away := newFollower(t, c), newFollower(t, c)
-	busy(t, p, c, seed, 1, 100)
-	busy(t, from, c, seed+1, 1, 100)
+	runWorkload(t, p, c, seed, 1, 100)
+	runWorkload(t, from, c, seed+1, 1, 100)
 	follow(t, p, f.Follower(), replicate.Options{})
 	r := follow(t, p, away.Follower(), replicate.Options{})
 	requireEqual(t, p, f)
 	requireEqual(t, p, away)
-	r.cut()
+	r.stop()
 	require.NoError(t, p.Restore(t.Context(), backupOf(t, from)))
 	requireEqual(t, p, f)
-	busy(t, p, c, seed+2, 1, 100)
+	runWorkload(t, p, c, seed+2, 1, 100)
 	requireEqual(t, p, f)
 	follow(t, p, away.Follower(), replicate.Options{})
 	requireEqual(t, p, away)

@@ -17,38 +17,38 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// slow is a follower whose calls can be held.
-type slow struct {
+// slowFollower is a follower whose calls can be held.
+type slowFollower struct {
 	replicate.Follower
-	hold      atomic.Pointer[chan struct{}] // Append waits for it
-	deaf      bool                          // even if the stream has ended
-	held      chan struct{}                 // has a token while Append waits
-	snapshots atomic.Int64
+	hold         atomic.Pointer[chan struct{}] // Append waits for it
+	ignoreCancel bool                          // even if the stream has ended
+	held         chan struct{}                 // has a token while Append waits
+	snapshots    atomic.Int64
 }
 
-func newSlow(f replicate.Follower) *slow {
-	s := &slow{Follower: f, held: make(chan struct{}, 1)}
-	s.stop()
+func newSlowFollower(f replicate.Follower) *slowFollower {
+	s := &slowFollower{Follower: f, held: make(chan struct{}, 1)}
+	s.pause()
 	return s
 }
 
-func (s *slow) stop() {
+func (s *slowFollower) pause() {
 	c := make(chan struct{})
 	s.hold.Store(&c)
 }
 
-func (s *slow) goOn() { close(*s.hold.Load()) }
+func (s *slowFollower) resume() { close(*s.hold.Load()) }
 
 // Create counts.
-func (s *slow) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s *slowFollower) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.snapshots.Add(1)
 	return s.Follower.Create(ctx, meta)
 }
 
 // Append waits.
-func (s *slow) Append(ctx context.Context, records []persist.Record) error {
+func (s *slowFollower) Append(ctx context.Context, records []persist.Record) error {
 	over := ctx.Done()
-	if s.deaf {
+	if s.ignoreCancel {
 		over = nil
 	}
 	s.held <- struct{}{}
@@ -79,19 +79,19 @@ func TestASlowFollower(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := store.New(store.Options{Backlog: replicate.Backlog{Bytes: 100 << 10, Lag: lag}})
 			other, f := store.New(store.Options{Follower: true}), store.New(store.Options{Follower: true})
-			s := newSlow(f.Follower())
-			s.deaf = deaf
+			s := newSlowFollower(f.Follower())
+			s.ignoreCancel = deaf
 			fast, r := follow(t, p, other.Follower(), replicate.Options{}), follow(t, p, s, replicate.Options{})
 			write(t, p, 1)
 			synctest.Wait()
 			write(t, p, 200)
 			synctest.Wait()
 			require.EqualValues(t, 2, p.ReplicationStatus().Followers)
-			s.goOn()
+			s.resume()
 			requireEqual(t, p, f)
 			require.EqualValues(t, 1, s.snapshots.Load())
 
-			s.stop()
+			s.pause()
 			for range 30 {
 				write(t, p, 100)
 				require.Less(t, p.ReplicationStatus().Backlog, int64(lag+200<<10))
@@ -99,7 +99,7 @@ func TestASlowFollower(t *testing.T) {
 				requireEqual(t, p, other)
 			}
 			if deaf {
-				s.goOn()
+				s.resume()
 			}
 			<-r.done
 			require.ErrorIs(t, r.err, replicate.ErrTooSlow)
@@ -107,13 +107,13 @@ func TestASlowFollower(t *testing.T) {
 			require.EqualValues(t, 1, p.ReplicationStatus().Followers)
 			require.Less(t, p.ReplicationStatus().Backlog, int64(300<<10))
 
-			s = newSlow(f.Follower())
-			s.goOn()
+			s = newSlowFollower(f.Follower())
+			s.resume()
 			again := follow(t, p, s, replicate.Options{})
 			synctest.Wait()
 			requireEqual(t, p, f)
 			require.EqualValues(t, 1, s.snapshots.Load())
-			for _, end := range []func(){again.cut, fast.cut} {
+			for _, end := range []func(){again.stop, fast.stop} {
 				end()
 			}
 			require.NoError(t, errors.Join(p.Close(), other.Close(), f.Close()))
@@ -121,32 +121,32 @@ func TestASlowFollower(t *testing.T) {
 	}
 }
 
-// TestAgain: with the option a stream whose follower is too slow begins again by itself.
-func TestAgain(t *testing.T) {
+// TestReplicateAgainRestartsStream: with the option a stream whose follower is too slow begins again by itself.
+func TestReplicateAgainRestartsStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{Backlog: replicate.Backlog{Bytes: 1, Lag: 1}}), store.New(store.Options{Follower: true})
-		s := newSlow(f.Follower())
+		s := newSlowFollower(f.Follower())
 		r := follow(t, p, s, replicate.Options{Again: true})
 		for range 5 {
 			write(t, p, 500)
 			synctest.Wait()
 		}
 		require.Greater(t, s.snapshots.Load(), int64(2))
-		s.goOn()
+		s.resume()
 		synctest.Wait()
 		requireEqual(t, p, f)
-		r.cut()
+		r.stop()
 		require.ErrorIs(t, r.err, context.Canceled)
 		require.NoError(t, errors.Join(p.Close(), f.Close()))
 	})
 }
 
-// TestPatience: a call that takes longer than it may ends the stream, be it of a record or
+// TestReplicatePatienceTimeout: a call that takes longer than it may ends the stream, be it of a record or
 // of a snapshot; and a follower of which nothing is asked may rest for as long as it likes.
-func TestPatience(t *testing.T) {
+func TestReplicatePatienceTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{}), store.New(store.Options{Follower: true})
-		s := newSlow(f.Follower())
+		s := newSlowFollower(f.Follower())
 		r := follow(t, p, s, replicate.Options{Patience: time.Second})
 		time.Sleep(time.Hour)
 		write(t, p, 1)
@@ -156,7 +156,7 @@ func TestPatience(t *testing.T) {
 		time.Sleep(2 * time.Millisecond)
 		<-r.done
 		require.ErrorIs(t, r.err, replicate.ErrTooSlow)
-		r = follow(t, p, &stuck{f.Follower()}, replicate.Options{})
+		r = follow(t, p, &stuckFollower{f.Follower()}, replicate.Options{})
 		synctest.Wait()
 		time.Sleep(59 * time.Second)
 		require.EqualValues(t, 1, p.ReplicationStatus().Followers)
@@ -169,14 +169,16 @@ func TestPatience(t *testing.T) {
 	})
 }
 
-// stuck never takes a chunk.
-type stuck struct{ replicate.Follower }
+// stuckFollower never takes a chunk.
+type stuckFollower struct{ replicate.Follower }
 
 // State says that it has nothing.
-func (s *stuck) State(context.Context) (replicate.State, error) { return replicate.State{}, nil }
+func (s *stuckFollower) State(context.Context) (replicate.State, error) {
+	return replicate.State{}, nil
+}
 
 // Create is of a writer that waits for the end.
-func (s *stuck) Create(ctx context.Context, _ persist.Snapshot) (persist.SnapshotWriter, error) {
+func (s *stuckFollower) Create(ctx context.Context, _ persist.Snapshot) (persist.SnapshotWriter, error) {
 	return stuckWriter{ctx}, nil
 }
 
@@ -194,9 +196,9 @@ func (w stuckWriter) Commit() error { return errors.New("commit of what was not 
 // Abort does nothing.
 func (w stuckWriter) Abort() error { return nil }
 
-// TestTheBacklogEnds some time after the last follower has gone: one that comes back
+// TestBacklogExpiresWithoutFollowers some time after the last follower has gone: one that comes back
 // sooner goes on from where it was, one that comes later begins again.
-func TestTheBacklogEnds(t *testing.T) {
+func TestBacklogExpiresWithoutFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{}), store.New(store.Options{Follower: true})
 		for _, c := range []struct {
@@ -206,13 +208,13 @@ func TestTheBacklogEnds(t *testing.T) {
 			write(t, p, 10)
 			time.Sleep(c.away)
 			write(t, p, 10)
-			s := &counting{Follower: f.Follower()}
+			s := &countingFollower{Follower: f.Follower()}
 			r := follow(t, p, s, replicate.Options{})
 			synctest.Wait()
 			requireEqual(t, p, f)
 			require.Equal(t, c.snapshots, s.snapshots.Load(), "after %s", c.away)
 			require.Equal(t, 1-c.snapshots, s.continued.Load())
-			r.cut()
+			r.stop()
 			require.Zero(t, p.ReplicationStatus().Followers)
 		}
 		time.Sleep(time.Hour)
@@ -222,16 +224,16 @@ func TestTheBacklogEnds(t *testing.T) {
 	})
 }
 
-// TestTheEndOfAStore ends its streams, whatever they wait for.
-func TestTheEndOfAStore(t *testing.T) {
+// TestCloseEndsReplication ends its streams, whatever they wait for.
+func TestCloseEndsReplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := store.New(store.Options{})
 		write(t, p, 1)
 		idle, busy := store.New(store.Options{Follower: true}), store.New(store.Options{Follower: true})
-		streams := []*following{
+		streams := []*replication{
 			follow(t, p, idle.Follower(), replicate.Options{}),
-			follow(t, p, newSlow(busy.Follower()), replicate.Options{}),
-			follow(t, p, &stuck{busy.Follower()}, replicate.Options{}),
+			follow(t, p, newSlowFollower(busy.Follower()), replicate.Options{}),
+			follow(t, p, &stuckFollower{busy.Follower()}, replicate.Options{}),
 		}
 		synctest.Wait()
 		write(t, p, 1)
@@ -249,8 +251,8 @@ func TestTheEndOfAStore(t *testing.T) {
 	})
 }
 
-// TestAStreamEndsWithItsContext and inside a transaction it does not begin.
-func TestAStreamEndsWithItsContext(t *testing.T) {
+// TestReplicateCanceledOrInTx and inside a transaction it does not begin.
+func TestReplicateCanceledOrInTx(t *testing.T) {
 	p, f := newPrimary(t, store.Options{}), newFollower(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -18,43 +18,43 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// following is a stream to a follower.
-type following struct {
-	cut  func() // ends it and waits for that
+// replication is a stream to a follower.
+type replication struct {
+	stop func() // ends it and waits for that
 	done chan struct{}
 	err  error // of Replicate, once done is closed
 }
 
-// counting counts what a follower is told.
-type counting struct {
+// countingFollower counts what a follower is told.
+type countingFollower struct {
 	replicate.Follower
 	snapshots, continued atomic.Int64
 }
 
 // Create counts.
-func (c *counting) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+func (c *countingFollower) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	c.snapshots.Add(1)
 	return c.Follower.Create(ctx, meta)
 }
 
 // Continue counts.
-func (c *counting) Continue(ctx context.Context, at replicate.State) error {
+func (c *countingFollower) Continue(ctx context.Context, at replicate.State) error {
 	c.continued.Add(1)
 	return c.Follower.Continue(ctx, at)
 }
 
-func follow(t testing.TB, primary *store.Store, f replicate.Follower, o replicate.Options) *following {
+func follow(t testing.TB, primary *store.Store, f replicate.Follower, o replicate.Options) *replication {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &following{done: make(chan struct{})}
+	r := &replication{done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
 		r.err = primary.Replicate(ctx, f, o)
 	}()
-	r.cut = func() {
+	r.stop = func() {
 		cancel()
 		<-r.done
 	}
-	t.Cleanup(r.cut)
+	t.Cleanup(r.stop)
 	return r
 }
 
@@ -95,7 +95,7 @@ func TestAFollowerEqualsItsPrimary(t *testing.T) {
 	c, r := new(leapingClock), rand.New(rand.NewPCG(seed, 1000))
 	p := newPrimary(t, store.Options{Clock: c, Backlog: replicate.Backlog{Bytes: 1}})
 	var all []*store.Store
-	streams := map[int]*following{}
+	streams := map[int]*replication{}
 	for round := range *historyRounds {
 		all = append(all, newFollower(t, c))
 		for i, f := range all {
@@ -103,11 +103,11 @@ func TestAFollowerEqualsItsPrimary(t *testing.T) {
 			case at == nil:
 				streams[i] = follow(t, p, f.Follower(), replicate.Options{})
 			case r.IntN(3) == 0:
-				at.cut()
+				at.stop()
 				streams[i] = nil
 			}
 		}
-		busy(t, p, c, seed+uint64(round), 2, 200)
+		runWorkload(t, p, c, seed+uint64(round), 2, 200)
 		for i, f := range all {
 			if streams[i] != nil {
 				requireEqual(t, p, f)
@@ -116,9 +116,9 @@ func TestAFollowerEqualsItsPrimary(t *testing.T) {
 	}
 }
 
-// TestFollowersWhileWritersWrite: at marked positions a follower that stops there is what
+// TestFollowersSeeAtomicTransactions: at marked positions a follower that stops there is what
 // the primary was, and no transaction is ever seen in part.
-func TestFollowersWhileWritersWrite(t *testing.T) {
+func TestFollowersSeeAtomicTransactions(t *testing.T) {
 	seed := seedOf(t)
 	c := new(leapingClock)
 	p := newPrimary(t, store.Options{Clock: c})
@@ -135,24 +135,24 @@ func TestFollowersWhileWritersWrite(t *testing.T) {
 				case <-over:
 					return
 				default:
-					requireWhole(t, s)
+					requireBalanced(t, s)
 				}
 			}
 		})
 	}
 	for round := range *historyRounds {
 		g := follow(t, p, late.Follower(), replicate.Options{})
-		busy(t, p, c, seed+uint64(round), 2, 300)
+		runWorkload(t, p, c, seed+uint64(round), 2, 300)
 		requireEqual(t, p, f)
 		requireEqual(t, p, late)
 		if round%2 == 0 {
-			g.cut()
+			g.stop()
 		}
 	}
 }
 
-// requireWhole looks at the accounts, whose sum is 0 but within a transaction.
-func requireWhole(t *testing.T, s *store.Store) {
+// requireBalanced looks at the accounts, whose sum is 0 but within a transaction.
+func requireBalanced(t *testing.T, s *store.Store) {
 	for db := range 2 {
 		sum := int64(0)
 		err := s.Select(db).View(context.Background(), func(ctx context.Context, tx *store.Tx) error {
@@ -172,16 +172,16 @@ func requireWhole(t *testing.T, s *store.Store) {
 	}
 }
 
-// TestAChain of followers, each of the one before it.
-func TestAChain(t *testing.T) {
+// TestChainedFollowers of followers, each of the one before it.
+func TestChainedFollowers(t *testing.T) {
 	seed := seedOf(t)
 	c := new(leapingClock)
 	p := newPrimary(t, store.Options{Clock: c})
-	busy(t, p, c, seed, 1, 500)
+	runWorkload(t, p, c, seed, 1, 500)
 	f, g := newFollower(t, c), newFollower(t, c)
 	follow(t, f, g.Follower(), replicate.Options{})
 	follow(t, p, f.Follower(), replicate.Options{})
-	busy(t, p, c, seed+1, 2, 500)
+	runWorkload(t, p, c, seed+1, 2, 500)
 	requireEqual(t, p, f)
 	requireEqual(t, p, g)
 	require.Equal(t, p.ReplicationStatus().History, g.ReplicationStatus().History)
@@ -211,7 +211,7 @@ func TestAFollowerServesReadsOnly(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, "v", v)
 
-	r.cut()
+	r.stop()
 	c.leap(2 * time.Hour)
 	_, ok, err = mine.Get(ctx)
 	require.NoError(t, err)
@@ -240,26 +240,26 @@ func TestPromotionInAChain(t *testing.T) {
 	f, below, beside := newFollower(t, c), newFollower(t, c), newFollower(t, c)
 	follow(t, f, below.Follower(), replicate.Options{})
 	r, q := follow(t, p, f.Follower(), replicate.Options{}), follow(t, p, beside.Follower(), replicate.Options{})
-	busy(t, p, c, seed, 1, 300)
+	runWorkload(t, p, c, seed, 1, 300)
 	requireEqual(t, p, f)
 	requireEqual(t, p, below)
 	requireEqual(t, p, beside)
-	r.cut()
-	q.cut()
+	r.stop()
+	q.stop()
 	old := f.ReplicationStatus().History
 	require.NoError(t, f.Promote(t.Context()))
 	require.NotEqual(t, old, f.ReplicationStatus().History)
-	counted := &counting{Follower: beside.Follower()}
+	counted := &countingFollower{Follower: beside.Follower()}
 	follow(t, f, counted, replicate.Options{})
-	busy(t, f, c, seed+1, 2, 300)
+	runWorkload(t, f, c, seed+1, 2, 300)
 	requireEqual(t, f, below)
 	requireEqual(t, f, beside)
 	require.Zero(t, counted.snapshots.Load())
 	require.Equal(t, f.ReplicationStatus().History, below.ReplicationStatus().History)
 	require.Equal(t, f.ReplicationStatus().History, beside.ReplicationStatus().History)
 
-	busy(t, p, c, seed+2, 1, 10) // the old primary goes another way
-	again := &counting{Follower: beside.Follower()}
+	runWorkload(t, p, c, seed+2, 1, 10) // the old primary goes another way
+	again := &countingFollower{Follower: beside.Follower()}
 	follow(t, p, again, replicate.Options{})
 	require.Eventually(t, func() bool { return again.snapshots.Load() == 1 }, time.Minute, time.Millisecond)
 	require.Eventually(t, func() bool { return digest(t, p) == digest(t, beside) }, time.Minute, time.Millisecond)

@@ -26,36 +26,36 @@ func seedOf(t *testing.T) uint64 {
 	return testenv.SeedOr(t, *historySeed)
 }
 
-// historian makes up what a program does to a store.
-type historian struct {
+// workload makes up what a program does to a store.
+type workload struct {
 	*rand.Rand
 	t     *testing.T
 	s     *store.Store
 	clock *leapingClock
 }
 
-func historianOf(t *testing.T, s *store.Store, c *leapingClock, seed, number uint64) *historian {
-	return &historian{rand.New(rand.NewPCG(seed, number)), t, s, c}
+func newWorkload(t *testing.T, s *store.Store, c *leapingClock, seed, number uint64) *workload {
+	return &workload{rand.New(rand.NewPCG(seed, number)), t, s, c}
 }
 
-// some does so many things.
-func (h *historian) some(n int) {
+// run does so many things.
+func (h *workload) run(n int) {
 	for range n {
 		h.step()
 	}
 }
 
-// busy lets several goroutines do so many things each.
-func busy(t *testing.T, s *store.Store, c *leapingClock, seed uint64, writers, n int) {
+// runWorkload lets several goroutines do so many things each.
+func runWorkload(t *testing.T, s *store.Store, c *leapingClock, seed uint64, writers, n int) {
 	var all sync.WaitGroup
 	for w := range uint64(writers) {
-		all.Go(func() { historianOf(t, s, c, seed, w).some(n) })
+		all.Go(func() { newWorkload(t, s, c, seed, w).run(n) })
 	}
 	all.Wait()
 }
 
 // step does one thing at random.
-func (h *historian) step() {
+func (h *workload) step() {
 	s := h.s.Select(h.IntN(2))
 	var err error
 	switch n := h.IntN(100); {
@@ -73,9 +73,9 @@ func (h *historian) step() {
 	}
 }
 
-func (h *historian) name(kind string) string { return fmt.Sprint(kind, h.IntN(12)) }
+func (h *workload) name(kind string) string { return fmt.Sprint(kind, h.IntN(12)) }
 
-func (h *historian) word() string {
+func (h *workload) word() string {
 	if h.IntN(60) == 0 {
 		return strings.Repeat("long ", h.IntN(20_000))
 	}
@@ -84,7 +84,7 @@ func (h *historian) word() string {
 
 // transact moves a number between two keys, whose sum stays 0, and does other things in
 // the same transaction; now and then all of it is undone.
-func (h *historian) transact(s *store.Store) error {
+func (h *workload) transact(s *store.Store) error {
 	a, b, n, undone := h.IntN(5), h.IntN(5), h.Int64N(100), h.IntN(5) == 0
 	err := s.Update(context.Background(), func(ctx context.Context, tx *store.Tx) error {
 		for key, by := range map[string]int64{fmt.Sprint("account", a): n, fmt.Sprint("account", b): -n} {
@@ -112,7 +112,7 @@ func (h *historian) transact(s *store.Store) error {
 var errUndone = errors.New("undone")
 
 // keys does something to keys of any type.
-func (h *historian) keys(s *store.Store) error {
+func (h *workload) keys(s *store.Store) error {
 	ctx, kind := context.Background(), []string{"string", "list", "set", "zset", "hash"}[h.IntN(5)]
 	var err error
 	switch h.IntN(12) {
@@ -146,7 +146,7 @@ func (h *historian) keys(s *store.Store) error {
 }
 
 // value changes a value of a random type.
-func (h *historian) value(s *store.Store) error {
+func (h *workload) value(s *store.Store) error {
 	ctx, w, n := context.Background(), h.word(), h.Int64N(100)
 	var err error
 	switch h.IntN(14) {

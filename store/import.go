@@ -100,7 +100,7 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	if o.Progress == nil {
 		o.Progress = func(rdb.Report) {}
 	}
-	from := &progressReader{Reader: in, progress: o.Progress}
+	from := &drainEvents{Reader: in, progress: o.Progress}
 	if o.Replace {
 		err = durable.Restore(ctx, s.eng, s.persistence.managerOrNil(), from)
 	} else {
@@ -111,8 +111,8 @@ func (s *Store) Import(ctx context.Context, r io.Reader, o ImportOptions) (repor
 	return report, errors.Join(err, in.Close())
 }
 
-// A progressReader is an rdb.Reader that reports its progress periodically.
-type progressReader struct {
+// A drainEvents is an rdb.Reader that reports its progress periodically.
+type drainEvents struct {
 	*rdb.Reader
 	progress func(rdb.Report)
 	chunks   int
@@ -121,9 +121,9 @@ type progressReader struct {
 // progressInterval is the number of chunks between progress reports.
 const progressInterval = 64
 
-func (t *progressReader) Next() (persist.Chunk, error) { return t.NextInto(nil) }
+func (t *drainEvents) Next() (persist.Chunk, error) { return t.NextInto(nil) }
 
-func (t *progressReader) NextInto(scratch []byte) (persist.Chunk, error) {
+func (t *drainEvents) NextInto(scratch []byte) (persist.Chunk, error) {
 	if t.chunks++; t.chunks%progressInterval == 0 {
 		t.progress(t.Report())
 	}

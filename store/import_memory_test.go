@@ -49,12 +49,12 @@ func live() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestImportTakesTheMemoryOfItsContent: while a file is read into a store without keys, or
+// TestImportPeakMemory: while a file is read into a store without keys, or
 // in place of them, there is never more than what the store has in the end, and some
 // buffers.
-func TestImportTakesTheMemoryOfItsContent(t *testing.T) {
+func TestImportPeakMemory(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
-	b, _ := exportBackend(t, heavy(t), store.ExportOptions{})
+	b, _ := exportRDB(t, heavy(t), store.ExportOptions{})
 	const buffers = 64 * 512 << 10 // of the parts, each of which has a chunk, and one that was read ahead
 	for name, replace := range map[string]bool{"no keys": false, "in place of others": true} {
 		t.Run(name, func(t *testing.T) {

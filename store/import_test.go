@@ -38,7 +38,7 @@ func filled(t testing.TB) *store.Store {
 	return s
 }
 
-func exportBackend(t testing.TB, s *store.Store, o store.ExportOptions) ([]byte, rdb.Report) {
+func exportRDB(t testing.TB, s *store.Store, o store.ExportOptions) ([]byte, rdb.Report) {
 	var b bytes.Buffer
 	report, err := s.Export(t.Context(), &b, o)
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func digestOf(t testing.TB, s *store.Store) string {
 
 func TestExportAndImport(t *testing.T) {
 	s := filled(t)
-	b, report := exportBackend(t, s, store.ExportOptions{})
+	b, report := exportRDB(t, s, store.ExportOptions{})
 	require.EqualValues(t, 203, report.Keys)
 	require.Equal(t, 9, report.Version)
 	for name, to := range map[string]func() *store.Store{
@@ -79,9 +79,9 @@ func TestExportAndImport(t *testing.T) {
 	}
 }
 
-// TestImportIsKept: what was imported is in the log.
-func TestImportIsKept(t *testing.T) {
-	b, _ := exportBackend(t, filled(t), store.ExportOptions{})
+// TestImportIsPersisted: what was imported is in the log.
+func TestImportIsPersisted(t *testing.T) {
+	b, _ := exportRDB(t, filled(t), store.ExportOptions{})
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{})
 	require.NoError(t, err)
@@ -99,8 +99,8 @@ func TestImportIsKept(t *testing.T) {
 	require.EqualValues(t, 202, n)
 }
 
-func TestImportBesideOtherKeys(t *testing.T) {
-	b, _ := exportBackend(t, filled(t), store.ExportOptions{})
+func TestImportIntoNonEmptyStore(t *testing.T) {
+	b, _ := exportRDB(t, filled(t), store.ExportOptions{})
 	get := func(s *store.Store, key string) string {
 		v, _, err := types.NewString[string](s, key).Get(t.Context())
 		require.NoError(t, err)
@@ -134,7 +134,7 @@ func TestImportBesideOtherKeys(t *testing.T) {
 
 func TestSelection(t *testing.T) {
 	s := filled(t)
-	all, _ := exportBackend(t, s, store.ExportOptions{})
+	all, _ := exportRDB(t, s, store.ExportOptions{})
 	for _, c := range []struct {
 		of   store.Selection
 		keys int64
@@ -144,7 +144,7 @@ func TestSelection(t *testing.T) {
 		{store.Selection{Match: "*s*", Types: []store.Type{"set", "string", "hash"}}, 202},
 		{store.Selection{Match: "nothing"}, 0},
 	} {
-		b, report := exportBackend(t, s, store.ExportOptions{Selection: c.of})
+		b, report := exportRDB(t, s, store.ExportOptions{Selection: c.of})
 		require.Equal(t, c.keys, report.Keys)
 		require.Equal(t, 203-c.keys, report.Left)
 		one, other := store.New(store.Options{}), store.New(store.Options{})
@@ -161,9 +161,9 @@ func TestSelection(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 }
 
-// TestImportOfDamage changes nothing, and says where it is.
-func TestImportOfDamage(t *testing.T) {
-	b, _ := exportBackend(t, filled(t), store.ExportOptions{})
+// TestImportOfCorruptFile changes nothing, and says where it is.
+func TestImportOfCorruptFile(t *testing.T) {
+	b, _ := exportRDB(t, filled(t), store.ExportOptions{})
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	require.NoError(t, types.NewString[string](s, "mine").Set(t.Context(), "mine"))
@@ -187,8 +187,8 @@ func TestImportOfDamage(t *testing.T) {
 	require.Equal(t, want, digestOf(t, s))
 }
 
-// TestDatabasesThatAreNotThere: the error says which one it is, and how many there are.
-func TestDatabasesThatAreNotThere(t *testing.T) {
+// TestDatabaseOutOfRangeError: the error says which one it is, and how many there are.
+func TestDatabaseOutOfRangeError(t *testing.T) {
 	file := "REDIS0010\xfe\x3f\x00\x01a\x01b\xff" + strings.Repeat("\x00", 8)
 	check := func(err error) {
 		t.Helper()

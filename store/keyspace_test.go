@@ -116,18 +116,18 @@ func TestFlushAndSwap(t *testing.T) {
 	require.Panics(t, func() { s.Select(16) })
 }
 
-// manual is a clock that stands still until it is set.
-type manual struct{ now time.Time }
+// manualClock is a clock that stands still until it is set.
+type manualClock struct{ now time.Time }
 
-func (m *manual) Now() time.Time                                { return m.now }
-func (*manual) AfterFunc(d time.Duration, f func()) store.Timer { return stopped{} }
+func (m *manualClock) Now() time.Time                                { return m.now }
+func (*manualClock) AfterFunc(d time.Duration, f func()) store.Timer { return stopped{} }
 
 type stopped struct{}
 
 func (stopped) Stop() bool { return true }
 
 func TestExpire(t *testing.T) {
-	clock := &manual{now: time.UnixMilli(1_000_000)}
+	clock := &manualClock{now: time.UnixMilli(1_000_000)}
 	s, ctx := store.New(store.Options{Clock: clock}), t.Context()
 	defer func() { _ = s.Close() }()
 	put(t, s, "k")
@@ -171,7 +171,7 @@ func TestExpire(t *testing.T) {
 	require.Zero(t, n, "a time in the past deletes")
 }
 
-func TestExpireConditionsThatExclude(t *testing.T) {
+func TestExpireContradictoryConditions(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	put(t, s, "k")
 	_, err := s.Expire(ctx, "k", time.Hour, store.IfLonger, store.IfSooner)

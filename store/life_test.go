@@ -114,11 +114,11 @@ func argument(s *store.Store, name string, on any, of reflect.Type) any {
 	case of == reflect.TypeFor[io.Writer]():
 		return io.Discard
 	case of == reflect.TypeFor[fmt.State]():
-		return printed{io.Discard}
+		return fmtState{io.Discard}
 	case of == reflect.TypeFor[store.DB]():
 		return s
 	case of == reflect.TypeFor[replicate.Follower]():
-		return stranger{}
+		return rejectingFollower{}
 	case of.Kind() == reflect.Interface && reflect.TypeOf(on).Implements(of):
 		return on
 	case of.Kind() == reflect.Slice && of.Elem().Kind() == reflect.Interface:
@@ -139,29 +139,29 @@ var sources = map[string]func() io.Reader{
 	"*store.Store.Restore": func() io.Reader { return new(bytes.Buffer) },
 }
 
-// printed is where a method prints to, with a verb without flags.
-type printed struct{ io.Writer }
+// fmtState is where a method prints to, with a verb without flags.
+type fmtState struct{ io.Writer }
 
-func (printed) Width() (int, bool)     { return 0, false }
-func (printed) Precision() (int, bool) { return 0, false }
-func (printed) Flag(int) bool          { return false }
+func (fmtState) Width() (int, bool)     { return 0, false }
+func (fmtState) Precision() (int, bool) { return 0, false }
+func (fmtState) Flag(int) bool          { return false }
 
-// stranger is a follower that wants to hear nothing.
-type stranger struct{}
+// rejectingFollower is a follower that wants to hear nothing.
+type rejectingFollower struct{}
 
-var errStranger = errors.New("not now")
+var errRejected = errors.New("not now")
 
-func (stranger) State(context.Context) (replicate.State, error) {
-	return replicate.State{}, errStranger
+func (rejectingFollower) State(context.Context) (replicate.State, error) {
+	return replicate.State{}, errRejected
 }
-func (stranger) Continue(context.Context, replicate.State) error { return errStranger }
-func (stranger) Append(context.Context, []persist.Record) error  { return errStranger }
-func (stranger) Create(context.Context, persist.Snapshot) (persist.SnapshotWriter, error) {
-	return nil, errStranger
+func (rejectingFollower) Continue(context.Context, replicate.State) error { return errRejected }
+func (rejectingFollower) Append(context.Context, []persist.Record) error  { return errRejected }
+func (rejectingFollower) Create(context.Context, persist.Snapshot) (persist.SnapshotWriter, error) {
+	return nil, errRejected
 }
 
-// lived is a store on disk with something of each type.
-func lived(t *testing.T) *store.Store {
+// populatedStore is a store on disk with something of each type.
+func populatedStore(t *testing.T) *store.Store {
 	s, err := store.Open(t.TempDir(), store.Options{})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
@@ -178,8 +178,8 @@ func lived(t *testing.T) *store.Store {
 	return s
 }
 
-// returns fails the test if f does not return.
-func returns(t *testing.T, name string, f func()) {
+// requireReturns fails the test if f does not return.
+func requireReturns(t *testing.T, name string, f func()) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() {
@@ -193,13 +193,13 @@ func returns(t *testing.T, name string, f func()) {
 	}
 }
 
-// TestEveryCallOfAClosedStore is refused, and none that returns no error hangs.
-func TestEveryCallOfAClosedStore(t *testing.T) {
-	s := lived(t)
+// TestAllMethodsFailAfterClose is refused, and none that returns no error hangs.
+func TestAllMethodsFailAfterClose(t *testing.T) {
+	s := populatedStore(t)
 	all := methodsOf(t, s)
 	require.NoError(t, s.Close())
 	for _, m := range all {
-		returns(t, m.name, func() {
+		requireReturns(t, m.name, func() {
 			if m.call == nil {
 				m.run()
 				return
@@ -211,9 +211,9 @@ func TestEveryCallOfAClosedStore(t *testing.T) {
 	require.ErrorIs(t, s.RewriteLog(), store.ErrClosed)
 }
 
-// TestEveryCallWhoseContextHasEnded is refused and changes nothing.
-func TestEveryCallWhoseContextHasEnded(t *testing.T) {
-	s := lived(t)
+// TestAllMethodsFailWithCanceledContext is refused and changes nothing.
+func TestAllMethodsFailWithCanceledContext(t *testing.T) {
+	s := populatedStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	was, err := s.Digest(t.Context())
@@ -228,10 +228,10 @@ func TestEveryCallWhoseContextHasEnded(t *testing.T) {
 	require.Equal(t, was, is)
 }
 
-// TestEveryCallInsideATransaction that has not joined it is refused, whatever keys it is
+// TestAllMethodsFailInsideTransaction that has not joined it is refused, whatever keys it is
 // about; what returns no error gives its figures.
-func TestEveryCallInsideATransaction(t *testing.T) {
-	s := lived(t)
+func TestAllMethodsFailInsideTransaction(t *testing.T) {
+	s := populatedStore(t)
 	all := methodsOf(t, s)
 	was := s.Position()
 	require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
@@ -239,9 +239,9 @@ func TestEveryCallInsideATransaction(t *testing.T) {
 			switch {
 			case m.name == "*store.Store.Close": // see TestCloseEndsATransaction
 			case m.call != nil:
-				returns(t, m.name, func() { require.ErrorIs(t, m.call(ctx), store.ErrInTx, m.name) })
+				requireReturns(t, m.name, func() { require.ErrorIs(t, m.call(ctx), store.ErrInTx, m.name) })
 			default:
-				returns(t, m.name, m.run)
+				requireReturns(t, m.name, m.run)
 			}
 		}
 		return nil
@@ -249,16 +249,16 @@ func TestEveryCallInsideATransaction(t *testing.T) {
 	require.Equal(t, was, s.Position())
 }
 
-// TestEveryCallThatWaits ends with its context while somebody has the whole store.
-func TestEveryCallThatWaits(t *testing.T) {
-	s := lived(t)
+// TestAllMethodsHonorDeadline ends with its context while somebody has the whole store.
+func TestAllMethodsHonorDeadline(t *testing.T) {
+	s := populatedStore(t)
 	held, release, over := make(chan struct{}), make(chan struct{}), make(chan error)
 	go func() {
 		over <- s.Update(context.Background(), func(ctx context.Context, tx *store.Tx) error {
 			err := tx.FlushAll(ctx)
 			close(held)
 			<-release
-			return errors.Join(err, errStranger)
+			return errors.Join(err, errRejected)
 		})
 	}()
 	<-held
@@ -271,7 +271,7 @@ func TestEveryCallThatWaits(t *testing.T) {
 			continue
 		}
 		calls.Go(func() {
-			returns(t, m.name, func() {
+			requireReturns(t, m.name, func() {
 				if err := m.call(ctx); !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("%s: %v", m.name, err)
 				}
@@ -280,15 +280,15 @@ func TestEveryCallThatWaits(t *testing.T) {
 	}
 	calls.Wait()
 	close(release)
-	require.ErrorIs(t, <-over, errStranger)
+	require.ErrorIs(t, <-over, errRejected)
 	n, err := s.Len(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 5, n, "all is there still")
 }
 
-// TestEveryCallWhileTheStoreCloses goes on until it is refused, and none hangs.
-func TestEveryCallWhileTheStoreCloses(t *testing.T) {
-	s := lived(t)
+// TestAllMethodsDuringClose goes on until it is refused, and none hangs.
+func TestAllMethodsDuringClose(t *testing.T) {
+	s := populatedStore(t)
 	var closed atomic.Bool
 	var calls sync.WaitGroup
 	for _, m := range methodsOf(t, s) {
@@ -309,9 +309,9 @@ func TestEveryCallWhileTheStoreCloses(t *testing.T) {
 		})
 	}
 	<-time.After(20 * time.Millisecond)
-	returns(t, "Close", func() { require.NoError(t, s.Close()) })
+	requireReturns(t, "Close", func() { require.NoError(t, s.Close()) })
 	closed.Store(true)
-	returns(t, "a call", calls.Wait)
+	requireReturns(t, "a call", calls.Wait)
 }
 
 // TestCloseEndsATransaction does not wait for it: it is undone and learns so.
@@ -321,7 +321,7 @@ func TestCloseEndsATransaction(t *testing.T) {
 		s, err := store.Open(dir, o)
 		require.NoError(t, err)
 		put(t, s, "before")
-		returns(t, "Update", func() {
+		requireReturns(t, "Update", func() {
 			require.ErrorIs(t, s.Update(context.Background(), func(ctx context.Context, tx *store.Tx) error {
 				put(t, tx, "inside")
 				require.NoError(t, s.Close())
@@ -338,9 +338,9 @@ func TestCloseEndsATransaction(t *testing.T) {
 	}
 }
 
-// TestUpdateWhoseContextEnds inside is undone.
-func TestUpdateWhoseContextEnds(t *testing.T) {
-	s := lived(t)
+// TestCanceledUpdateRollsBack inside is undone.
+func TestCanceledUpdateRollsBack(t *testing.T) {
+	s := populatedStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	require.ErrorIs(t, s.Update(ctx, func(_ context.Context, tx *store.Tx) error {
 		put(t, tx, "inside")

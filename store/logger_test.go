@@ -29,8 +29,8 @@ import (
 // secret is in the keys, values and errors of these tests.
 const secret = "hunter2"
 
-// hearing runs a test in virtual time, with a logger that must not hear the secret.
-func hearing(t *testing.T, test func(*testing.T, *oracle.LogBuffer)) {
+// withLogger runs a test in virtual time, with a logger that must not hear the secret.
+func withLogger(t *testing.T, test func(*testing.T, *oracle.LogBuffer)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := new(oracle.LogBuffer)
 		test(t, h)
@@ -39,19 +39,19 @@ func hearing(t *testing.T, test func(*testing.T, *oracle.LogBuffer)) {
 	})
 }
 
-func hears(t *testing.T, h *oracle.LogBuffer, times int, text string) {
+func requireLogged(t *testing.T, h *oracle.LogBuffer, times int, text string) {
 	t.Helper()
 	synctest.Wait()
 	require.Equal(t, times, h.Count(text), "%s in\n%s", text, h)
 }
 
-func TestLoggerHearsOfRecovery(t *testing.T) {
+func TestLogsRecovery(t *testing.T) {
 	for want, harm := range map[string]func([]byte) []byte{
 		"snapshot_keys=2 log_records=5 position=7": func(b []byte) []byte { return b },
 		"torn end of log cut off":                  func(b []byte) []byte { return b[:len(b)-len(b)/4] },
 		"damaged log repaired":                     func(b []byte) []byte { return flipped(b, len(b)/2) },
 	} {
-		hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
+		withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 			dir := t.TempDir()
 			s := open(t, dir, store.Durability{Sync: store.SyncAlways})
 			put(t, s, secret, "b")
@@ -68,7 +68,7 @@ func TestLoggerHearsOfRecovery(t *testing.T) {
 			s, err = store.Open(dir, store.Options{Logger: h.Logger(), Durability: store.Durability{Repair: true}})
 			require.NoError(t, err)
 			require.Contains(t, h.String(), want, "when Open returns")
-			hears(t, h, 1, "unfinished snapshot passed over")
+			requireLogged(t, h, 1, "unfinished snapshot passed over")
 			require.NoError(t, s.Close())
 		})
 	}
@@ -76,8 +76,8 @@ func TestLoggerHearsOfRecovery(t *testing.T) {
 
 var errFull = fmt.Errorf("%s: %w", secret, syscall.ENOSPC)
 
-func TestLoggerHearsOfTheDiskOnce(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
+func TestLogsDiskFailureOnce(t *testing.T) {
+	withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 		files, err := vfs.OS(t.TempDir())
 		require.NoError(t, err)
 		disk := vfs.NewFaults(files)
@@ -90,13 +90,13 @@ func TestLoggerHearsOfTheDiskOnce(t *testing.T) {
 				require.Error(t, types.NewString[string](s, secret).Set(t.Context(), secret))
 				time.Sleep(time.Second)
 			}
-			hears(t, h, round, "log works again")
+			requireLogged(t, h, round, "log works again")
 			disk.Inject(nil)
 			time.Sleep(time.Minute)
-			hears(t, h, 2*(round+1), syscall.ENOSPC.Error())
+			requireLogged(t, h, 2*(round+1), syscall.ENOSPC.Error())
 			for _, part := range []string{"log", "snapshot"} {
-				hears(t, h, round+1, `ERROR msg="`+part+" failed")
-				hears(t, h, round+1, part+" works again")
+				requireLogged(t, h, round+1, `ERROR msg="`+part+" failed")
+				requireLogged(t, h, round+1, part+" works again")
 			}
 		}
 		require.NoError(t, s.Close())
@@ -110,13 +110,13 @@ func (l sleepyLog) Sync() error {
 	return l.Log.Sync()
 }
 
-func TestLoggerHearsOfADiskThatHangs(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
+func TestLogsSlowSync(t *testing.T) {
+	withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 		s, err := store.OpenBackend(t.Context(), store.Options{Logger: h.Logger(), Durability: store.Durability{Log: sleepyLog{new(persist.MemoryLog)}}})
 		require.NoError(t, err)
 		put(t, s, secret)
 		time.Sleep(time.Minute)
-		hears(t, h, 1, "log sync is late")
+		requireLogged(t, h, 1, "log sync is late")
 		require.NoError(t, s.Close())
 	})
 }
@@ -131,15 +131,15 @@ func (a *fullArchive) Put(context.Context, string, io.Reader) error {
 	return nil
 }
 
-func TestLoggerHearsOfTheArchive(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
+func TestLogsArchiveFailure(t *testing.T) {
+	withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 		s, err := store.Open(t.TempDir(), store.Options{Logger: h.Logger(), Durability: store.Durability{Archive: new(fullArchive)}})
 		require.NoError(t, err)
 		put(t, s, secret)
 		require.NoError(t, s.Save(t.Context()))
 		time.Sleep(time.Hour)
-		hears(t, h, 1, "archive failed")
-		hears(t, h, 1, "archive works again")
+		requireLogged(t, h, 1, "archive failed")
+		requireLogged(t, h, 1, "archive works again")
 		require.NoError(t, s.Close())
 	})
 }
@@ -151,39 +151,39 @@ func taking(d time.Duration) store.TxFunc {
 	}
 }
 
-func TestLoggerHearsOfSlowTransactions(t *testing.T) {
+func TestLogsSlowTransactions(t *testing.T) {
 	for from, times := range map[time.Duration]int{0: 1, time.Second: 0, -1: 0} {
-		hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
+		withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 			s, ctx := newPrimary(t, store.Options{Logger: h.Logger(), SlowTransaction: from}), t.Context()
 			w, err := s.Watch(ctx, secret)
 			require.NoError(t, err)
 			require.Error(t, s.Update(ctx, taking(99*time.Millisecond), secret))
 			for kind, run := range map[string]func(context.Context, store.TxFunc, ...string) error{"update": s.Update, "view": s.View, "watch": w.Update} {
 				require.Error(t, run(ctx, taking(100*time.Millisecond), secret))
-				hears(t, h, times, "kind="+kind+" took=100ms")
+				requireLogged(t, h, times, "kind="+kind+" took=100ms")
 			}
-			hears(t, h, 3*times, "logger_test.go:")
+			requireLogged(t, h, 3*times, "logger_test.go:")
 		})
 	}
 }
 
-type tattler struct{ replicate.Follower }
+type leakyFollower struct{ replicate.Follower }
 
-func (tattler) Append(_ context.Context, list []persist.Record) error {
+func (leakyFollower) Append(_ context.Context, list []persist.Record) error {
 	return fmt.Errorf("cannot take %s", list[0].Effects)
 }
 
-func TestLoggerHearsOfFollowers(t *testing.T) {
-	hearing(t, func(t *testing.T, h *oracle.LogBuffer) {
+func TestLogsFollowerChanges(t *testing.T) {
+	withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 		s := newPrimary(t, store.Options{Logger: h.Logger()})
 		good := follow(t, s, newFollower(t, nil).Follower(), replicate.Options{})
-		bad := follow(t, s, tattler{newFollower(t, nil).Follower()}, replicate.Options{})
-		hears(t, h, 2, `"follower joined" full_sync=true`)
-		good.cut()
+		bad := follow(t, s, leakyFollower{newFollower(t, nil).Follower()}, replicate.Options{})
+		requireLogged(t, h, 2, `"follower joined" full_sync=true`)
+		good.stop()
 		put(t, s, secret)
 		<-bad.done
 		require.ErrorContains(t, bad.err, secret)
-		hears(t, h, 1, "follower lost")
+		requireLogged(t, h, 1, "follower lost")
 	})
 }
 

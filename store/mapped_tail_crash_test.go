@@ -16,30 +16,30 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// marginal is a store whose clock never rings. So its log takes nothing by itself: what was
+// tailStore is a store whose clock never rings. So its log takes nothing by itself: what was
 // written last stands in the margin beside it alone.
-type marginal struct {
+type tailStore struct {
 	*store.Store
 	t       *testing.T
 	dir     string
-	clock   *steps
+	clock   *stepClock
 	digests []string // by position
 }
 
-func openMarginal(t *testing.T, dir string) *marginal {
-	m := &marginal{t: t, dir: dir, clock: &steps{now: time.UnixMilli(1_800_000_000_000)}}
+func openTailStore(t *testing.T, dir string) *tailStore {
+	m := &tailStore{t: t, dir: dir, clock: &stepClock{now: time.UnixMilli(1_800_000_000_000)}}
 	s, err := store.Open(dir, store.Options{Clock: m.clock})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	m.Store, m.digests = s, []string{digest(t, s)}
-	if m.margin() == "" {
+	if m.tailPath() == "" {
 		t.Skip("this system maps no files")
 	}
 	return m
 }
 
-// margin is its file, "" if there is none.
-func (m *marginal) margin() string {
+// tailPath is its file, "" if there is none.
+func (m *tailStore) tailPath() string {
 	names, err := filepath.Glob(filepath.Join(m.dir, "log-*.rlog.tmp"))
 	require.NoError(m.t, err)
 	if len(names) == 0 {
@@ -49,7 +49,7 @@ func (m *marginal) margin() string {
 }
 
 // write does so many transactions, a second after those before.
-func (m *marginal) write(n int) {
+func (m *tailStore) write(n int) {
 	m.clock.now = m.clock.now.Add(time.Second)
 	for range n {
 		_, err := types.NewList[int64](m, fmt.Sprint("list", n)).PushBack(m.t.Context(), m.Position())
@@ -58,17 +58,17 @@ func (m *marginal) write(n int) {
 	}
 }
 
-// left is what the process would leave if it were killed now.
-func (m *marginal) left() string {
+// copyDir is what the process would leave if it were killed now.
+func (m *tailStore) copyDir() string {
 	dir := filepath.Join(m.t.TempDir(), "left")
 	require.NoError(m.t, os.CopyFS(dir, os.DirFS(m.dir)))
 	return dir
 }
 
-// leftWith is left, but for the margin, which is another one.
-func (m *marginal) leftWith(margin []byte) string {
-	dir := m.left()
-	require.NoError(m.t, os.WriteFile(filepath.Join(dir, filepath.Base(m.margin())), margin, 0o600))
+// copyDirWithTail is left, but for the margin, which is another one.
+func (m *tailStore) copyDirWithTail(margin []byte) string {
+	dir := m.copyDir()
+	require.NoError(m.t, os.WriteFile(filepath.Join(dir, filepath.Base(m.tailPath())), margin, 0o600))
 	return dir
 }
 
@@ -80,17 +80,17 @@ func opened(t *testing.T, dir string) string {
 	return d
 }
 
-// TestThePastInAMargin: any position and time can be opened of a store that was killed, or is in
+// TestOpenPastReadsMappedTail: any position and time can be opened of a store that was killed, or is in
 // use, when only the margin has them. Nothing is changed there.
-func TestThePastInAMargin(t *testing.T) {
-	m := openMarginal(t, t.TempDir())
+func TestOpenPastReadsMappedTail(t *testing.T) {
+	m := openTailStore(t, t.TempDir())
 	m.write(10)
 	require.NoError(t, m.Sync(t.Context())) // the log has these
 	var backup bytes.Buffer
 	_, err := m.Backup(t.Context(), &backup)
 	require.NoError(t, err)
 	m.write(10)
-	left := m.left()
+	left := m.copyDir()
 	files := contents(t, left)
 	for _, dir := range []string{left, m.dir} {
 		for i := 1; i <= 20; i++ {
@@ -105,7 +105,7 @@ func TestThePastInAMargin(t *testing.T) {
 		require.ErrorIs(t, err, persist.ErrGap)
 	}
 	require.Equal(t, files, contents(t, left))
-	require.NoError(t, os.Remove(filepath.Join(left, filepath.Base(m.margin()))))
+	require.NoError(t, os.Remove(filepath.Join(left, filepath.Base(m.tailPath()))))
 	require.Equal(t, m.digests[10], opened(t, left), "the margin alone had the rest")
 }
 
@@ -118,7 +118,7 @@ func past(t *testing.T, backup []byte, p store.Point, dir string) string {
 }
 
 func openPast(t *testing.T, backup []byte, p store.Point, dir string) (*store.Store, error) {
-	o := store.Options{Clock: &steps{now: time.UnixMilli(1_800_000_000_000)}}
+	o := store.Options{Clock: &stepClock{now: time.UnixMilli(1_800_000_000_000)}}
 	if backup == nil {
 		return store.OpenPast(t.Context(), nil, p, o, os.DirFS(dir))
 	}
@@ -139,16 +139,16 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// TestRestoreOverAMargin: a backup, also one of the store's own past, takes the place of a store
+// TestRestoreDiscardsMappedTail: a backup, also one of the store's own past, takes the place of a store
 // that was killed, or is in use, while only the margin has what was written last. None of that
 // comes back, even if the old margin does.
-func TestRestoreOverAMargin(t *testing.T) {
+func TestRestoreDiscardsMappedTail(t *testing.T) {
 	other := store.New(store.Options{})
 	defer func() { require.NoError(t, other.Close()) }()
 	fillAll(t, other, "other")
-	for name, from := range map[string]func(t *testing.T, m *marginal) *store.Store{
-		"another": func(*testing.T, *marginal) *store.Store { return other },
-		"its own past": func(t *testing.T, m *marginal) *store.Store {
+	for name, from := range map[string]func(t *testing.T, m *tailStore) *store.Store{
+		"another": func(*testing.T, *tailStore) *store.Store { return other },
+		"its own past": func(t *testing.T, m *tailStore) *store.Store {
 			s, err := openPast(t, nil, store.Point{Position: 13}, m.dir)
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, s.Close()) })
@@ -157,7 +157,7 @@ func TestRestoreOverAMargin(t *testing.T) {
 	} {
 		for _, killed := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, killed=%t", name, killed), func(t *testing.T) {
-				m := openMarginal(t, t.TempDir())
+				m := openTailStore(t, t.TempDir())
 				m.write(10)
 				require.NoError(t, m.Sync(t.Context()))
 				m.write(10)
@@ -165,23 +165,23 @@ func TestRestoreOverAMargin(t *testing.T) {
 				source := from(t, m)
 				_, err := source.Backup(t.Context(), &backup)
 				require.NoError(t, err)
-				left := m.left()
+				left := m.copyDir()
 				if killed {
 					m.write(30) // that are in no log which is left
 				}
-				margin, err := os.ReadFile(m.margin())
+				margin, err := os.ReadFile(m.tailPath())
 				require.NoError(t, err)
 				if killed {
-					m = openMarginal(t, left)
+					m = openTailStore(t, left)
 				}
 				require.NoError(t, m.Restore(t.Context(), &backup))
 				restored := digest(t, source)
 				require.Equal(t, restored, digest(t, m.Store))
-				require.Equal(t, restored, opened(t, m.left()))
-				require.Equal(t, restored, opened(t, m.leftWith(margin)))
+				require.Equal(t, restored, opened(t, m.copyDir()))
+				require.Equal(t, restored, opened(t, m.copyDirWithTail(margin)))
 				m.write(15)
-				require.Equal(t, digest(t, m.Store), opened(t, m.left()), "what came since is in a margin, too")
-				require.Equal(t, restored, opened(t, m.leftWith(margin)))
+				require.Equal(t, digest(t, m.Store), opened(t, m.copyDir()), "what came since is in a margin, too")
+				require.Equal(t, restored, opened(t, m.copyDirWithTail(margin)))
 			})
 		}
 	}

@@ -44,8 +44,8 @@ func fillAll(t testing.TB, s *store.Store, name string) {
 	}
 }
 
-// TestOpenedAgain: what was written is there, whether it was saved or is in the log.
-func TestOpenedAgain(t *testing.T) {
+// TestReopenRestoresState: what was written is there, whether it was saved or is in the log.
+func TestReopenRestoresState(t *testing.T) {
 	for name, d := range map[string]store.Durability{
 		"log": {}, "always": {Sync: store.SyncAlways}, "never": {Sync: store.SyncNever}, "no log": {NoLog: true},
 	} {
@@ -71,8 +71,8 @@ func TestOpenedAgain(t *testing.T) {
 	}
 }
 
-// TestADirectoryIsOneStores: the second gets a clear error.
-func TestADirectoryIsOneStores(t *testing.T) {
+// TestOpenRejectsLockedDirectory: the second gets a clear error.
+func TestOpenRejectsLockedDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, store.Durability{})
 	_, err := store.Open(dir, store.Options{})
@@ -118,8 +118,8 @@ func flipped(b []byte, at int) []byte {
 	return b
 }
 
-// TestDamageIsReported with file and offset; a repaired store has what came before.
-func TestDamageIsReported(t *testing.T) {
+// TestCorruptionIsReported with file and offset; a repaired store has what came before.
+func TestCorruptionIsReported(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, store.Durability{})
 	fillAll(t, s, "a")
@@ -137,8 +137,8 @@ func TestDamageIsReported(t *testing.T) {
 	require.InDelta(t, len(b)/2, damage.Offset, 100)
 }
 
-// TestSyncOfOneWrite and of all so far.
-func TestSyncOfOneWrite(t *testing.T) {
+// TestWithSyncAndSync and of all so far.
+func TestWithSyncAndSync(t *testing.T) {
 	s := open(t, t.TempDir(), store.Durability{Sync: store.SyncNever})
 	defer func() { require.NoError(t, s.Close()) }()
 	require.NoError(t, types.NewString[string](s, "k").Set(store.WithSync(t.Context()), "v"))

@@ -20,13 +20,13 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestThePast: what a store was at any position or time can be opened, from any backup
+// TestOpenPast: what a store was at any position or time can be opened, from any backup
 // before, with what the archive and the directory have.
-func TestThePast(t *testing.T) {
+func TestOpenPast(t *testing.T) {
 	dir, archived := t.TempDir(), t.TempDir()
 	archive, err := appendlog.ArchiveTo(archived)
 	require.NoError(t, err)
-	clock := &steps{now: time.UnixMilli(1_800_000_000_000)}
+	clock := &stepClock{now: time.UnixMilli(1_800_000_000_000)}
 	s, err := store.Open(dir, store.Options{Clock: clock, Durability: store.Durability{Archive: archive, Sync: store.SyncAlways}})
 	require.NoError(t, err)
 	seed := testenv.Seed(t)
@@ -67,7 +67,7 @@ func TestThePast(t *testing.T) {
 		if backup != nil {
 			b = bytes.NewReader(backup)
 		}
-		s, err := store.OpenPast(t.Context(), b, p, store.Options{Clock: clock}, folders(dirs)...)
+		s, err := store.OpenPast(t.Context(), b, p, store.Options{Clock: clock}, dirFSs(dirs)...)
 		if err != nil {
 			return "", err
 		}
@@ -94,26 +94,26 @@ func TestThePast(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 }
 
-// steps is a clock that stands still until a test moves it, and never rings.
-type steps struct{ now time.Time }
+// stepClock is a clock that stands still until a test moves it, and never rings.
+type stepClock struct{ now time.Time }
 
-func (c *steps) Now() time.Time { return c.now }
+func (c *stepClock) Now() time.Time { return c.now }
 
-func (c *steps) AfterFunc(time.Duration, func()) store.Timer { return silent{} }
+func (c *stepClock) AfterFunc(time.Duration, func()) store.Timer { return silent{} }
 
 type silent struct{}
 
 func (silent) Stop() bool { return true }
 
-func folders(dirs []string) (all []fs.FS) {
+func dirFSs(dirs []string) (all []fs.FS) {
 	for _, dir := range dirs {
 		all = append(all, os.DirFS(dir))
 	}
 	return all
 }
 
-// TestThePastWithoutALog: what was written while there was none is missed, and not left out.
-func TestThePastWithoutALog(t *testing.T) {
+// TestOpenPastWithoutLogReportsGap: what was written while there was none is missed, and not left out.
+func TestOpenPastWithoutLogReportsGap(t *testing.T) {
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{Durability: store.Durability{NoLog: true}})
 	require.NoError(t, err)

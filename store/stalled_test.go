@@ -19,8 +19,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// soon is how long a call may go on when its context has ended.
-const soon = time.Second
+// cancelGrace is how long a call may go on when its context has ended.
+const cancelGrace = time.Second
 
 // stall runs a call with a context of a minute, which it is to end with, and meanwhile and
 // afterwards others, which are not to notice it.
@@ -32,11 +32,11 @@ func stall(t *testing.T, call func(ctx context.Context) error, others func()) {
 	synctest.Wait()
 	require.Empty(t, done, "it does not wait")
 	others()
-	require.Less(t, time.Since(began), 2*soon, "others have waited for it")
+	require.Less(t, time.Since(began), 2*cancelGrace, "others have waited for it")
 	require.ErrorIs(t, <-done, context.DeadlineExceeded)
-	require.LessOrEqual(t, time.Since(began), time.Minute+soon)
+	require.LessOrEqual(t, time.Since(began), time.Minute+cancelGrace)
 	others()
-	require.Less(t, time.Since(began), time.Minute+3*soon, "others have waited for it afterwards")
+	require.Less(t, time.Since(began), time.Minute+3*cancelGrace, "others have waited for it afterwards")
 }
 
 // TestReadersThatStall hold nobody up, and what reads them ends with its context.
@@ -93,16 +93,16 @@ func backup(s *store.Store, w io.Writer) error {
 	return err
 }
 
-// lasting is a store that is kept in a place, with so many kilobytes.
-func lasting(t *testing.T, in persist.Snapshotter, kilobytes int) *store.Store {
+// storeOn is a store that is kept in a place, with so many kilobytes.
+func storeOn(t *testing.T, in persist.Snapshotter, kilobytes int) *store.Store {
 	s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: in, Save: []store.SaveRule{}}})
 	require.NoError(t, err)
 	putMany(t, s, kilobytes)
 	return s
 }
 
-// goesOn does with a store what a call that stalls is not to hold up.
-func goesOn(t *testing.T, s *store.Store, save error) {
+// requireResponsive does with a store what a call that stalls is not to hold up.
+func requireResponsive(t *testing.T, s *store.Store, save error) {
 	require.NoError(t, types.NewString[string](s, "0").Set(t.Context(), "new"))
 	require.Positive(t, s.Stats().Memory)
 	require.NoError(t, export(s, io.Discard))
@@ -127,9 +127,9 @@ func TestWritersThatStall(t *testing.T) {
 		for _, kilobytes := range []int{1, 8000} {
 			synctest.Test(t, func(t *testing.T) {
 				t.Log(name, kilobytes)
-				s := lasting(t, new(persist.MemorySnapshots), kilobytes)
-				to := &turns{next: make(chan struct{})}
-				stall(t, func(ctx context.Context) error { return write(ctx, s, to) }, func() { goesOn(t, s, nil) })
+				s := storeOn(t, new(persist.MemorySnapshots), kilobytes)
+				to := &steppedWriter{next: make(chan struct{})}
+				stall(t, func(ctx context.Context) error { return write(ctx, s, to) }, func() { requireResponsive(t, s, nil) })
 				require.NoError(t, s.Close())
 				close(to.next)
 				synctest.Wait()
@@ -194,25 +194,25 @@ func (s *stalling) Append(context.Context, []persist.Record) error {
 	return nil
 }
 
-// TestPlacesThatStall are waited for no longer than a context lasts. Until they have
+// TestStalledSnapshotBackend are waited for no longer than a context lasts. Until they have
 // returned nothing else is asked of them.
-func TestPlacesThatStall(t *testing.T) {
+func TestStalledSnapshotBackend(t *testing.T) {
 	for _, call := range []string{"create", "write", "commit"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(call)
 			place := &stalling{call: call, until: make(chan struct{})}
-			s := lasting(t, place, 8000)
-			stall(t, s.Save, func() { goesOn(t, s, store.ErrSaving) })
+			s := storeOn(t, place, 8000)
+			stall(t, s.Save, func() { requireResponsive(t, s, store.ErrSaving) })
 			require.Positive(t, place.calls.Load())
 			close(place.until)
 			synctest.Wait()
 			require.Zero(t, place.calls.Load())
-			goesOn(t, s, nil)
+			requireResponsive(t, s, nil)
 			require.NoError(t, s.Close())
 		})
 		synctest.Test(t, func(t *testing.T) {
 			place := &stalling{call: call, until: make(chan struct{})}
-			s := lasting(t, place, 8000)
+			s := storeOn(t, place, 8000)
 			stall(t, s.Save, func() {})
 			require.NoError(t, s.Close(), "it does not wait")
 			close(place.until)
@@ -226,8 +226,8 @@ func TestFollowersThatStall(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(call)
 			f := &stalling{call: call, until: make(chan struct{})}
-			s := lasting(t, new(persist.MemorySnapshots), 8000)
-			stall(t, func(ctx context.Context) error { return s.Replicate(ctx, f, replicate.Options{Patience: time.Hour}) }, func() { goesOn(t, s, nil) })
+			s := storeOn(t, new(persist.MemorySnapshots), 8000)
+			stall(t, func(ctx context.Context) error { return s.Replicate(ctx, f, replicate.Options{Patience: time.Hour}) }, func() { requireResponsive(t, s, nil) })
 			require.Positive(t, f.calls.Load())
 			require.Zero(t, s.ReplicationStatus().Followers)
 			require.NoError(t, s.Close())
@@ -236,12 +236,12 @@ func TestFollowersThatStall(t *testing.T) {
 	}
 }
 
-// TestASlowWriterHoldsOthersUpForSoLong: what is more than is kept in memory has to be
+// TestStalledExportTimesOutForSave: what is more than is kept in memory has to be
 // taken first; a writer that takes nothing is given up.
-func TestASlowWriterHoldsOthersUpForSoLong(t *testing.T) {
+func TestStalledExportTimesOutForSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := lasting(t, new(persist.MemorySnapshots), 80_000)
-		to, done := &turns{next: make(chan struct{})}, make(chan error, 1)
+		s := storeOn(t, new(persist.MemorySnapshots), 80_000)
+		to, done := &steppedWriter{next: make(chan struct{})}, make(chan error, 1)
 		go func() { done <- export(s, to) }()
 		synctest.Wait()
 		time.Sleep(time.Hour)

@@ -16,10 +16,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// crowdOf lets so many goroutines write at the same moment, each a value of so
+// peakMemory lets so many goroutines write at the same moment, each a value of so
 // many bytes, to a store that is all but full. It returns the most that the keys were
 // accounted for.
-func crowdOf(t *testing.T, o store.Options, writers, size int, write func(s *store.Store, name, value string) error) int64 {
+func peakMemory(t *testing.T, o store.Options, writers, size int, write func(s *store.Store, name, value string) error) int64 {
 	s := store.New(o)
 	defer func() { require.NoError(t, s.Close()) }()
 	value := strings.Repeat("v", size)
@@ -45,10 +45,10 @@ func crowdOf(t *testing.T, o store.Options, writers, size int, write func(s *sto
 	return most.Load()
 }
 
-// TestManyWritersAtOnceStayWithinMaxMemory holds what store.Options.MaxMemory promises
+// TestConcurrentWritersStayWithinMaxMemory holds what store.Options.MaxMemory promises
 // when 8,000 goroutines begin to write at the same moment: 2 percent, and in stores so
 // small that this is less than some writes, 1 percent and a write for each of 64 parts.
-func TestManyWritersAtOnceStayWithinMaxMemory(t *testing.T) {
+func TestConcurrentWritersStayWithinMaxMemory(t *testing.T) {
 	set := func(s *store.Store, name, value string) error {
 		return types.NewString[string](s, name).Set(context.Background(), value)
 	}
@@ -83,7 +83,7 @@ func TestManyWritersAtOnceStayWithinMaxMemory(t *testing.T) {
 			if i%4 != 3 {
 				testenv.SkipShort(t, "starts 8,000 goroutines, as the cases that run do")
 			}
-			most := crowdOf(t, store.Options{MaxMemory: c.limit, Eviction: c.evict}, writers, c.size, c.write)
+			most := peakMemory(t, store.Options{MaxMemory: c.limit, Eviction: c.evict}, writers, c.size, c.write)
 			t.Logf("%.4f of the limit", float64(most)/float64(c.limit))
 			bound := c.limit / 50
 			if c.limit < large {

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestStoresPrintWhatTheyAre, and nothing of what they hold.
-func TestStoresPrintWhatTheyAre(t *testing.T) {
+// TestStoreFormatting, and nothing of what they hold.
+func TestStoreFormatting(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := newStore(t)
 	put(t, s, "key")

@@ -71,9 +71,9 @@ func TestTxIsRefusedAfterItsEnd(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrTxDone)
 }
 
-// TestCallsInsideThatWouldWait shows that what would wait for the transaction it
+// TestDeadlockingCallsReturnErrInTx shows that what would wait for the transaction it
 // is made in fails instead.
-func TestCallsInsideThatWouldWait(t *testing.T) {
+func TestDeadlockingCallsReturnErrInTx(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	put(t, s, "a")
 	outside := types.NewString[string](s, "a")
@@ -98,7 +98,7 @@ func TestCallsInsideThatWouldWait(t *testing.T) {
 	}, "a"))
 }
 
-func TestUpdateTakesOtherKeysAlong(t *testing.T) {
+func TestUpdateWithUndeclaredKeys(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	var wg sync.WaitGroup
 	const workers, rounds, keys = 4, 200, 20
@@ -135,10 +135,10 @@ func TestUpdateTakesOtherKeysAlong(t *testing.T) {
 	require.Zero(t, sum)
 }
 
-// TestUpdateRunsAgain makes a transaction touch a key that another holds and whose
+// TestUpdateRestartsOnLockConflict makes a transaction touch a key that another holds and whose
 // lock comes before its own: it must not wait while it holds that, so it is undone
 // and runs again.
-func TestUpdateRunsAgain(t *testing.T) {
+func TestUpdateRestartsOnLockConflict(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	low, high := "a", "b"
 	for i := 0; engine.HashString(low)>>58 >= engine.HashString(high)>>58; i++ {
@@ -184,7 +184,7 @@ func TestTxOnAnotherDatabase(t *testing.T) {
 	require.Empty(t, value(t, s, "a"))
 }
 
-func TestUpdateThatMayNotStart(t *testing.T) {
+func TestUpdateCanceledOrClosed(t *testing.T) {
 	s := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -43,8 +43,8 @@ func withSource(t *testing.T, negative time.Duration, f func(t *testing.T, c *in
 	withCache(t, o, func(t *testing.T, c *intCache) { f(t, c, src) })
 }
 
-// finds asks for key 0; v is 0 for none.
-func finds(t *testing.T, c *intCache, v int, how string) {
+// requireLookup asks for key 0; v is 0 for none.
+func requireLookup(t *testing.T, c *intCache, v int, how string) {
 	t.Helper()
 	began := time.Now()
 	got, err := c.Lookup(t.Context(), 0)
@@ -55,20 +55,20 @@ func finds(t *testing.T, c *intCache, v int, how string) {
 
 func TestCachedValuesAge(t *testing.T) {
 	withSource(t, 0, func(t *testing.T, c *intCache, _ *slowSource) {
-		finds(t, c, 1, "miss")
+		requireLookup(t, c, 1, "miss")
 		time.Sleep(time.Minute - 1)
-		finds(t, c, 1, "fresh")
+		requireLookup(t, c, 1, "fresh")
 		time.Sleep(time.Nanosecond)
-		finds(t, c, 1, "stale")
+		requireLookup(t, c, 1, "stale")
 		time.Sleep(2 * time.Second)
-		finds(t, c, 2, "fresh")
+		requireLookup(t, c, 2, "fresh")
 		time.Sleep(time.Hour + time.Minute - time.Second)
-		finds(t, c, 3, "miss")
+		requireLookup(t, c, 3, "miss")
 		require.Equal(t, types.CacheStats{Hits: 3, StaleHits: 1, Misses: 2, Loads: 3, LoadTime: 3 * time.Second, Expirations: 1, Entries: 1, Weight: 1}, c.Stats())
 	})
 }
 
-func TestCacheLoadsOnceForAll(t *testing.T) {
+func TestCacheCoalescesLoads(t *testing.T) {
 	withSource(t, 0, func(t *testing.T, c *intCache, src *slowSource) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
@@ -76,7 +76,7 @@ func TestCacheLoadsOnceForAll(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded, "who leaves spoils nothing for others")
 		for i, how := range []string{"miss", "stale"} {
 			for range 100 {
-				go finds(t, c, 1, how)
+				go requireLookup(t, c, 1, how)
 			}
 			time.Sleep(2 * time.Minute)
 			require.EqualValues(t, i+1, src.asked.Load())
@@ -84,23 +84,23 @@ func TestCacheLoadsOnceForAll(t *testing.T) {
 	})
 }
 
-func TestCacheKeepsNoErrors(t *testing.T) {
+func TestCacheDoesNotCacheErrors(t *testing.T) {
 	withSource(t, time.Hour, func(t *testing.T, c *intCache, src *slowSource) {
 		src.fails.Store(true)
 		_, ok, err := c.Get(t.Context(), 0)
 		require.ErrorIs(t, err, errNo)
 		require.False(t, ok)
 		src.fails.Store(false)
-		finds(t, c, 2, "miss")
+		requireLookup(t, c, 2, "miss")
 
 		src.fails.Store(true)
 		time.Sleep(time.Minute)
-		finds(t, c, 2, "stale")
+		requireLookup(t, c, 2, "stale")
 		c.Events(t.Context())(func(e types.CacheEvent[int, int], _ error) bool {
 			require.Equal(t, types.CacheEvent[int, int]{Kind: types.CacheLoadFailed, Err: errNo}, e)
 			return false
 		})
-		finds(t, c, 2, "stale")
+		requireLookup(t, c, 2, "stale")
 		require.EqualValues(t, 2, c.Stats().LoadErrors)
 	})
 }
@@ -108,14 +108,14 @@ func TestCacheKeepsNoErrors(t *testing.T) {
 func TestCacheNegativeResults(t *testing.T) {
 	for negative, how := range map[time.Duration]string{0: "miss", 10 * time.Second: "fresh"} {
 		withSource(t, negative, func(t *testing.T, c *intCache, src *slowSource) {
-			finds(t, c, 1, "miss")
+			requireLookup(t, c, 1, "miss")
 			src.empty.Store(true)
 			time.Sleep(time.Minute)
-			finds(t, c, 1, "stale")
+			requireLookup(t, c, 1, "stale")
 			time.Sleep(2 * time.Second)
-			finds(t, c, 0, how)
+			requireLookup(t, c, 0, how)
 			time.Sleep(9 * time.Second)
-			finds(t, c, 0, "miss")
+			requireLookup(t, c, 0, "miss")
 		})
 	}
 }
@@ -127,7 +127,7 @@ func TestCacheWritesWinOverLoads(t *testing.T) {
 		"Clear":  func(ctx context.Context, c *intCache) { _ = c.Clear(ctx) },
 	} {
 		withSource(t, 0, func(t *testing.T, c *intCache, _ *slowSource) {
-			go finds(t, c, 1, "miss")
+			go requireLookup(t, c, 1, "miss")
 			synctest.Wait()
 			write(t.Context(), c)
 			time.Sleep(2 * time.Second)
@@ -148,7 +148,7 @@ func TestCacheCloseEndsLoads(t *testing.T) {
 	})
 }
 
-func TestCacheOutlivesBadSources(t *testing.T) {
+func TestCacheSurvivesFaultyLoader(t *testing.T) {
 	var once [3]sync.Once
 	faults := []func(){func() { time.Sleep(time.Hour) }, runtime.Goexit, func() { panic(errNo) }}
 	load := func(_ context.Context, k int) (int, bool, error) {

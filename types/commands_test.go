@@ -105,8 +105,8 @@ func documented(t *testing.T, dir string) map[string]string {
 // embedded are the exported types that have the methods of an unexported one.
 var embedded = map[string]string{"keyspace": "store.Store.", "handle": "any handle's "}
 
-// wireToo are commands about a connection that have their like in Go.
-var wireToo = strings.Fields("multi exec discard watch unwatch select info config subscribe psubscribe")
+// connectionCommands are commands about a connection that have their like in Go.
+var connectionCommands = strings.Fields("multi exec discard watch unwatch select info config subscribe psubscribe")
 
 func nameOf(pkg string, fn *ast.FuncDecl) string {
 	prefix := ""
@@ -150,7 +150,7 @@ func commandsOf(table *command.Table, doc string) (found []string) {
 			}
 			n := table.Find(words[0])
 			switch {
-			case slices.Contains(wireToo, words[0]):
+			case slices.Contains(connectionCommands, words[0]):
 				found = append(found, words[0])
 			case n == nil:
 			case n.Subs != nil && len(words) > 1:

@@ -150,9 +150,9 @@ func TestListWaitMoveServesOthers(t *testing.T) {
 	})
 }
 
-// TestListWaitMoveWhenMemoryIsUsedUp refuses the move of one that waits, as one
+// TestListWaitMoveOverMaxMemory refuses the move of one that waits, as one
 // that comes is refused, and leaves the element.
-func TestListWaitMoveWhenMemoryIsUsedUp(t *testing.T) {
+func TestListWaitMoveOverMaxMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{MaxMemory: 1 << 20})
 		src, dst := types.NewList[string](s, "src"), types.NewList[string](s, "dst")
@@ -166,9 +166,9 @@ func TestListWaitMoveWhenMemoryIsUsedUp(t *testing.T) {
 	})
 }
 
-// TestListWaitWithACodecThatUsesTheStore decodes in the waiter, not under the lock
+// TestListWaitReentrantCodec decodes in the waiter, not under the lock
 // of whoever pushes.
-func TestListWaitWithACodecThatUsesTheStore(t *testing.T) {
+func TestListWaitReentrantCodec(t *testing.T) {
 	for name := range listWaits(list{}) {
 		synctest.Test(t, func(t *testing.T) {
 			s, asked := store.New(store.Options{}), 0
@@ -214,9 +214,9 @@ func TestListWaitInATransaction(t *testing.T) {
 	}
 }
 
-// TestListWaitIsServedAndCancelledAtOnce cancels a wait while its element is being
+// TestListWaitRacesWithCancel cancels a wait while its element is being
 // brought: it is returned, for it is in the list no more.
-func TestListWaitIsServedAndCancelledAtOnce(t *testing.T) {
+func TestListWaitRacesWithCancel(t *testing.T) {
 	const rounds = 200
 	s := newStore(t)
 	l := types.NewList[string](s, "l")

@@ -16,7 +16,7 @@ func setCalls() map[string]func(context.Context, set) (any, error) {
 		"Add":          func(ctx context.Context, s set) (any, error) { return s.Add(ctx, "m", "x") },
 		"Remove":       func(ctx context.Context, s set) (any, error) { return s.Remove(ctx, "m", "x") },
 		"Contains":     func(ctx context.Context, s set) (any, error) { return s.Contains(ctx, "m") },
-		"ContainsEach": func(ctx context.Context, s set) (any, error) { return none(s.ContainsEach(ctx, "m", "x")) },
+		"ContainsEach": func(ctx context.Context, s set) (any, error) { return nilIfAllFalse(s.ContainsEach(ctx, "m", "x")) },
 		"Len":          func(ctx context.Context, s set) (any, error) { return s.Len(ctx) },
 		"Members":      func(ctx context.Context, s set) (any, error) { return s.Members(ctx) },
 		"Move":         func(ctx context.Context, s set) (any, error) { return s.Move(ctx, s, "m") },
@@ -39,8 +39,8 @@ func setCalls() map[string]func(context.Context, set) (any, error) {
 	}
 }
 
-// none is nil if nothing is true.
-func none(bs []bool, err error) ([]bool, error) {
+// nilIfAllFalse is nil if nothing is true.
+func nilIfAllFalse(bs []bool, err error) ([]bool, error) {
 	if !slices.Contains(bs, true) {
 		return nil, err
 	}

@@ -87,9 +87,9 @@ func TestZSetWaitIsServedInOrder(t *testing.T) {
 	})
 }
 
-// TestZSetWaitWithACodecThatUsesTheStore decodes in the waiter, not under the lock
+// TestZSetWaitReentrantCodec decodes in the waiter, not under the lock
 // of whoever adds.
-func TestZSetWaitWithACodecThatUsesTheStore(t *testing.T) {
+func TestZSetWaitReentrantCodec(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, asked := store.New(store.Options{}), 0
 		z := types.NewZSetCodec(s, "z", reentrantCodec{s, "z", &asked})
