@@ -24,7 +24,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// onDisk opens the store of a directory, whose calls a test sees.
+// onDisk opens the store in dir on a file system that counts calls and can inject faults.
 func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfs.Faults) {
 	files, err := vfs.OS(dir)
 	require.NoError(t, err)
@@ -35,8 +35,8 @@ func onDisk(t *testing.T, dir string, d store.Durability) (*store.Store, *vfs.Fa
 	return s, disk
 }
 
-// requireDirectoryReleased writes to the store of a directory that another one was closed in, and
-// looks whether that touches a file in the next hour, and whether all is there that was written.
+// requireDirectoryReleased opens and writes to a new store in dir. It checks that the closed store makes no call to
+// disk for an hour, and that keys and the new writes survive.
 func requireDirectoryReleased(t *testing.T, dir string, disk *vfs.Faults, d store.Durability, keys ...string) {
 	s, err := store.Open(dir, store.Options{Durability: d})
 	require.NoError(t, err)
@@ -44,7 +44,7 @@ func requireDirectoryReleased(t *testing.T, dir string, disk *vfs.Faults, d stor
 		put(t, s, k)
 		require.NoError(t, s.Save(t.Context()))
 	}
-	time.Sleep(time.Hour) // all is saved, so that no rule asks for a snapshot then
+	time.Sleep(time.Hour) // everything is saved, so no save rule fires
 	synctest.Wait()
 	require.Zero(t, disk.Calls(), "of a closed store")
 	require.NoError(t, s.Close())
@@ -57,7 +57,8 @@ func requireDirectoryReleased(t *testing.T, dir string, disk *vfs.Faults, d stor
 	require.NoError(t, s.Close())
 }
 
-// TestCloseWaitsForSnapshots that are being written for the store itself. Then the directory is another store's.
+// TestCloseWaitsForSnapshots checks that Close holds the directory lock until a snapshot in progress has ended, and
+// touches no file afterward.
 func TestCloseWaitsForSnapshots(t *testing.T) {
 	var other bytes.Buffer
 	from := store.New(store.Options{})
@@ -68,7 +69,7 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 	for name, c := range map[string]struct {
 		call  func(s *store.Store) error
 		noLog bool
-		left  string // the key that is there in the end
+		left  string // the key expected at the end
 	}{
 		"save":               {call: func(s *store.Store) error { return s.Save(ctx) }, left: "before"},
 		"save without a log": {call: func(s *store.Store) error { return s.Save(ctx) }, noLog: true, left: "before"},
@@ -109,8 +110,8 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 	}
 }
 
-// TestStreamingCallsTouchNoFilesAfterClose touches no file: calls that wait for a reader or a writer of their
-// caller's when the store is closed.
+// TestStreamingCallsTouchNoFilesAfterClose covers calls that are blocked on the caller's reader or writer when the
+// store is closed.
 func TestStreamingCallsTouchNoFilesAfterClose(t *testing.T) {
 	ctx := context.Background()
 	other, dump := new(bytes.Buffer), new(bytes.Buffer)
@@ -121,7 +122,7 @@ func TestStreamingCallsTouchNoFilesAfterClose(t *testing.T) {
 	for name, c := range map[string]struct {
 		write func(*store.Store, io.Writer) error
 		read  func(*store.Store, io.Reader) error
-		what  *bytes.Buffer // to read
+		what  *bytes.Buffer // input for read
 	}{
 		"backup":  {write: backup},
 		"export":  {write: export},
@@ -166,8 +167,8 @@ func TestStreamingCallsTouchNoFilesAfterClose(t *testing.T) {
 	}
 }
 
-// TestDirectoryUnchangedAfterClose as it is, by the byte, though the store was closed in the middle of
-// much: the file beside the log is mapped, so that no call tells of a change.
+// TestDirectoryUnchangedAfterClose closes a busy store and checks that its files do not change afterward. It
+// compares contents, because writes to the memory-mapped log tail make no system calls.
 func TestDirectoryUnchangedAfterClose(t *testing.T) {
 	for _, policy := range []store.Sync{store.SyncEverySecond, store.SyncNever, store.SyncAlways} {
 		synctest.Test(t, func(t *testing.T) {
@@ -200,7 +201,7 @@ func TestDirectoryUnchangedAfterClose(t *testing.T) {
 	}
 }
 
-// filesOf are the hashes of all files of a directory.
+// filesOf returns the hash of each file in dir, by name.
 func filesOf(t *testing.T, dir string) map[string][sha256.Size]byte {
 	files := map[string][sha256.Size]byte{}
 	all, err := os.ReadDir(dir)

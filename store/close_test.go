@@ -18,9 +18,8 @@ import (
 
 var closes = flag.Int("closes", 100, "how often TestClosesUnderLoad closes its store")
 
-// TestClosesUnderLoad closes a store again and again while others write, by handles and in
-// transactions. What was acknowledged is there the next time, and nobody is told that a
-// write was refused which is there.
+// TestClosesUnderLoad repeatedly closes a store during concurrent writes. After reopening, exactly the acknowledged
+// writes must be present.
 func TestClosesUnderLoad(t *testing.T) {
 	const writers = 4
 	dir := t.TempDir()
@@ -33,7 +32,7 @@ func TestClosesUnderLoad(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, want, n, "writer %d", i)
 		}
-		if round%50 == 0 { // or reading the log would take most of the time
+		if round%50 == 0 { // keep log replay from dominating the run time
 			require.NoError(t, s.Save(t.Context()))
 		}
 		var all sync.WaitGroup
@@ -46,8 +45,8 @@ func TestClosesUnderLoad(t *testing.T) {
 	}
 }
 
-// countUp adds to a counter until the store is closed, and returns how far it came. Every
-// other writer does so in a transaction.
+// countUp increments counter i, whose value is n, until the store is closed, and returns the last acknowledged
+// value. It uses transactions if i is odd.
 func countUp(t *testing.T, s *store.Store, i int, n int64) int64 {
 	for {
 		var err error

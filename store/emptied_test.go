@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestFlushAllIsDurableWithoutLog: where snapshots alone keep a store, the keys that FlushAll has deleted are
-// not back though the process ends at once. Without rules for snapshots none is made.
+// TestFlushAllIsDurableWithoutLog checks that FlushAll saves a snapshot before it returns, unless there are no save
+// rules.
 func TestFlushAllIsDurableWithoutLog(t *testing.T) {
 	for name, flush := range map[string]func(context.Context, *store.Store) error{
 		"call": func(ctx context.Context, s *store.Store) error { return s.FlushAll(ctx) },

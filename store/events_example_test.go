@@ -11,8 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// What has to happen when a session ends: its value comes with the event, though the
-// key is gone.
+// This example reacts to an expired session. The event carries the old value, although the key has been deleted.
 func ExampleStore_EventsWith() {
 	type session struct{ User string }
 	s, ctx := store.New(store.Options{}), context.Background()
@@ -41,13 +40,13 @@ func ExampleStore_EventsWith() {
 	// Output: session:17 expired Ann <nil>
 }
 
-// pages keeps what is dear to make of a value until the value changes.
+// pages caches pages that are expensive to render, by key.
 type pages struct {
 	mu   sync.Mutex
 	made map[string]string
 }
 
-// follow drops what is out of date; after a gap it may be any page.
+// follow invalidates the page of each changed key. After a gap in the events, it invalidates all pages.
 func (p *pages) follow(events *store.Events, dropped func(string)) {
 	for e, err := range events.All() {
 		p.mu.Lock()
@@ -62,8 +61,8 @@ func (p *pages) follow(events *store.Events, dropped func(string)) {
 	}
 }
 
-// A cache that follows a store: whoever changes a value, here or through a Redis
-// client, need not know of it.
+// This example invalidates a cache when keys change. Writers, whether in this process or Redis clients, need not
+// know about the cache.
 func ExampleStore_Events() {
 	s, ctx := store.New(store.Options{}), context.Background()
 	defer func() { _ = s.Close() }()

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestExpiredKeysComeWithTheirValue, told of when the time comes though nobody looks;
-// two read the same value at once.
+// TestExpiredKeysComeWithTheirValue checks that active expiration sends the old value, and that two subscribers can
+// read it concurrently.
 func TestExpiredKeysComeWithTheirValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := newStore(t), t.Context()
@@ -38,7 +38,7 @@ func TestExpiredKeysComeWithTheirValue(t *testing.T) {
 	})
 }
 
-// fill makes a key of each type.
+// fill creates one key of each type.
 func fill(t *testing.T, s *store.Store) {
 	ctx := t.Context()
 	put(t, s, "string")
@@ -52,7 +52,7 @@ func fill(t *testing.T, s *store.Store) {
 	require.NoError(t, err)
 }
 
-// checkOld reads the old values of what fill has made.
+// checkOld checks the old values in the events for the keys created by fill.
 func checkOld(e *store.Events, at time.Time) error {
 	want := map[string]string{
 		"string": `string "string" [] [] [] []`,
@@ -84,8 +84,7 @@ func oldText(v store.OldValue) string {
 	return fmt.Sprintf("%s %q %q %q [%s] [%s]", v.Type(), v.String(), v.List(), v.Set(), strings.Join(z, " "), strings.Join(h, " "))
 }
 
-// TestEvictedKeysComeWithTheirValue, and in no greater number than their old values
-// may take room.
+// TestEvictedKeysComeWithTheirValue also checks that events are dropped once their old values exceed OldBytes.
 func TestEvictedKeysComeWithTheirValue(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	const n, size = 100, 10_000
@@ -127,8 +126,8 @@ func TestEvictedKeysComeWithTheirValue(t *testing.T) {
 	}
 }
 
-// TestEventDoesNotRetainValue: whoever keeps the events of large keys that are gone keeps
-// their names alone.
+// TestEventDoesNotRetainValue checks that holding the events of large deleted keys does not keep their values in
+// memory.
 func TestEventDoesNotRetainValue(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	e := listen(t, s, "*", store.EventOptions{})
@@ -150,7 +149,7 @@ func TestEventDoesNotRetainValue(t *testing.T) {
 	runtime.KeepAlive(kept)
 }
 
-// heap is how many bytes are in use once garbage is collected.
+// heap returns the live heap size after a garbage collection.
 func heap() int64 {
 	runtime.GC()
 	var m runtime.MemStats

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// listen is Events with options that ends with the test.
+// listen subscribes to events for the duration of the test.
 func listen(t testing.TB, s *store.Store, pattern string, o store.EventOptions) *store.Events {
 	t.Helper()
 	e, err := s.EventsWith(t.Context(), pattern, o)
@@ -25,7 +25,7 @@ func listen(t testing.TB, s *store.Store, pattern string, o store.EventOptions) 
 	return e
 }
 
-// next reads one event, which must be there.
+// next returns the next event, and fails the test if none arrives in time.
 func next(t testing.TB, e *store.Events) store.Event {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -37,7 +37,7 @@ func next(t testing.TB, e *store.Events) store.Event {
 
 const testTimeout = 20 * time.Second
 
-// drainEvents reads events until one of the key "end" and returns them as words.
+// drainEvents writes the key "end" and returns the events before it, formatted as text.
 func drainEvents(t testing.TB, s *store.Store, e *store.Events) (words []string) {
 	t.Helper()
 	put(t, s, "end")
@@ -88,8 +88,8 @@ func TestRenameAndMoveEventsHaveBothKeys(t *testing.T) {
 	}
 }
 
-// TestEventsOfTransactions: one that is undone has none, one that runs again none of
-// its first try, and those of one stand together however many write.
+// TestEventsOfTransactions checks that rolled-back and restarted attempts emit no events, and that the events of
+// concurrent transactions do not interleave.
 func TestEventsOfTransactions(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	e := listen(t, s, "*", store.EventOptions{Buffer: 1 << 16})
@@ -110,7 +110,7 @@ func TestEventsOfTransactions(t *testing.T) {
 		for range rounds {
 			err := s.Update(ctx, func(_ context.Context, tx *store.Tx) error {
 				for k := range keys {
-					key := fmt.Sprint((w*7 + k*5) % 13) // in no order: some transactions run again
+					key := fmt.Sprint((w*7 + k*5) % 13) // unordered, so that some transactions restart
 					if err := types.NewString[int](tx, key).Set(ctx, w); err != nil {
 						return err
 					}
@@ -136,7 +136,7 @@ func TestEventsOfTransactions(t *testing.T) {
 	require.Empty(t, drainEvents(t, s, e))
 }
 
-// inParallel runs f for each of n goroutines.
+// inParallel calls f in n goroutines and returns their joined errors.
 func inParallel(n int, f func(i int) error) error {
 	errs := make(chan error, n)
 	for i := range n {
@@ -180,15 +180,15 @@ func TestSlowSubscriberGetsGapError(t *testing.T) {
 	read(15, 25)
 	gap(5)
 	read(30, 40)
-	write(40, 62) // 60 and 61 do not fit, and nothing comes behind them
+	write(40, 62) // 60 and 61 do not fit, and no event follows them
 	read(40, 60)
 	gap(2)
 	write(62, 70)
 	read(62, 70)
 }
 
-// TestStalledSubscriberDoesNotBlockWriters: many write, one reads now and then; what it got and
-// what it lost are all there is.
+// TestStalledSubscriberDoesNotBlockWriters also checks that the received and dropped events add up to the number of
+// writes.
 func TestStalledSubscriberDoesNotBlockWriters(t *testing.T) {
 	s := newStore(t)
 	e := listen(t, s, "*", store.EventOptions{Buffer: 64, Names: []store.EventName{store.EventIncrBy, store.EventDel}})
@@ -226,7 +226,6 @@ func TestStalledSubscriberDoesNotBlockWriters(t *testing.T) {
 	require.LessOrEqual(t, got, int64(10+64+64), "the buffer is bounded")
 }
 
-// TestEventsAreOrderedPerKey: the events of a key come in the order of what is done to it.
 func TestEventsAreOrderedPerKey(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	e := listen(t, s, "*", store.EventOptions{Buffer: 1 << 16})
@@ -259,8 +258,8 @@ func TestEventsAreOrderedPerKey(t *testing.T) {
 	require.Equal(t, map[string]int{"l0": 0, "l1": 0}, have)
 }
 
-// TestSubscribeDuringWrites while others write: none hears twice, none misses what is
-// written after it has come, and none is left.
+// TestSubscribeDuringWrites opens and closes subscriptions under load, and checks that each receives a write made
+// after it was opened.
 func TestSubscribeDuringWrites(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	stop := make(chan struct{})
@@ -373,7 +372,7 @@ func TestEventsTermination(t *testing.T) {
 	})
 }
 
-// TestEndedEventsAreCollected, however they did.
+// TestEndedEventsAreCollected checks that the store releases a subscription that was closed or canceled.
 func TestEndedEventsAreCollected(t *testing.T) {
 	s := newStore(t)
 	for _, end := range []func(*store.Events, context.CancelFunc){
@@ -395,7 +394,7 @@ func TestEndedEventsAreCollected(t *testing.T) {
 	}
 }
 
-// TestEventsWakeAllReaders when there is something for each.
+// TestEventsWakeAllReaders checks that a transaction with several events wakes as many blocked readers.
 func TestEventsWakeAllReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
@@ -418,7 +417,8 @@ func TestEventsWakeAllReaders(t *testing.T) {
 	})
 }
 
-// TestReadersShareAStream: what many read at once is all there is, each event once.
+// TestReadersShareAStream checks that concurrent readers of one subscription receive each event exactly once in
+// total.
 func TestReadersShareAStream(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	e := listen(t, s, "*", store.EventOptions{})
@@ -466,7 +466,7 @@ func TestEventsRejectsInvalidUse(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 }
 
-// TestEventsCloseInsideTransaction does not wait for the transaction that it is in.
+// TestEventsCloseInsideTransaction checks that Events.Close does not deadlock with the enclosing transaction.
 func TestEventsCloseInsideTransaction(t *testing.T) {
 	s := newStore(t)
 	e := listen(t, s, "*", store.EventOptions{})

@@ -13,7 +13,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A transaction that holds every stripe and overfills the store delays writers. They do not fail.
+// TestFullStoreWaitsForTransaction checks that writers wait, rather than fail, while a transaction holds every
+// stripe and exceeds MaxMemory.
 func TestFullStoreWaitsForTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 256 << 10

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A program that counts its starts, in a directory.
+// This example persists a counter in a directory and increments it each time the store is opened.
 func ExampleOpen() {
 	dir, err := os.MkdirTemp("", "")
 	if err != nil {
@@ -38,7 +38,7 @@ func ExampleOpen() {
 	// 2 <nil>
 }
 
-// Money goes from one account to another, or stays where it is.
+// This example transfers money between two accounts atomically.
 func ExampleStore_Update() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -55,7 +55,7 @@ func ExampleStore_Update() {
 			}
 			left, err := from.In(tx).Add(ctx, -amount)
 			if err == nil && left < 0 {
-				err = errors.New("there is not enough") // which undoes both
+				err = errors.New("there is not enough") // rolls back both changes
 			}
 			return err
 		}, from.Key(), to.Key())
@@ -70,8 +70,8 @@ func ExampleStore_Update() {
 	// there is not enough 40 60 <nil>
 }
 
-// A change that takes long to compute locks nothing meanwhile, and is made only if nobody
-// else was quicker.
+// This example shows optimistic locking. No lock is held while the new value is computed, and the update fails if
+// another writer has changed the key.
 func ExampleStore_Watch() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -88,18 +88,18 @@ func ExampleStore_Watch() {
 		fmt.Println(err)
 		return
 	}
-	if _, err := stock.Incr(ctx); err != nil { // somebody is quicker
+	if _, err := stock.Incr(ctx); err != nil { // a concurrent write
 		fmt.Println(err)
 		return
 	}
 	err = w.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 		return stock.In(tx).Set(ctx, 2*n+1)
 	})
-	fmt.Println(errors.Is(err, store.ErrChanged)) // read again, and try once more
+	fmt.Println(errors.Is(err, store.ErrChanged)) // the caller should read again and retry
 	// Output: true
 }
 
-// What a Redis has saved, for a program that replaces it.
+// This example imports selected keys from an RDB file, such as one saved by Redis.
 func ExampleStore_Import() {
 	ctx := context.Background()
 	redis, s := store.New(store.Options{}), store.New(store.Options{})
@@ -120,14 +120,14 @@ func ExampleStore_Import() {
 	fmt.Println(name, ok, err)
 
 	_, err = s.Import(ctx, strings.NewReader("no dump"), store.ImportOptions{})
-	fmt.Println(err != nil) // and nothing has changed
+	fmt.Println(err != nil) // a failed import leaves the store unchanged
 	// Output:
 	// 1 <nil>
 	// Ada true <nil>
 	// true
 }
 
-// All of a store goes into a stream while others use it, and comes back.
+// This example writes a backup to an io.Writer and restores it. The store stays available during the backup.
 func ExampleStore_Backup() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -153,8 +153,8 @@ func ExampleStore_Backup() {
 	// Ada true <nil>
 }
 
-// A second store that has what the first one has. In another process there is a connection
-// between the two: see examples/replica.
+// This example replicates a store to a read-only follower in the same process. For a follower in another process,
+// see examples/replica.
 func ExampleStore_Replicate() {
 	ctx, stop := context.WithCancel(context.Background())
 	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})

@@ -13,20 +13,19 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// steppedWriter is a writer whose Writes wait until they are let go.
+// steppedWriter is a writer whose Write calls each block until they receive from next.
 type steppedWriter struct {
 	begun int
 	next  chan struct{}
 }
 
-// Write takes all, in its turn.
 func (w *steppedWriter) Write(b []byte) (int, error) {
 	w.begun++
 	<-w.next
 	return len(b), nil
 }
 
-// sized is a store with so many kilobytes.
+// sized returns an in-memory store with the given number of 1 kB values.
 func sized(t *testing.T, kilobytes int) *store.Store {
 	s := store.New(store.Options{})
 	putMany(t, s, kilobytes)
@@ -39,8 +38,8 @@ func putMany(t *testing.T, s *store.Store, kilobytes int) {
 	}
 }
 
-// TestExportReportsProgressPerWrite: Progress is told of a Write while all who read the store
-// wait for it to end.
+// TestExportReportsProgressPerWrite checks that Progress is called for every Write, even while the export's workers
+// are blocked on it.
 func TestExportReportsProgressPerWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := sized(t, 8000)

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// recordingFollower is a follower that remembers what it is told, and hands it on.
+// recordingFollower records the snapshot and records that it forwards to a Follower.
 type recordingFollower struct {
 	replicate.Follower
 	mu      sync.Mutex
@@ -23,14 +23,12 @@ type recordingFollower struct {
 	records []persist.Record
 }
 
-// Create remembers.
 func (s *recordingFollower) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.about = meta
 	w, err := s.Follower.Create(ctx, meta)
 	return &recordingWriter{w, s}, err
 }
 
-// Append remembers.
 func (s *recordingFollower) Append(ctx context.Context, records []persist.Record) error {
 	for _, r := range records {
 		r.Effects = slices.Clone(r.Effects)
@@ -44,7 +42,6 @@ type recordingWriter struct {
 	from *recordingFollower
 }
 
-// Write remembers.
 func (w *recordingWriter) Write(c persist.Chunk) error {
 	w.from.mu.Lock()
 	w.from.chunks = append(w.from.chunks, persist.Chunk{Part: c.Part, Keys: c.Keys, Effects: slices.Clone(c.Effects)})
@@ -52,7 +49,7 @@ func (w *recordingWriter) Write(c persist.Chunk) error {
 	return w.SnapshotWriter.Write(c)
 }
 
-// recordStream is what a primary tells.
+// recordStream returns the snapshot and records that a primary sends to a new follower.
 func recordStream(t *testing.T) *recordingFollower {
 	p, f := newPrimary(t, store.Options{}), newFollower(t, nil)
 	fillAll(t, p, "a")
@@ -66,7 +63,7 @@ func recordStream(t *testing.T) *recordingFollower {
 	return s
 }
 
-// load hands a follower a snapshot, up to the first error.
+// load sends a snapshot to f and returns the first error.
 func (s *recordingFollower) load(ctx context.Context, f replicate.Follower, meta persist.Snapshot, chunks []persist.Chunk) error {
 	if _, err := f.State(ctx); err != nil {
 		return err
@@ -84,7 +81,7 @@ func (s *recordingFollower) load(ctx context.Context, f replicate.Follower, meta
 	return w.Commit()
 }
 
-// TestFollowerRejectsInvalidSnapshots are refused with an error, and change nothing.
+// TestFollowerRejectsInvalidSnapshots also checks that the follower is left unchanged.
 func TestFollowerRejectsInvalidSnapshots(t *testing.T) {
 	s, f := recordStream(t), newFollower(t, nil)
 	in := f.Follower()
@@ -110,7 +107,8 @@ func TestFollowerRejectsInvalidSnapshots(t *testing.T) {
 	}
 }
 
-// TestFollowerSurvivesCorruptEffects never make more than an error: chunks and records with bytes changed.
+// TestFollowerSurvivesCorruptEffects checks that chunks and records with random bytes changed cause at most an
+// error.
 func TestFollowerSurvivesCorruptEffects(t *testing.T) {
 	seed := seedOf(t)
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -127,7 +125,7 @@ func TestFollowerSurvivesCorruptEffects(t *testing.T) {
 		chunks := slices.Clone(s.chunks)
 		i := r.IntN(len(chunks))
 		chunks[i].Effects = spoiled(chunks[i].Effects)
-		_ = s.load(t.Context(), in, s.about, chunks) // some are right still
+		_ = s.load(t.Context(), in, s.about, chunks) // some are still valid
 	}
 	require.NoError(t, s.load(t.Context(), in, s.about, s.chunks))
 	failed := 0
@@ -145,7 +143,7 @@ func TestFollowerSurvivesCorruptEffects(t *testing.T) {
 	require.Positive(t, failed)
 }
 
-// TestNewStreamSupersedesOld: one that was there before it is refused, its snapshot too.
+// TestNewStreamSupersedesOld checks that all calls of the older stream fail, including the commit of its snapshot.
 func TestNewStreamSupersedesOld(t *testing.T) {
 	ctx, s, f := t.Context(), recordStream(t), newFollower(t, nil)
 	first, second := f.Follower(), f.Follower()

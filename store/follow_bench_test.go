@@ -15,21 +15,20 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// trackingFollower knows the last record that a follower has.
+// trackingFollower tracks the position of the last record appended to a Follower.
 type trackingFollower struct {
 	replicate.Follower
 	last atomic.Int64
 }
 
-// Append notes it.
 func (a *trackingFollower) Append(ctx context.Context, records []persist.Record) error {
 	err := a.Follower.Append(ctx, records)
 	a.last.Store(records[len(records)-1].Position)
 	return err
 }
 
-// BenchmarkFollowed sets strings of 64 bytes, with so many followers that are stores, and
-// ends when they have all of them.
+// BenchmarkFollowed sets 64-byte strings on a primary with zero to two in-process followers, and waits until they
+// have caught up.
 func BenchmarkFollowed(b *testing.B) {
 	for _, followers := range []int{0, 1, 2} {
 		b.Run(fmt.Sprintf("followers=%d", followers), func(b *testing.B) {

@@ -23,14 +23,14 @@ func openFollower(t testing.TB, dir string, c store.Clock, d store.Durability) *
 	return s
 }
 
-// TestADurableFollower has what it had when it is opened again, and goes on from there,
-// under the primary's positions; when the primary was opened again it begins anew.
+// TestADurableFollower checks that a reopened follower resumes at its persisted position, and needs a full sync
+// only after the primary has restarted.
 func TestADurableFollower(t *testing.T) {
 	for name, d := range map[string]store.Durability{"log": {}, "always": {Sync: store.SyncAlways}, "no log": {NoLog: true}} {
 		t.Run(name, func(t *testing.T) {
 			seed := seedOf(t)
 			c, dir, source := new(leapingClock), t.TempDir(), t.TempDir()
-			o := store.Options{Clock: c, Backlog: replicate.Backlog{Bytes: 64 << 20}} // for all that some histories write
+			o := store.Options{Clock: c, Backlog: replicate.Backlog{Bytes: 64 << 20}} // enough for any random workload
 			p, err := store.Open(source, o)
 			require.NoError(t, err)
 			runWorkload(t, p, c, seed, 1, 300)
@@ -60,8 +60,8 @@ func TestADurableFollower(t *testing.T) {
 	}
 }
 
-// TestAFollowersDirectoryIsTakenOver by opening it to write: that is another line, which
-// the old primary does not go on from, and neither does one that was promoted.
+// TestAFollowersDirectoryIsTakenOver checks that opening a follower's directory as a primary starts a new history,
+// with or without Promote, so that following the old primary again needs a full sync.
 func TestAFollowersDirectoryIsTakenOver(t *testing.T) {
 	for _, promote := range []bool{false, true} {
 		dir := t.TempDir()
@@ -97,7 +97,8 @@ func TestAFollowersDirectoryIsTakenOver(t *testing.T) {
 	}
 }
 
-// TestAPromotedDirectoryFollowsAgain from a snapshot, as it went another way meanwhile.
+// TestAPromotedDirectoryFollowsAgain checks that a promoted store whose history has diverged can follow its old
+// primary again.
 func TestAPromotedDirectoryFollowsAgain(t *testing.T) {
 	dir, p := t.TempDir(), newPrimary(t, store.Options{})
 	write(t, p, 3)
@@ -116,8 +117,8 @@ func TestAPromotedDirectoryFollowsAgain(t *testing.T) {
 	require.NoError(t, f.Close())
 }
 
-// TestFullSyncAfterPrimaryLosesWrites changes when it starts again, and makes others: a follower
-// that has the old ones does not go on from them.
+// TestFullSyncAfterPrimaryLosesWrites restarts a primary that loses its last write and reuses the position. A
+// follower that has the lost write must not resume from it.
 func TestFullSyncAfterPrimaryLosesWrites(t *testing.T) {
 	o := store.Options{Durability: store.Durability{NoLog: true, Save: []store.SaveRule{}}}
 	dir, f, g := t.TempDir(), newFollower(t, nil), newFollower(t, nil)
@@ -143,13 +144,12 @@ func TestFullSyncAfterPrimaryLosesWrites(t *testing.T) {
 	<-r.done
 }
 
-// heldLog is a log whose Sync waits while it is held.
+// heldLog is a log whose Sync blocks while hold is set.
 type heldLog struct {
 	persist.MemoryLog
 	hold atomic.Pointer[chan struct{}]
 }
 
-// Sync waits.
 func (l *heldLog) Sync() error {
 	if c := l.hold.Load(); c != nil {
 		<-*c
@@ -157,8 +157,8 @@ func (l *heldLog) Sync() error {
 	return l.MemoryLog.Sync()
 }
 
-// TestReplicationWaitsForDurability, by record or by snapshot, with SyncAlways; with
-// other policies it does.
+// TestReplicationWaitsForDurability checks that with SyncAlways, a write reaches followers only once it is durable,
+// whether in a record or a snapshot. Other policies do not wait.
 func TestReplicationWaitsForDurability(t *testing.T) {
 	for _, sync := range []store.Sync{store.SyncAlways, store.SyncEverySecond} {
 		synctest.Test(t, func(t *testing.T) {
@@ -193,7 +193,7 @@ func TestReplicationWaitsForDurability(t *testing.T) {
 	}
 }
 
-// TestAFollowersAppendIsDurable when it returns, if the follower's policy says so.
+// TestAFollowersAppendIsDurable checks that a follower with SyncAlways syncs the records that it receives.
 func TestAFollowersAppendIsDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(heldLog)
@@ -226,7 +226,7 @@ func backupOf(t testing.TB, s *store.Store) io.Reader {
 	return &b
 }
 
-// TestAPrimaryIsRestored: its followers have the new content, and so has one that was away.
+// TestAPrimaryIsRestored checks that both connected and reconnecting followers get the restored contents.
 func TestAPrimaryIsRestored(t *testing.T) {
 	seed := seedOf(t)
 	c := new(leapingClock)

@@ -17,12 +17,12 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// slowFollower is a follower whose calls can be held.
+// slowFollower is a Follower whose Append can be paused.
 type slowFollower struct {
 	replicate.Follower
-	hold         atomic.Pointer[chan struct{}] // Append waits for it
-	ignoreCancel bool                          // even if the stream has ended
-	held         chan struct{}                 // has a token while Append waits
+	hold         atomic.Pointer[chan struct{}] // Append blocks until it is closed
+	ignoreCancel bool                          // keep blocking after the context is canceled
+	held         chan struct{}                 // holds a token while Append is blocked
 	snapshots    atomic.Int64
 }
 
@@ -39,13 +39,11 @@ func (s *slowFollower) pause() {
 
 func (s *slowFollower) resume() { close(*s.hold.Load()) }
 
-// Create counts.
 func (s *slowFollower) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.snapshots.Add(1)
 	return s.Follower.Create(ctx, meta)
 }
 
-// Append waits.
 func (s *slowFollower) Append(ctx context.Context, records []persist.Record) error {
 	over := ctx.Done()
 	if s.ignoreCancel {
@@ -63,7 +61,7 @@ func (s *slowFollower) Append(ctx context.Context, records []persist.Record) err
 	return s.Follower.Append(ctx, records)
 }
 
-// write writes so many values of a kilobyte.
+// write sets the key "k" to a 1 kB value n times.
 func write(t testing.TB, s *store.Store, n int) {
 	value := strings.Repeat("v", 1000)
 	for range n {
@@ -71,8 +69,8 @@ func write(t testing.TB, s *store.Store, n int) {
 	}
 }
 
-// TestASlowFollower holds no writer up, and takes no more memory than it may. It is told
-// so, and catches up from the backlog or by a snapshot.
+// TestASlowFollower checks that a slow follower blocks no writer and that the backlog stays bounded. It catches up
+// from the backlog, or gets ErrTooSlow and needs a full sync.
 func TestASlowFollower(t *testing.T) {
 	const lag = 300 << 10
 	for _, deaf := range []bool{false, true} {
@@ -121,7 +119,8 @@ func TestASlowFollower(t *testing.T) {
 	}
 }
 
-// TestReplicateAgainRestartsStream: with the option a stream whose follower is too slow begins again by itself.
+// TestReplicateAgainRestartsStream checks that with Options.Again, replication restarts when the follower is too
+// slow.
 func TestReplicateAgainRestartsStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{Backlog: replicate.Backlog{Bytes: 1, Lag: 1}}), store.New(store.Options{Follower: true})
@@ -141,8 +140,8 @@ func TestReplicateAgainRestartsStream(t *testing.T) {
 	})
 }
 
-// TestReplicatePatienceTimeout: a call that takes longer than it may ends the stream, be it of a record or
-// of a snapshot; and a follower of which nothing is asked may rest for as long as it likes.
+// TestReplicatePatienceTimeout checks that a follower call that exceeds Options.Patience ends the stream, for
+// records and for snapshots, and that an idle follower never times out.
 func TestReplicatePatienceTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{}), store.New(store.Options{Follower: true})
@@ -163,41 +162,38 @@ func TestReplicatePatienceTimeout(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		<-r.done
 		require.ErrorIs(t, r.err, replicate.ErrTooSlow)
-		_, err := p.Digest(t.Context()) // which needs a cut, too
+		_, err := p.Digest(t.Context()) // needs a snapshot too
 		require.NoError(t, err)
 		require.NoError(t, errors.Join(p.Close(), f.Close()))
 	})
 }
 
-// stuckFollower never takes a chunk.
+// stuckFollower is a Follower that blocks on the first snapshot chunk.
 type stuckFollower struct{ replicate.Follower }
 
-// State says that it has nothing.
+// State reports an empty follower.
 func (s *stuckFollower) State(context.Context) (replicate.State, error) {
 	return replicate.State{}, nil
 }
 
-// Create is of a writer that waits for the end.
+// Create returns a writer that blocks until ctx is done.
 func (s *stuckFollower) Create(ctx context.Context, _ persist.Snapshot) (persist.SnapshotWriter, error) {
 	return stuckWriter{ctx}, nil
 }
 
 type stuckWriter struct{ ctx context.Context }
 
-// Write waits.
 func (w stuckWriter) Write(persist.Chunk) error {
 	<-w.ctx.Done()
 	return w.ctx.Err()
 }
 
-// Commit fails.
 func (w stuckWriter) Commit() error { return errors.New("commit of what was not written") }
 
-// Abort does nothing.
 func (w stuckWriter) Abort() error { return nil }
 
-// TestBacklogExpiresWithoutFollowers some time after the last follower has gone: one that comes back
-// sooner goes on from where it was, one that comes later begins again.
+// TestBacklogExpiresWithoutFollowers checks that a follower that reconnects within a minute resumes from the
+// backlog, and that a later one needs a full sync.
 func TestBacklogExpiresWithoutFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, f := store.New(store.Options{}), store.New(store.Options{Follower: true})
@@ -224,7 +220,7 @@ func TestBacklogExpiresWithoutFollowers(t *testing.T) {
 	})
 }
 
-// TestCloseEndsReplication ends its streams, whatever they wait for.
+// TestCloseEndsReplication checks that Close ends idle and blocked streams with ErrClosed.
 func TestCloseEndsReplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := store.New(store.Options{})
@@ -251,7 +247,6 @@ func TestCloseEndsReplication(t *testing.T) {
 	})
 }
 
-// TestReplicateCanceledOrInTx and inside a transaction it does not begin.
 func TestReplicateCanceledOrInTx(t *testing.T) {
 	p, f := newPrimary(t, store.Options{}), newFollower(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())

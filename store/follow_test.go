@@ -18,26 +18,24 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// replication is a stream to a follower.
+// replication is a running call of Replicate.
 type replication struct {
-	stop func() // ends it and waits for that
+	stop func() // cancels the call and waits for it
 	done chan struct{}
-	err  error // of Replicate, once done is closed
+	err  error // result of Replicate; valid once done is closed
 }
 
-// countingFollower counts what a follower is told.
+// countingFollower counts full syncs and resumed streams.
 type countingFollower struct {
 	replicate.Follower
 	snapshots, continued atomic.Int64
 }
 
-// Create counts.
 func (c *countingFollower) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	c.snapshots.Add(1)
 	return c.Follower.Create(ctx, meta)
 }
 
-// Continue counts.
 func (c *countingFollower) Continue(ctx context.Context, at replicate.State) error {
 	c.continued.Add(1)
 	return c.Follower.Continue(ctx, at)
@@ -58,8 +56,8 @@ func follow(t testing.TB, primary *store.Store, f replicate.Follower, o replicat
 	return r
 }
 
-// requireEqual holds a follower to be equal to its primary, to which nobody writes but
-// time, and waits until all of that is on disk if the follower has a log.
+// requireEqual waits for follower to catch up with primary, compares their digests, and syncs the follower's log if
+// it has one. Only expiration may modify primary meanwhile.
 func requireEqual(t testing.TB, primary, follower *store.Store) {
 	t.Helper()
 	var want, got string
@@ -88,8 +86,8 @@ func newPrimary(t testing.TB, o store.Options) *store.Store {
 	return s
 }
 
-// TestAFollowerEqualsItsPrimary after random histories, whether it was there from the
-// start, came late, was cut off and went on, or had to begin again.
+// TestAFollowerEqualsItsPrimary runs random workloads with followers that join early or late, disconnect, and
+// resume or resync.
 func TestAFollowerEqualsItsPrimary(t *testing.T) {
 	seed := seedOf(t)
 	c, r := new(leapingClock), rand.New(rand.NewPCG(seed, 1000))
@@ -116,8 +114,8 @@ func TestAFollowerEqualsItsPrimary(t *testing.T) {
 	}
 }
 
-// TestFollowersSeeAtomicTransactions: at marked positions a follower that stops there is what
-// the primary was, and no transaction is ever seen in part.
+// TestFollowersSeeAtomicTransactions checks that readers on a follower never see a partial transaction, and that
+// followers converge with the primary.
 func TestFollowersSeeAtomicTransactions(t *testing.T) {
 	seed := seedOf(t)
 	c := new(leapingClock)
@@ -151,7 +149,7 @@ func TestFollowersSeeAtomicTransactions(t *testing.T) {
 	}
 }
 
-// requireBalanced looks at the accounts, whose sum is 0 but within a transaction.
+// requireBalanced checks that the accounts sum to zero, as they do between transactions.
 func requireBalanced(t *testing.T, s *store.Store) {
 	for db := range 2 {
 		sum := int64(0)
@@ -172,7 +170,7 @@ func requireBalanced(t *testing.T, s *store.Store) {
 	}
 }
 
-// TestChainedFollowers of followers, each of the one before it.
+// TestChainedFollowers checks that a follower can replicate to another follower.
 func TestChainedFollowers(t *testing.T) {
 	seed := seedOf(t)
 	c := new(leapingClock)
@@ -187,7 +185,8 @@ func TestChainedFollowers(t *testing.T) {
 	require.Equal(t, p.ReplicationStatus().History, g.ReplicationStatus().History)
 }
 
-// TestAFollowerServesReadsOnly, until it is promoted.
+// TestAFollowerServesReadsOnly checks that a follower rejects writes and deletes no expired keys until it is
+// promoted.
 func TestAFollowerServesReadsOnly(t *testing.T) {
 	ctx, c := t.Context(), new(leapingClock)
 	p, f := newPrimary(t, store.Options{Clock: c}), newFollower(t, c)
@@ -231,8 +230,8 @@ func TestAFollowerServesReadsOnly(t *testing.T) {
 	require.ErrorIs(t, p.Replicate(ctx, f.Follower(), replicate.Options{}), replicate.ErrNotFollower)
 }
 
-// TestPromotionInAChain: who follows the promoted store goes on, and so does one that
-// followed the same primary and is not ahead. What is written then reaches them.
+// TestPromotionInAChain checks that the promoted store's followers, and a sibling that is not ahead of it, continue
+// without a full sync and receive new writes.
 func TestPromotionInAChain(t *testing.T) {
 	seed := seedOf(t)
 	c := new(leapingClock)
@@ -258,7 +257,7 @@ func TestPromotionInAChain(t *testing.T) {
 	require.Equal(t, f.ReplicationStatus().History, below.ReplicationStatus().History)
 	require.Equal(t, f.ReplicationStatus().History, beside.ReplicationStatus().History)
 
-	runWorkload(t, p, c, seed+2, 1, 10) // the old primary goes another way
+	runWorkload(t, p, c, seed+2, 1, 10) // the old primary diverges
 	again := &countingFollower{Follower: beside.Follower()}
 	follow(t, p, again, replicate.Options{})
 	require.Eventually(t, func() bool { return again.snapshots.Load() == 1 }, time.Minute, time.Millisecond)

@@ -21,12 +21,12 @@ var (
 	historyRounds = flag.Int("history.rounds", testenv.Long(12, 4), "rounds of each of them")
 )
 
-// seedOf is the seed that a test runs with, which it prints.
+// seedOf returns and logs the test's random seed.
 func seedOf(t *testing.T) uint64 {
 	return testenv.SeedOr(t, *historySeed)
 }
 
-// workload makes up what a program does to a store.
+// A workload performs random operations on a store.
 type workload struct {
 	*rand.Rand
 	t     *testing.T
@@ -38,14 +38,14 @@ func newWorkload(t *testing.T, s *store.Store, c *leapingClock, seed, number uin
 	return &workload{rand.New(rand.NewPCG(seed, number)), t, s, c}
 }
 
-// run does so many things.
+// run performs n random operations.
 func (h *workload) run(n int) {
 	for range n {
 		h.step()
 	}
 }
 
-// runWorkload lets several goroutines do so many things each.
+// runWorkload runs concurrent writers that each perform n random operations, and waits for them.
 func runWorkload(t *testing.T, s *store.Store, c *leapingClock, seed uint64, writers, n int) {
 	var all sync.WaitGroup
 	for w := range uint64(writers) {
@@ -54,7 +54,7 @@ func runWorkload(t *testing.T, s *store.Store, c *leapingClock, seed uint64, wri
 	all.Wait()
 }
 
-// step does one thing at random.
+// step performs one random operation.
 func (h *workload) step() {
 	s := h.s.Select(h.IntN(2))
 	var err error
@@ -82,8 +82,8 @@ func (h *workload) word() string {
 	return fmt.Sprint("word ", h.IntN(1000))
 }
 
-// transact moves a number between two keys, whose sum stays 0, and does other things in
-// the same transaction; now and then all of it is undone.
+// transact transfers an amount between two accounts and appends to a ledger in one transaction, which it sometimes
+// rolls back.
 func (h *workload) transact(s *store.Store) error {
 	a, b, n, undone := h.IntN(5), h.IntN(5), h.Int64N(100), h.IntN(5) == 0
 	err := s.Update(context.Background(), func(ctx context.Context, tx *store.Tx) error {
@@ -111,7 +111,7 @@ func (h *workload) transact(s *store.Store) error {
 
 var errUndone = errors.New("undone")
 
-// keys does something to keys of any type.
+// keys performs a random keyspace operation, such as Delete, Expire or Move.
 func (h *workload) keys(s *store.Store) error {
 	ctx, kind := context.Background(), []string{"string", "list", "set", "zset", "hash"}[h.IntN(5)]
 	var err error
@@ -180,8 +180,8 @@ func (h *workload) value(s *store.Store) error {
 	return err
 }
 
-// leapingClock is the system's clock, set forward by leaps. What is due is found by who
-// looks for it.
+// leapingClock is the system clock plus an offset that tests can advance. Leaps do not fire timers, so keys expire
+// on access.
 type leapingClock struct {
 	mu sync.Mutex
 	by time.Duration
@@ -193,12 +193,10 @@ func (c *leapingClock) leap(d time.Duration) {
 	c.by += d
 }
 
-// Now is the time.
 func (c *leapingClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return time.Now().Add(c.by)
 }
 
-// AfterFunc is time.AfterFunc.
 func (c *leapingClock) AfterFunc(d time.Duration, f func()) store.Timer { return time.AfterFunc(d, f) }

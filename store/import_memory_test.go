@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// heavy is a store with some 80 MB of values that cannot be packed: strings, small and big
-// collections, and one of long elements.
+// heavy returns a store with about 80 MB of incompressible data: strings, small and large collections, and a list
+// of long elements.
 func heavy(t testing.TB) *store.Store {
 	s := store.New(store.Options{})
 	t.Cleanup(func() { _ = s.Close() })
@@ -41,7 +41,7 @@ func heavy(t testing.TB) *store.Store {
 	return s
 }
 
-// live is how many bytes of the heap are in use, without garbage.
+// live returns the live heap size after a garbage collection.
 func live() int64 {
 	var m runtime.MemStats
 	runtime.GC()
@@ -49,13 +49,12 @@ func live() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestImportPeakMemory: while a file is read into a store without keys, or
-// in place of them, there is never more than what the store has in the end, and some
-// buffers.
+// TestImportPeakMemory checks that importing into an empty store, or with Replace, needs no more memory than the
+// final contents plus fixed buffers.
 func TestImportPeakMemory(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	b, _ := exportRDB(t, heavy(t), store.ExportOptions{})
-	const buffers = 64 * 512 << 10 // of the parts, each of which has a chunk, and one that was read ahead
+	const buffers = 64 * 512 << 10 // a current and a read-ahead chunk for each part
 	for name, replace := range map[string]bool{"no keys": false, "in place of others": true} {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})

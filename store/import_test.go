@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// filled is a store with keys of all types in two databases, one of them long.
+// filled returns a store with strings, a list, a set and a large hash in two databases.
 func filled(t testing.TB) *store.Store {
 	s := store.New(store.Options{})
 	t.Cleanup(func() { _ = s.Close() })
@@ -79,7 +79,7 @@ func TestExportAndImport(t *testing.T) {
 	}
 }
 
-// TestImportIsPersisted: what was imported is in the log.
+// TestImportIsPersisted checks that imported keys survive reopening.
 func TestImportIsPersisted(t *testing.T) {
 	b, _ := exportRDB(t, filled(t), store.ExportOptions{})
 	dir := t.TempDir()
@@ -161,7 +161,7 @@ func TestSelection(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 }
 
-// TestImportOfCorruptFile changes nothing, and says where it is.
+// TestImportOfCorruptFile checks that the store is left unchanged and that the error gives the location.
 func TestImportOfCorruptFile(t *testing.T) {
 	b, _ := exportRDB(t, filled(t), store.ExportOptions{})
 	s := store.New(store.Options{})
@@ -187,7 +187,7 @@ func TestImportOfCorruptFile(t *testing.T) {
 	require.Equal(t, want, digestOf(t, s))
 }
 
-// TestDatabaseOutOfRangeError: the error says which one it is, and how many there are.
+// TestDatabaseOutOfRangeError checks that the error names the database and the number that the store has.
 func TestDatabaseOutOfRangeError(t *testing.T) {
 	file := "REDIS0010\xfe\x3f\x00\x01a\x01b\xff" + strings.Repeat("\x00", 8)
 	check := func(err error) {

@@ -20,7 +20,7 @@ func newStore(t testing.TB) *store.Store {
 	return s
 }
 
-// put gives keys the text of their own name.
+// put sets each key to its own name.
 func put(t testing.TB, db store.DB, keys ...string) {
 	t.Helper()
 	for _, k := range keys {
@@ -116,7 +116,7 @@ func TestFlushAndSwap(t *testing.T) {
 	require.Panics(t, func() { s.Select(16) })
 }
 
-// manualClock is a clock that stands still until it is set.
+// manualClock is a clock that changes only when a test sets it.
 type manualClock struct{ now time.Time }
 
 func (m *manualClock) Now() time.Time                                { return m.now }

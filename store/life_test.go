@@ -21,16 +21,15 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// method is one of the store or of a handle, with arguments that suit it.
+// method is a method of the store or a handle, bound to suitable arguments.
 type method struct {
 	name string
-	call func(ctx context.Context) error // nil for one that takes no context
-	run  func()                          // the call of one that takes none
+	call func(ctx context.Context) error // nil if the method takes no context
+	run  func()                          // set if the method takes no context
 }
 
-// methodsOf are all exported methods of a store and of the handles on it. One that takes
-// a context and returns no error, by itself or in a loop, or an argument of an unknown
-// type, fails the test: it wants a case.
+// methodsOf returns all exported methods of s and of its handles. It fails the test if a method has a parameter of
+// an unknown type, or takes a context but returns neither an error nor an iterator.
 func methodsOf(t *testing.T, s *store.Store) (all []method) {
 	for _, on := range []any{
 		s, types.NewString[string](s, "string"), types.NewCounter(s, "n"), types.NewList[string](s, "list"),
@@ -84,7 +83,7 @@ func methodOf(t *testing.T, s *store.Store, name string, on any, f reflect.Value
 	}}
 }
 
-// errorIn is an error, or the first one of a loop.
+// errorIn returns v if it is an error, or the first error that it yields if it is an iterator.
 func errorIn(v reflect.Value) (err error) {
 	if v.Kind() != reflect.Func {
 		err, _ = reflect.TypeAssert[error](v)
@@ -98,7 +97,7 @@ func errorIn(v reflect.Value) (err error) {
 	return nil
 }
 
-// argument is a value of a type that a method can do something with; nil if there is none.
+// argument returns a valid argument of type of for the named method, or nil if the type is unknown.
 func argument(s *store.Store, name string, on any, of reflect.Type) any {
 	for _, a := range []any{
 		"k", true, 1, int64(1), 1.5, time.Hour, time.Now().Add(time.Hour), []byte("b"), []string{"a"}, on,
@@ -133,20 +132,20 @@ func argument(s *store.Store, name string, on any, of reflect.Type) any {
 	return nil
 }
 
-// sources are what methods read: nothing, which is no content.
+// sources provides an empty input for each method that takes an io.Reader.
 var sources = map[string]func() io.Reader{
 	"*store.Store.Import":  func() io.Reader { return new(bytes.Buffer) },
 	"*store.Store.Restore": func() io.Reader { return new(bytes.Buffer) },
 }
 
-// fmtState is where a method prints to, with a verb without flags.
+// fmtState is a fmt.State without flags, width or precision.
 type fmtState struct{ io.Writer }
 
 func (fmtState) Width() (int, bool)     { return 0, false }
 func (fmtState) Precision() (int, bool) { return 0, false }
 func (fmtState) Flag(int) bool          { return false }
 
-// rejectingFollower is a follower that wants to hear nothing.
+// rejectingFollower is a Follower whose methods all fail.
 type rejectingFollower struct{}
 
 var errRejected = errors.New("not now")
@@ -160,7 +159,7 @@ func (rejectingFollower) Create(context.Context, persist.Snapshot) (persist.Snap
 	return nil, errRejected
 }
 
-// populatedStore is a store on disk with something of each type.
+// populatedStore returns a store on disk with one key of each basic type.
 func populatedStore(t *testing.T) *store.Store {
 	s, err := store.Open(t.TempDir(), store.Options{})
 	require.NoError(t, err)
@@ -178,7 +177,7 @@ func populatedStore(t *testing.T) *store.Store {
 	return s
 }
 
-// requireReturns fails the test if f does not return.
+// requireReturns fails the test if f does not return within 20 seconds.
 func requireReturns(t *testing.T, name string, f func()) {
 	t.Helper()
 	done := make(chan struct{})
@@ -193,7 +192,7 @@ func requireReturns(t *testing.T, name string, f func()) {
 	}
 }
 
-// TestAllMethodsFailAfterClose is refused, and none that returns no error hangs.
+// TestAllMethodsFailAfterClose also checks that methods without an error result do not hang.
 func TestAllMethodsFailAfterClose(t *testing.T) {
 	s := populatedStore(t)
 	all := methodsOf(t, s)
@@ -211,7 +210,7 @@ func TestAllMethodsFailAfterClose(t *testing.T) {
 	require.ErrorIs(t, s.RewriteLog(), store.ErrClosed)
 }
 
-// TestAllMethodsFailWithCanceledContext is refused and changes nothing.
+// TestAllMethodsFailWithCanceledContext also checks that the store is left unchanged.
 func TestAllMethodsFailWithCanceledContext(t *testing.T) {
 	s := populatedStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -228,8 +227,8 @@ func TestAllMethodsFailWithCanceledContext(t *testing.T) {
 	require.Equal(t, was, is)
 }
 
-// TestAllMethodsFailInsideTransaction that has not joined it is refused, whatever keys it is
-// about; what returns no error gives its figures.
+// TestAllMethodsFailInsideTransaction checks that a call that has not joined the transaction returns ErrInTx,
+// whatever its keys, and that methods without a context still work.
 func TestAllMethodsFailInsideTransaction(t *testing.T) {
 	s := populatedStore(t)
 	all := methodsOf(t, s)
@@ -249,7 +248,7 @@ func TestAllMethodsFailInsideTransaction(t *testing.T) {
 	require.Equal(t, was, s.Position())
 }
 
-// TestAllMethodsHonorDeadline ends with its context while somebody has the whole store.
+// TestAllMethodsHonorDeadline calls every method while a transaction locks the whole store.
 func TestAllMethodsHonorDeadline(t *testing.T) {
 	s := populatedStore(t)
 	held, release, over := make(chan struct{}), make(chan struct{}), make(chan error)
@@ -286,7 +285,7 @@ func TestAllMethodsHonorDeadline(t *testing.T) {
 	require.EqualValues(t, 5, n, "all is there still")
 }
 
-// TestAllMethodsDuringClose goes on until it is refused, and none hangs.
+// TestAllMethodsDuringClose calls every method in a loop until it returns ErrClosed, and checks that none hangs.
 func TestAllMethodsDuringClose(t *testing.T) {
 	s := populatedStore(t)
 	var closed atomic.Bool
@@ -314,7 +313,8 @@ func TestAllMethodsDuringClose(t *testing.T) {
 	requireReturns(t, "a call", calls.Wait)
 }
 
-// TestCloseEndsATransaction does not wait for it: it is undone and learns so.
+// TestCloseEndsATransaction checks that Close does not wait for an open transaction, which rolls back with
+// ErrClosed.
 func TestCloseEndsATransaction(t *testing.T) {
 	for _, o := range []store.Options{{}, {Durability: store.Durability{NoLog: true}}} {
 		dir := t.TempDir()
@@ -338,7 +338,6 @@ func TestCloseEndsATransaction(t *testing.T) {
 	}
 }
 
-// TestCanceledUpdateRollsBack inside is undone.
 func TestCanceledUpdateRollsBack(t *testing.T) {
 	s := populatedStore(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -26,10 +26,10 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// secret is in the keys, values and errors of these tests.
+// secret appears in the keys, values and errors of these tests, and must never be logged.
 const secret = "hunter2"
 
-// withLogger runs a test in virtual time, with a logger that must not hear the secret.
+// withLogger runs test in a synctest bubble with a log recorder, and checks that secret was not logged.
 func withLogger(t *testing.T, test func(*testing.T, *oracle.LogBuffer)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := new(oracle.LogBuffer)
@@ -121,7 +121,7 @@ func TestLogsSlowSync(t *testing.T) {
 	})
 }
 
-// fullArchive fails three times.
+// fullArchive is an archive whose first three Put calls fail.
 type fullArchive struct{ calls atomic.Int32 }
 
 func (a *fullArchive) Put(context.Context, string, io.Reader) error {

@@ -16,8 +16,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// tailStore is a store whose clock never rings. So its log takes nothing by itself: what was
-// written last stands in the margin beside it alone.
+// tailStore is a store whose timers never fire. The log is never flushed in the background, so recent writes exist
+// only in the memory-mapped log tail.
 type tailStore struct {
 	*store.Store
 	t       *testing.T
@@ -38,7 +38,7 @@ func openTailStore(t *testing.T, dir string) *tailStore {
 	return m
 }
 
-// tailPath is its file, "" if there is none.
+// tailPath returns the path of the mapped tail, or "" if there is none.
 func (m *tailStore) tailPath() string {
 	names, err := filepath.Glob(filepath.Join(m.dir, "log-*.rlog.tmp"))
 	require.NoError(m.t, err)
@@ -48,7 +48,7 @@ func (m *tailStore) tailPath() string {
 	return names[0]
 }
 
-// write does so many transactions, a second after those before.
+// write advances the clock by a second and commits n transactions.
 func (m *tailStore) write(n int) {
 	m.clock.now = m.clock.now.Add(time.Second)
 	for range n {
@@ -58,21 +58,21 @@ func (m *tailStore) write(n int) {
 	}
 }
 
-// copyDir is what the process would leave if it were killed now.
+// copyDir returns a copy of the store's directory, as a process killed now would leave it.
 func (m *tailStore) copyDir() string {
 	dir := filepath.Join(m.t.TempDir(), "left")
 	require.NoError(m.t, os.CopyFS(dir, os.DirFS(m.dir)))
 	return dir
 }
 
-// copyDirWithTail is left, but for the margin, which is another one.
+// copyDirWithTail is like copyDir but replaces the contents of the mapped tail.
 func (m *tailStore) copyDirWithTail(margin []byte) string {
 	dir := m.copyDir()
 	require.NoError(m.t, os.WriteFile(filepath.Join(dir, filepath.Base(m.tailPath())), margin, 0o600))
 	return dir
 }
 
-// opened is the digest of what a directory has, which is closed again.
+// opened opens the store in dir, closes it, and returns its digest.
 func opened(t *testing.T, dir string) string {
 	s := open(t, dir, store.Durability{})
 	d := digest(t, s)
@@ -80,12 +80,12 @@ func opened(t *testing.T, dir string) string {
 	return d
 }
 
-// TestOpenPastReadsMappedTail: any position and time can be opened of a store that was killed, or is in
-// use, when only the margin has them. Nothing is changed there.
+// TestOpenPastReadsMappedTail checks that OpenPast reaches positions and times that exist only in the mapped tail
+// of a killed or running store, without modifying any file.
 func TestOpenPastReadsMappedTail(t *testing.T) {
 	m := openTailStore(t, t.TempDir())
 	m.write(10)
-	require.NoError(t, m.Sync(t.Context())) // the log has these
+	require.NoError(t, m.Sync(t.Context())) // these are now in the log
 	var backup bytes.Buffer
 	_, err := m.Backup(t.Context(), &backup)
 	require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestOpenPastReadsMappedTail(t *testing.T) {
 	require.Equal(t, m.digests[10], opened(t, left), "the margin alone had the rest")
 }
 
-// past is the digest of a point of the past.
+// past returns the digest of the store in dir as of the point p.
 func past(t *testing.T, backup []byte, p store.Point, dir string) string {
 	s, err := openPast(t, backup, p, dir)
 	require.NoError(t, err)
@@ -125,7 +125,7 @@ func openPast(t *testing.T, backup []byte, p store.Point, dir string) (*store.St
 	return store.OpenPast(t.Context(), bytes.NewReader(backup), p, o, os.DirFS(dir))
 }
 
-// contents are the files of a directory.
+// contents returns the contents of the files in dir, by name.
 func contents(t *testing.T, dir string) map[string]string {
 	all := map[string]string{}
 	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
@@ -139,9 +139,8 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// TestRestoreDiscardsMappedTail: a backup, also one of the store's own past, takes the place of a store
-// that was killed, or is in use, while only the margin has what was written last. None of that
-// comes back, even if the old margin does.
+// TestRestoreDiscardsMappedTail restores a backup, including one of the store's own past, while recent writes exist
+// only in the mapped tail. Those writes must not reappear, even if the old tail file does.
 func TestRestoreDiscardsMappedTail(t *testing.T) {
 	other := store.New(store.Options{})
 	defer func() { require.NoError(t, other.Close()) }()
@@ -167,7 +166,7 @@ func TestRestoreDiscardsMappedTail(t *testing.T) {
 				require.NoError(t, err)
 				left := m.copyDir()
 				if killed {
-					m.write(30) // that are in no log which is left
+					m.write(30) // not in the copied log
 				}
 				margin, err := os.ReadFile(m.tailPath())
 				require.NoError(t, err)

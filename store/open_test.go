@@ -27,7 +27,7 @@ func digest(t testing.TB, s *store.Store) string {
 	return d
 }
 
-// fillAll writes some keys of every type.
+// fillAll writes some keys of every basic type.
 func fillAll(t testing.TB, s *store.Store, name string) {
 	ctx := t.Context()
 	for i := range 20 {
@@ -44,7 +44,7 @@ func fillAll(t testing.TB, s *store.Store, name string) {
 	}
 }
 
-// TestReopenRestoresState: what was written is there, whether it was saved or is in the log.
+// TestReopenRestoresState checks that contents and position survive reopening, from a snapshot or from the log.
 func TestReopenRestoresState(t *testing.T) {
 	for name, d := range map[string]store.Durability{
 		"log": {}, "always": {Sync: store.SyncAlways}, "never": {Sync: store.SyncNever}, "no log": {NoLog: true},
@@ -71,7 +71,6 @@ func TestReopenRestoresState(t *testing.T) {
 	}
 }
 
-// TestOpenRejectsLockedDirectory: the second gets a clear error.
 func TestOpenRejectsLockedDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, store.Durability{})
@@ -81,7 +80,8 @@ func TestOpenRejectsLockedDirectory(t *testing.T) {
 	require.NoError(t, open(t, dir, store.Durability{}).Close())
 }
 
-// TestBackupAndRestore: a backup is the store, in memory or on disk.
+// TestBackupAndRestore checks that a backup reproduces an in-memory or a persistent store, and that restoring a
+// corrupt backup changes nothing.
 func TestBackupAndRestore(t *testing.T) {
 	memory, disk := store.New(store.Options{}), open(t, t.TempDir(), store.Durability{})
 	defer func() { require.NoError(t, errors.Join(memory.Close(), disk.Close())) }()
@@ -118,7 +118,7 @@ func flipped(b []byte, at int) []byte {
 	return b
 }
 
-// TestCorruptionIsReported with file and offset; a repaired store has what came before.
+// TestCorruptionIsReported checks that the error from Open names the file and the offset.
 func TestCorruptionIsReported(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, store.Durability{})
@@ -137,7 +137,7 @@ func TestCorruptionIsReported(t *testing.T) {
 	require.InDelta(t, len(b)/2, damage.Offset, 100)
 }
 
-// TestWithSyncAndSync and of all so far.
+// TestWithSyncAndSync checks that WithSync makes one write durable, and Sync all writes so far.
 func TestWithSyncAndSync(t *testing.T) {
 	s := open(t, t.TempDir(), store.Durability{Sync: store.SyncNever})
 	defer func() { require.NoError(t, s.Close()) }()

@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// trap panics while it is set.
+// A trap makes its spring method panic while it is set.
 type trap struct{ atomic.Bool }
 
 func (t *trap) spring() {
@@ -89,7 +89,7 @@ func TestPanicInPersistenceRefusesWrites(t *testing.T) {
 			time.Sleep(time.Minute)
 
 			_, err = n.Incr(ctx)
-			if method != "Append" { // a snapshot repairs the log at once
+			if method != "Append" { // a snapshot repairs the log immediately
 				require.ErrorIs(t, err, store.ErrDisk, method)
 				require.ErrorIs(t, err, store.ErrInternal, method)
 				require.InDelta(t, 12, s.Stats().Panics, 6, "retries back off")
@@ -187,7 +187,7 @@ func TestSaveAfterPanicInBackground(t *testing.T) {
 	})
 }
 
-// slowSnapshots take a second to begin.
+// slowSnapshots is a Snapshotter whose Create takes one second.
 type slowSnapshots struct{ persist.Snapshotter }
 
 func (s slowSnapshots) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {

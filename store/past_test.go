@@ -20,8 +20,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestOpenPast: what a store was at any position or time can be opened, from any backup
-// before, with what the archive and the directory have.
+// TestOpenPast checks that every position and time can be recovered from any earlier backup together with the
+// archive and the directory.
 func TestOpenPast(t *testing.T) {
 	dir, archived := t.TempDir(), t.TempDir()
 	archive, err := appendlog.ArchiveTo(archived)
@@ -49,7 +49,7 @@ func TestOpenPast(t *testing.T) {
 		digests, times = append(digests, digest(t, s)), append(times, clock.now)
 		switch i % 20 {
 		case 9:
-			require.NoError(t, s.Save(t.Context())) // drops what the archive has
+			require.NoError(t, s.Save(t.Context())) // trims the archived segments
 		case 19:
 			var b bytes.Buffer
 			_, err := s.Backup(t.Context(), &b)
@@ -94,7 +94,7 @@ func TestOpenPast(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrOptions)
 }
 
-// stepClock is a clock that stands still until a test moves it, and never rings.
+// stepClock is a clock that changes only when a test sets it. Its timers never fire.
 type stepClock struct{ now time.Time }
 
 func (c *stepClock) Now() time.Time { return c.now }
@@ -112,7 +112,8 @@ func dirFSs(dirs []string) (all []fs.FS) {
 	return all
 }
 
-// TestOpenPastWithoutLogReportsGap: what was written while there was none is missed, and not left out.
+// TestOpenPastWithoutLogReportsGap checks that writes made without a log cause ErrGap instead of being silently
+// omitted.
 func TestOpenPastWithoutLogReportsGap(t *testing.T) {
 	dir := t.TempDir()
 	s, err := store.Open(dir, store.Options{Durability: store.Durability{NoLog: true}})

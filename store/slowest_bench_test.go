@@ -13,9 +13,9 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// BenchmarkSlowestWrites writes 100 bytes at a time from two goroutines, on a real disk, for at
-// least some syncs of the log, and tells how long the slowest writes take. Beside them stand
-// those without a log: what these take is the scheduler's, and the collector's.
+// BenchmarkSlowestWrites reports the tail latency of 100-byte writes from two goroutines on a real disk. Run it
+// long enough to span several log syncs. The variant without a log shows the latency that is due to the scheduler
+// and the garbage collector.
 //
 //	go test ./store -run '^$' -bench SlowestWrites -benchtime 5000000x
 func BenchmarkSlowestWrites(b *testing.B) {

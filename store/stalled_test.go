@@ -19,11 +19,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// cancelGrace is how long a call may go on when its context has ended.
+// cancelGrace is how long a call may continue after its context is done.
 const cancelGrace = time.Second
 
-// stall runs a call with a context of a minute, which it is to end with, and meanwhile and
-// afterwards others, which are not to notice it.
+// stall checks that call blocks until its one-minute deadline and then returns promptly. It runs others during and
+// after the call, and checks that they are not delayed.
 func stall(t *testing.T, call func(ctx context.Context) error, others func()) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -39,7 +39,8 @@ func stall(t *testing.T, call func(ctx context.Context) error, others func()) {
 	require.Less(t, time.Since(began), time.Minute+3*cancelGrace, "others have waited for it afterwards")
 }
 
-// TestReadersThatStall hold nobody up, and what reads them ends with its context.
+// TestReadersThatStall checks that a stalled io.Reader blocks no other call, and that the call reading it ends with
+// its context.
 func TestReadersThatStall(t *testing.T) {
 	for name, c := range map[string]struct {
 		write func(*store.Store, io.Writer) error
@@ -93,7 +94,7 @@ func backup(s *store.Store, w io.Writer) error {
 	return err
 }
 
-// storeOn is a store that is kept in a place, with so many kilobytes.
+// storeOn returns a store that saves snapshots to in and holds the given number of 1 kB values.
 func storeOn(t *testing.T, in persist.Snapshotter, kilobytes int) *store.Store {
 	s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Snapshots: in, Save: []store.SaveRule{}}})
 	require.NoError(t, err)
@@ -101,7 +102,7 @@ func storeOn(t *testing.T, in persist.Snapshotter, kilobytes int) *store.Store {
 	return s
 }
 
-// requireResponsive does with a store what a call that stalls is not to hold up.
+// requireResponsive runs the operations that a stalled call must not block. Save must return the error save.
 func requireResponsive(t *testing.T, s *store.Store, save error) {
 	require.NoError(t, types.NewString[string](s, "0").Set(t.Context(), "new"))
 	require.Positive(t, s.Stats().Memory)
@@ -111,8 +112,8 @@ func requireResponsive(t *testing.T, s *store.Store, save error) {
 	require.NoError(t, err)
 }
 
-// TestWritersThatStall hold nobody up, and what writes to them ends with its context. Then
-// nothing more is written.
+// TestWritersThatStall checks that a stalled io.Writer blocks no other call, and that the call writing to it ends
+// with its context and writes nothing more.
 func TestWritersThatStall(t *testing.T) {
 	for name, write := range map[string]func(context.Context, *store.Store, io.Writer) error{
 		"export": func(ctx context.Context, s *store.Store, w io.Writer) error {
@@ -139,12 +140,12 @@ func TestWritersThatStall(t *testing.T) {
 	}
 }
 
-// stalling is a place for snapshots, and a follower, of which a call takes for ever.
+// stalling is a Snapshotter and a Follower whose method named by call blocks until the channel until is closed.
 type stalling struct {
 	persist.MemorySnapshots
 	call  string
 	until chan struct{}
-	calls atomic.Int32 // under way
+	calls atomic.Int32 // calls in progress
 }
 
 func (s *stalling) enter(call string) {
@@ -155,7 +156,6 @@ func (s *stalling) enter(call string) {
 	}
 }
 
-// Create may stall.
 func (s *stalling) Create(_ context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	s.enter("create")
 	w, err := s.MemorySnapshots.Create(context.Background(), meta)
@@ -167,35 +167,32 @@ type stallingWriter struct {
 	s *stalling
 }
 
-// Write may stall.
 func (w *stallingWriter) Write(c persist.Chunk) error {
 	w.s.enter("write")
 	return w.SnapshotWriter.Write(c)
 }
 
-// Commit may stall.
 func (w *stallingWriter) Commit() error {
 	w.s.enter("commit")
 	return w.SnapshotWriter.Commit()
 }
 
-// State is that of a follower that has nothing.
+// State reports an empty follower.
 func (s *stalling) State(context.Context) (replicate.State, error) {
 	s.enter("state")
 	return replicate.State{}, nil
 }
 
-// Continue is not called.
+// Continue is never expected to be called.
 func (s *stalling) Continue(context.Context, replicate.State) error { return errors.New("continue") }
 
-// Append may stall.
 func (s *stalling) Append(context.Context, []persist.Record) error {
 	s.enter("append")
 	return nil
 }
 
-// TestStalledSnapshotBackend are waited for no longer than a context lasts. Until they have
-// returned nothing else is asked of them.
+// TestStalledSnapshotBackend checks that Save ends with its context, and that no new snapshot starts until the
+// stalled call has returned.
 func TestStalledSnapshotBackend(t *testing.T) {
 	for _, call := range []string{"create", "write", "commit"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -220,7 +217,7 @@ func TestStalledSnapshotBackend(t *testing.T) {
 	}
 }
 
-// TestFollowersThatStall are waited for no longer than a stream lasts.
+// TestFollowersThatStall checks that Replicate ends with its context, whichever follower call is blocked.
 func TestFollowersThatStall(t *testing.T) {
 	for _, call := range []string{"state", "create", "write", "commit", "append"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -236,8 +233,8 @@ func TestFollowersThatStall(t *testing.T) {
 	}
 }
 
-// TestStalledExportTimesOutForSave: what is more than is kept in memory has to be
-// taken first; a writer that takes nothing is given up.
+// TestStalledExportTimesOutForSave checks that Save waits for an export too large to buffer as long as its writer
+// makes progress, and that the export fails with ErrTooSlow once it does not.
 func TestStalledExportTimesOutForSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := storeOn(t, new(persist.MemorySnapshots), 80_000)

@@ -16,9 +16,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// peakMemory lets so many goroutines write at the same moment, each a value of so
-// many bytes, to a store that is all but full. It returns the most that the keys were
-// accounted for.
+// peakMemory starts concurrent writers, each writing one value of size bytes to an almost full store. It returns
+// the peak accounted memory.
 func peakMemory(t *testing.T, o store.Options, writers, size int, write func(s *store.Store, name, value string) error) int64 {
 	s := store.New(o)
 	defer func() { require.NoError(t, s.Close()) }()
@@ -45,9 +44,8 @@ func peakMemory(t *testing.T, o store.Options, writers, size int, write func(s *
 	return most.Load()
 }
 
-// TestConcurrentWritersStayWithinMaxMemory holds what store.Options.MaxMemory promises
-// when 8,000 goroutines begin to write at the same moment: 2 percent, and in stores so
-// small that this is less than some writes, 1 percent and a write for each of 64 parts.
+// TestConcurrentWritersStayWithinMaxMemory checks the overshoot that Options.MaxMemory documents, with 8,000
+// simultaneous writers: 2 percent or, for very small stores, 1 percent plus one write for each of the 64 stripes.
 func TestConcurrentWritersStayWithinMaxMemory(t *testing.T) {
 	set := func(s *store.Store, name, value string) error {
 		return types.NewString[string](s, name).Set(context.Background(), value)
@@ -61,7 +59,7 @@ func TestConcurrentWritersStayWithinMaxMemory(t *testing.T) {
 			return types.NewString[string](tx, name).Set(ctx, value)
 		}, name)
 	}
-	const large, tiny, writers = 64 << 20, 256 << 10, 8000 // the race detector takes no more
+	const large, tiny, writers = 64 << 20, 256 << 10, 8000 // near the race detector's goroutine limit
 	for i, c := range []struct {
 		name  string
 		limit int64

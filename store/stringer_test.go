@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestStoreFormatting, and nothing of what they hold.
+// TestStoreFormatting checks that formatting a store or a transaction describes it without revealing its contents.
 func TestStoreFormatting(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := newStore(t)

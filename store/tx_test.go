@@ -71,8 +71,7 @@ func TestTxIsRefusedAfterItsEnd(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrTxDone)
 }
 
-// TestDeadlockingCallsReturnErrInTx shows that what would wait for the transaction it
-// is made in fails instead.
+// TestDeadlockingCallsReturnErrInTx covers calls that would wait for their enclosing transaction.
 func TestDeadlockingCallsReturnErrInTx(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	put(t, s, "a")
@@ -135,9 +134,8 @@ func TestUpdateWithUndeclaredKeys(t *testing.T) {
 	require.Zero(t, sum)
 }
 
-// TestUpdateRestartsOnLockConflict makes a transaction touch a key that another holds and whose
-// lock comes before its own: it must not wait while it holds that, so it is undone
-// and runs again.
+// TestUpdateRestartsOnLockConflict makes a transaction access a key that another holds and that comes earlier in
+// the lock order. Waiting could deadlock, so the transaction must roll back and run again.
 func TestUpdateRestartsOnLockConflict(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	low, high := "a", "b"
@@ -224,8 +222,7 @@ func TestWatch(t *testing.T) {
 	require.ErrorIs(t, w.Update(ctx, bump), store.ErrTxDone)
 }
 
-// TestWatchersLoseNoUpdate is the classic: many read, compute and write back
-// without a lock, and try again when somebody was quicker.
+// TestWatchersLoseNoUpdate runs concurrent optimistic read-modify-write loops that retry on ErrChanged.
 func TestWatchersLoseNoUpdate(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	n := types.NewCounter(s, "n")

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// slowSource takes a second, and says how often it was asked.
+// slowSource is a loader that takes one second and counts its calls.
 type slowSource struct {
 	asked, cancelled atomic.Int64
 	fails, empty     atomic.Bool
@@ -36,14 +36,15 @@ func (s *slowSource) load(ctx context.Context, _ int) (int, bool, error) {
 	return n, !s.empty.Load(), nil
 }
 
-// withSource has a cache whose values are fresh for a minute, and stale for another hour.
+// withSource runs f with a cache whose values are fresh for a minute and stale for another hour.
 func withSource(t *testing.T, negative time.Duration, f func(t *testing.T, c *intCache, src *slowSource)) {
 	src := new(slowSource)
 	o := intOptions{Load: src.load, TTL: time.Minute, Stale: time.Hour, NegativeTTL: negative}
 	withCache(t, o, func(t *testing.T, c *intCache) { f(t, c, src) })
 }
 
-// requireLookup asks for key 0; v is 0 for none.
+// requireLookup checks that looking up key 0 returns v, where 0 means not found, and that the lookup is a "miss",
+// "stale" or "fresh" as given by how.
 func requireLookup(t *testing.T, c *intCache, v int, how string) {
 	t.Helper()
 	began := time.Now()

@@ -20,8 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "write the table of commands in doc.go anew")
 
-// wireOnly are commands that no method stands for, with what a Go program does
-// instead.
+// wireOnly lists the commands that have no method, with the alternative for a Go program.
 var wireOnly = map[string]string{
 	"object":                "see its subcommands",
 	"object|help":           "this table",
@@ -47,9 +46,8 @@ var wireOnly = map[string]string{
 	"xsetid":                "no method: used for replication",
 }
 
-// TestCommandsTable holds the table that maps commands to methods, at the end of the
-// package's docs, to the "Redis:" lines of the methods' docs, and finds commands without a
-// method.
+// TestCommandsTable checks that the command table in the package documentation matches the "Redis:" lines of the
+// method comments, and that every command has a method or is listed in wireOnly.
 func TestCommandsTable(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	methods := map[string][]string{}
@@ -79,10 +77,10 @@ func TestCommandsTable(t *testing.T) {
 	require.Equal(t, want, shown, "go test ./types -run TestCommandsTable -update")
 }
 
-// tableHeading stands before the table.
+// tableHeading precedes the table in doc.go.
 const tableHeading = "// # Redis commands\n"
 
-// documented are the docs of a package's exported functions and methods.
+// documented returns the doc comments of the exported functions and methods of the package in dir, by name.
 func documented(t *testing.T, dir string) map[string]string {
 	docs := map[string]string{}
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
@@ -102,10 +100,10 @@ func documented(t *testing.T, dir string) map[string]string {
 	return docs
 }
 
-// embedded are the exported types that have the methods of an unexported one.
+// embedded maps an unexported type to the prefix under which the table lists its promoted methods.
 var embedded = map[string]string{"keyspace": "store.Store.", "handle": "any handle's "}
 
-// connectionCommands are commands about a connection that have their like in Go.
+// connectionCommands lists the connection-level commands that have a Go equivalent.
 var connectionCommands = strings.Fields("multi exec discard watch unwatch select info config subscribe psubscribe")
 
 func nameOf(pkg string, fn *ast.FuncDecl) string {
@@ -133,7 +131,7 @@ func nameOf(pkg string, fn *ast.FuncDecl) string {
 	return prefix + name + "." + fn.Name.Name
 }
 
-// commandsOf are the commands that a doc's "Redis:" paragraph names.
+// commandsOf returns the commands named in the "Redis:" paragraph of doc.
 func commandsOf(table *command.Table, doc string) (found []string) {
 	_, line, ok := strings.Cut(doc, "Redis: ")
 	if !ok {

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A value of any type: a struct is stored with its exported fields.
+// A String can hold a value of any type. For a struct, the exported fields are stored.
 func ExampleString() {
 	type user struct {
 		Name string
@@ -28,13 +28,13 @@ func ExampleString() {
 	fmt.Println(u.Name, u.Age, ok, err)
 
 	_, ok, err = types.NewString[user](s, "user:2").Get(ctx)
-	fmt.Println(ok, err) // a missing key is no error
+	fmt.Println(ok, err) // a missing key is not an error
 	// Output:
 	// Ada 36 true <nil>
 	// false <nil>
 }
 
-// A value that the store forgets by itself.
+// This example acquires a lock that expires after a minute, like SET with NX and EX.
 func ExampleString_SetWith() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -50,7 +50,7 @@ func ExampleString_SetWith() {
 	// bob false <nil>
 }
 
-// A number that many goroutines may add to.
+// A Counter is an integer that goroutines can increment concurrently.
 func ExampleCounter() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -65,7 +65,7 @@ func ExampleCounter() {
 	// Output: 11 <nil>
 }
 
-// Who was there on two days: a bit for each visitor's number.
+// This example keeps one bit per visitor ID and finds the visitors who came on both days.
 func ExampleBitmap() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -95,7 +95,8 @@ func ExampleBitmap() {
 	// 1000 <nil>
 }
 
-// Levels of 0 to 15 for many players in half a byte each.
+// This example stores each player's level, from 0 to 15, in four bits. Additions saturate instead of wrapping
+// around.
 func ExampleBitField() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -111,7 +112,7 @@ func ExampleBitField() {
 	// 0 <nil>
 }
 
-// How many visitors there were in a week, without a list of them.
+// This example estimates the number of distinct visitors without storing their names.
 func ExampleHyperLogLog() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -132,7 +133,7 @@ func ExampleHyperLogLog() {
 	// 3 <nil>
 }
 
-// A queue: what is pushed at the back is taken from the front.
+// This example uses a List as a FIFO queue.
 func ExampleList() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -151,7 +152,7 @@ func ExampleList() {
 	// [paint sell] <nil>
 }
 
-// A worker that waits for jobs.
+// This example shows a worker that blocks until a job is available.
 func ExampleList_WaitPopFront() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -167,7 +168,7 @@ func ExampleList_WaitPopFront() {
 	// Output: sweep <nil>
 }
 
-// What two people have in common.
+// This example intersects two sets to find the interests that two users share.
 func ExampleSet() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -186,7 +187,7 @@ func ExampleSet() {
 	// Output: [chess] <nil>
 }
 
-// A board of players, the best one first.
+// This example keeps a leaderboard and prints the top two players.
 func ExampleZSet() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -206,7 +207,7 @@ func ExampleZSet() {
 	// Output: [{bob 45} {ada 40}] <nil>
 }
 
-// What is nearby, the nearest first.
+// This example finds the cities within 200 km of a point, nearest first.
 func ExampleGeo() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -232,7 +233,7 @@ func ExampleGeo() {
 	// <nil>
 }
 
-// A map whose fields are read and written one by one.
+// A Hash is a map whose fields can be read and written individually.
 func ExampleHash() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -251,7 +252,7 @@ func ExampleHash() {
 	// Output: 7 true <nil>
 }
 
-// A field that expires, in a hash that stays.
+// This example sets a TTL on one field of a hash. The other fields do not expire.
 func ExampleHash_ExpireFields() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -270,7 +271,7 @@ func ExampleHash_ExpireFields() {
 	// Output: true true
 }
 
-// A log of visits, which many can read, each from where he is.
+// A Stream is an append-only log. Each reader can start at any entry ID.
 func ExampleStream() {
 	type visit struct{ Who, Page string }
 	ctx, s := context.Background(), store.New(store.Options{})
@@ -288,7 +289,7 @@ func ExampleStream() {
 	}
 	first, err := visits.Range(ctx, types.EntryID{}, types.LastID, 1)
 	fmt.Println(first[0].V, first[0].ID == ids[0], err)
-	for visit, err := range visits.After(ctx, ids[1]) { // Follow also waits for those to come
+	for visit, err := range visits.After(ctx, ids[1]) { // Follow would also wait for new entries
 		fmt.Println(visit.V, err)
 	}
 	fmt.Println(visits.Trim(ctx, 1))
@@ -299,7 +300,7 @@ func ExampleStream() {
 	// 3 <nil>
 }
 
-// A reader who hears of what comes.
+// This example shows a reader that blocks until an entry is added.
 func ExampleStream_Follow() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -312,13 +313,13 @@ func ExampleStream_Follow() {
 	}()
 	for item, err := range news.Follow(ctx, types.EntryID{}) {
 		fmt.Println(item.V, err)
-		break // or wait for the next one
+		break // or continue, to wait for the next entry
 	}
 	// Output: it rains <nil>
 }
 
-// Workers who share mails out. What one of them does not acknowledge within a minute is given to
-// another, five times at most.
+// A consumer group distributes messages among workers. Here, a message that is not acknowledged within a minute is
+// delivered again, up to five deliveries in total.
 func ExampleGroup() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
@@ -341,20 +342,21 @@ func ExampleGroup() {
 		fmt.Println(mail.V)
 		done, err := mail.Ack(ctx)
 		fmt.Println(done, err)
-		break // or wait for the next one
+		break // or continue, to wait for the next message
 	}
 	// Output:
 	// Hello Ada
 	// true <nil>
 }
 
-// News for whoever listens at the moment: goroutines of the program, and clients of its server.
+// A Topic delivers each message to its current subscribers, both goroutines in this process and clients of the
+// store's server.
 func ExampleTopic() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 
 	news := types.NewTopic[string](s, "news")
-	heard := news.Subscribe(ctx) // from here on nothing is missed
+	heard := news.Subscribe(ctx) // receives messages published from now on
 	go func() {
 		for _, text := range []string{"it rains", "it pours"} {
 			if _, err := news.Publish(ctx, text); err != nil {
@@ -369,7 +371,7 @@ func ExampleTopic() {
 		}
 		fmt.Println(text, err)
 		if text == "it pours" {
-			break // which ends the subscription
+			break // leaving the loop unsubscribes
 		}
 	}
 	// Output:

@@ -11,8 +11,7 @@ import (
 
 type list = types.List[string]
 
-// listCalls is a call of every method of List that takes a context, and of the
-// functions over several lists.
+// listCalls returns a call for every List method that takes a context, and for the functions on multiple lists.
 func listCalls() map[string]func(context.Context, list) (any, error) {
 	return map[string]func(context.Context, list) (any, error){
 		"PushBack":           func(ctx context.Context, l list) (any, error) { return l.PushBack(ctx, "m", "x") },

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// listWaits is the blocking calls on a list, each of which takes one element.
+// listWaits returns the blocking calls on l, each of which pops one element.
 func listWaits(l list) map[string]func(context.Context) (string, error) {
 	first := func(end types.End) func(context.Context) (string, error) {
 		return func(ctx context.Context) (string, error) {
@@ -36,7 +36,7 @@ func listWaits(l list) map[string]func(context.Context) (string, error) {
 	}
 }
 
-// push adds elements at the back, from within a bubble.
+// push appends vs to l. It can be called inside a synctest bubble.
 func push(t *testing.T, l list, vs ...string) {
 	t.Helper()
 	_, err := l.PushBack(context.Background(), vs...)
@@ -72,8 +72,7 @@ func TestListWaitEnds(t *testing.T) {
 	}
 }
 
-// TestListWaitForTheRightType leaves a waiter waiting while its key holds something
-// else.
+// TestListWaitForTheRightType checks that a waiter stays blocked while its key holds another type.
 func TestListWaitForTheRightType(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := store.New(store.Options{}), context.Background()
@@ -100,8 +99,7 @@ func TestListWaitForTheRightType(t *testing.T) {
 	})
 }
 
-// TestListWaitIsServedInOrder has the one who waits longest served first, before
-// the pusher's call returns.
+// TestListWaitIsServedInOrder checks that waiters are served in FIFO order, before the push returns.
 func TestListWaitIsServedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
@@ -123,8 +121,7 @@ func TestListWaitIsServedInOrder(t *testing.T) {
 	})
 }
 
-// TestListWaitMoveServesOthers has an element wander through two lists to the last
-// who waits, before the pusher's call returns.
+// TestListWaitMoveServesOthers checks that one push propagates through a chain of blocked moves to the last waiter.
 func TestListWaitMoveServesOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
@@ -150,8 +147,8 @@ func TestListWaitMoveServesOthers(t *testing.T) {
 	})
 }
 
-// TestListWaitMoveOverMaxMemory refuses the move of one that waits, as one
-// that comes is refused, and leaves the element.
+// TestListWaitMoveOverMaxMemory checks that a blocked move fails with ErrNoMemory, as a new move would, and leaves
+// the element in the source list.
 func TestListWaitMoveOverMaxMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{MaxMemory: 1 << 20})
@@ -166,8 +163,7 @@ func TestListWaitMoveOverMaxMemory(t *testing.T) {
 	})
 }
 
-// TestListWaitReentrantCodec decodes in the waiter, not under the lock
-// of whoever pushes.
+// TestListWaitReentrantCodec checks that the waiter decodes the element, outside the lock of the pushing call.
 func TestListWaitReentrantCodec(t *testing.T) {
 	for name := range listWaits(list{}) {
 		synctest.Test(t, func(t *testing.T) {
@@ -180,7 +176,7 @@ func TestListWaitReentrantCodec(t *testing.T) {
 	}
 }
 
-// TestWaitPopFirstDecodesWithTheListsCodec has two lists whose codecs differ.
+// TestWaitPopFirstDecodesWithTheListsCodec waits on two lists with different codecs.
 func TestWaitPopFirstDecodesWithTheListsCodec(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, asked := store.New(store.Options{}), 0
@@ -214,8 +210,8 @@ func TestListWaitInATransaction(t *testing.T) {
 	}
 }
 
-// TestListWaitRacesWithCancel cancels a wait while its element is being
-// brought: it is returned, for it is in the list no more.
+// TestListWaitRacesWithCancel cancels a wait while an element is being delivered. The element must be either
+// returned or left in the list.
 func TestListWaitRacesWithCancel(t *testing.T) {
 	const rounds = 200
 	s := newStore(t)
@@ -247,16 +243,15 @@ func TestListWaitRacesWithCancel(t *testing.T) {
 	}
 }
 
-// serveAndCancel pushes an element, and cancels before the pusher has served
-// anyone.
+// serveAndCancel pushes v in a transaction and calls cancel before the commit serves any waiter.
 func serveAndCancel(t *testing.T, s *store.Store, l list, v string, cancel func()) {
 	t.Helper()
-	runtime.Gosched() // most waiters wait by now
+	runtime.Gosched() // usually lets the waiter block
 	require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		_, err := l.In(tx).PushBack(ctx, v)
 		cancel()
 		for range 100 {
-			runtime.Gosched() // and most are on their way to cancel
+			runtime.Gosched() // usually lets the waiter start to cancel
 		}
 		return err
 	}, l.Key()))

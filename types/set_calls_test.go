@@ -10,7 +10,7 @@ import (
 
 type set = types.Set[string]
 
-// setCalls is a call of every method of Set that takes a context.
+// setCalls returns a call for every Set method that takes a context.
 func setCalls() map[string]func(context.Context, set) (any, error) {
 	return map[string]func(context.Context, set) (any, error){
 		"Add":          func(ctx context.Context, s set) (any, error) { return s.Add(ctx, "m", "x") },
@@ -39,7 +39,7 @@ func setCalls() map[string]func(context.Context, set) (any, error) {
 	}
 }
 
-// nilIfAllFalse is nil if nothing is true.
+// nilIfAllFalse returns bs and err, with bs replaced by nil if no element is true.
 func nilIfAllFalse(bs []bool, err error) ([]bool, error) {
 	if !slices.Contains(bs, true) {
 		return nil, err
@@ -52,7 +52,7 @@ func TestSetCalls(t *testing.T) {
 		calls: setCalls(), adds: []string{"Add"},
 		open: types.NewSetCodec[string], in: set.In,
 		fill: func(ctx context.Context, s set) error {
-			_, err := s.Add(ctx, "m") // one alone: draws are the same in twins
+			_, err := s.Add(ctx, "m") // a single member makes random picks deterministic
 			return err
 		},
 		state: func(ctx context.Context, s set) ([]string, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// waits is the blocking calls on a set, each of which takes one member.
+// waits returns the blocking calls on z, each of which pops one member.
 func waits(z types.ZSet[string]) map[string]func(context.Context) (scored, error) {
 	first := func(end types.ScoreEnd) func(context.Context) (scored, error) {
 		return func(ctx context.Context) (scored, error) {
@@ -64,8 +64,8 @@ func add(t *testing.T, z types.ZSet[string], members ...scored) {
 	require.NoError(t, err)
 }
 
-// TestZSetWaitIsServedInOrder has the one who waits longest served first, before
-// the adder's call returns.
+// TestZSetWaitIsServedInOrder checks that waiters are served in FIFO order, before the call that adds the members
+// returns.
 func TestZSetWaitIsServedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
@@ -87,8 +87,7 @@ func TestZSetWaitIsServedInOrder(t *testing.T) {
 	})
 }
 
-// TestZSetWaitReentrantCodec decodes in the waiter, not under the lock
-// of whoever adds.
+// TestZSetWaitReentrantCodec checks that the waiter decodes the member, outside the lock of the adding call.
 func TestZSetWaitReentrantCodec(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, asked := store.New(store.Options{}), 0
@@ -115,8 +114,7 @@ func TestZSetWaitInATransaction(t *testing.T) {
 	}
 }
 
-// TestZSetWaitLosesNothing has takers that give up all the time: what was added
-// comes out once.
+// TestZSetWaitLosesNothing checks that every member is popped exactly once although the waits keep timing out.
 func TestZSetWaitLosesNothing(t *testing.T) {
 	const members, takers = 2000, 4
 	s, ctx := newStore(t), t.Context()
