@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// stubHost is a host that has one reply for all.
+// stubHost is a host that returns the same reply to every command.
 type stubHost struct{ reply []byte }
 
 func (h stubHost) Do([][]byte, int) []byte                { return h.reply }

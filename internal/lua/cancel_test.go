@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// canceler is a host whose first command starts a countdown of polls, after which its context ends.
+// canceler is a host whose first command starts a countdown of polls, after which its context is canceled.
 type canceler struct {
 	stubHost
 	ctx   *pollCounter
@@ -35,7 +35,8 @@ func requirePolls(t *testing.T, setup, work, reply string) {
 	require.ErrorIs(t, lua.New().Run(h.ctx, h, s, nil, nil, &wire.Writer{}), context.Canceled, work[:min(len(work), 100)])
 }
 
-// A single operation on a string of 2 MiB polls at least every 128 KiB.
+// TestLongStringOperationsPoll checks that a single operation on a 2 MiB string polls the context at least every
+// 128 KiB.
 func TestLongStringOperationsPoll(t *testing.T) {
 	for _, c := range []struct{ s, work string }{
 		{`x`, `local t = s .. 'y'`}, {`x`, `local t = s == copy`}, {`x`, `local t = s < copy`}, {`x`, `local t = s >= copy`},
@@ -58,7 +59,8 @@ func TestLongStringOperationsPoll(t *testing.T) {
 	}
 }
 
-// A single operation on a table of 2^16 entries polls at least every 4096 entries.
+// TestLongTableOperationsPoll checks that a single operation on a table of 2^16 entries polls the context at least
+// every 4096 entries.
 func TestLongTableOperationsPoll(t *testing.T) {
 	for _, work := range []string{
 		`table.insert(t, 1, 0)`, `table.insert({}, -2^20, 0)`, `table.remove(t, 1)`, `table.concat(t)`, `table.sort(t)`,
@@ -72,7 +74,8 @@ func TestLongTableOperationsPoll(t *testing.T) {
 	requirePolls(t, ``, `redis.call('x')`, "$2097152\r\n"+strings.Repeat("x", 2<<20)+"\r\n")
 }
 
-// A few hundred repetitions of a costly step poll as often as their work requires.
+// TestCostlyStepsPoll checks that a few hundred repetitions of an expensive step poll the context in proportion to
+// their work.
 func TestCostlyStepsPoll(t *testing.T) {
 	const collide = `local t = {} for i = 1, 1000 do t[i * 1023 * 2^20] = i end`
 	for _, c := range []struct{ setup, work string }{
@@ -107,7 +110,8 @@ func TestCanceledRehashKeepsTable(t *testing.T) {
 	require.Equal(t, ":32768\r\n", string(w.Buf))
 }
 
-// Operations that work in slices give the results of Redis at the boundaries of slices and buffers.
+// TestLongStringsAsRedis checks that operations that process strings in chunks match Redis at chunk and buffer
+// boundaries.
 func TestLongStringsAsRedis(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	const source = `local r = {} for _, n in ipairs{256, 257, 4095, 4097, 8200, 65535, 65537} do

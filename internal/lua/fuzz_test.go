@@ -14,13 +14,13 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// runUntrusted runs a script with input that anybody may have sent. It must come to an end, in
-// bounded memory, with a result or an error of Lua.
+// runUntrusted runs s with untrusted arguments and returns its reply or error text. The script must terminate, in
+// bounded memory, with a result or a Lua error.
 func runUntrusted(t *testing.T, in *lua.Interp, s *lua.Script, args ...string) string {
 	return runWithTimeout(t, time.Minute, in, s, args...)
 }
 
-// runWithTimeout kills the script after some time.
+// runWithTimeout runs s and returns its reply or error text. It kills the script after d.
 func runWithTimeout(t *testing.T, d time.Duration, in *lua.Interp, s *lua.Script, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
@@ -43,7 +43,7 @@ func compiled(t testing.TB, source string) *lua.Script {
 	return s
 }
 
-// FuzzJSON decodes anything. What can be decoded can be encoded and is then the same.
+// FuzzJSON checks that cjson.decode handles arbitrary input, and that every decoded value survives a round trip.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{`{"a":[1,2.5e3,null,true,{"b":"\u00e9\ud83d\ude00"}],"":{}}`, `[[[[`, `"\u12`, `-0x1p-3`, `nan`, strings.Repeat(`{"a":`, 2000), "[1,\x00"} {
 		f.Add(seed)
@@ -57,7 +57,7 @@ func FuzzJSON(f *testing.F) {
 	})
 }
 
-// FuzzMessagePack unpacks anything, and packs what came out.
+// FuzzMessagePack unpacks arbitrary input and packs the result again.
 func FuzzMessagePack(f *testing.F) {
 	for _, seed := range []string{"\x93\x01\xa1x\xc0", "\xdd\xff\xff\xff\xff", "\x81\xc0\x01", "\xcf\xff\xff\xff\xff\xff\xff\xff\xff", "\xcb\x7f\xf8\x00\x00\x00\x00\x00\x01",
 		"\xcb\xff\xff\xff\xff\xff\xff\xff\xff", strings.Repeat("\x91", 9000), strings.Repeat("\xdf\x00\x00\xff\xff", 100),
@@ -69,12 +69,12 @@ func FuzzMessagePack(f *testing.F) {
 		`pcall(cmsgpack.unpack_one, ARGV[1], 1) pcall(cmsgpack.unpack_limit, ARGV[1], 3, 2) `+
 		`local s = cmsgpack.pack(unpack(r, 1, 5)) return cmsgpack.pack(cmsgpack.unpack(s)) == s and 'same' or 'differs'`)
 	f.Fuzz(func(t *testing.T, input string) {
-		// A table that is nested too deep is packed as nil, as in Redis, also where it is a key.
+		// As in Redis, a table that is nested too deeply is packed as nil, even if it is a key.
 		require.Regexp(t, "refused|same|differs|table index is nil", runUntrusted(t, in, s, input))
 	})
 }
 
-// FuzzStruct packs and unpacks with any format.
+// FuzzStruct calls struct.pack and struct.unpack with arbitrary formats.
 func FuzzStruct(f *testing.F) {
 	for _, seed := range [][2]string{{">bhild", "12345678901234567890"}, {"Bc0", "\xffabc"}, {"!16i32", "a"}, {"c2147483647", "a"}, {"!2147483648d", "a"}, {"dc0", "\x00\x00\x00\x00\x00\x00\xf8\x7f"}} {
 		f.Add(seed[0], seed[1])
@@ -88,7 +88,7 @@ func FuzzStruct(f *testing.F) {
 	})
 }
 
-// FuzzScript compiles and runs anything. The snippets are where it begins.
+// FuzzScript compiles and runs arbitrary source. The snippets in testdata are the seed corpus.
 func FuzzScript(f *testing.F) {
 	paths, err := filepath.Glob("testdata/*.lua")
 	require.NoError(f, err)

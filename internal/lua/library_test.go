@@ -13,8 +13,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// TestLoadAsRedis loads libraries here and on redis-server, right and wrong ones, and
-// compares what FUNCTION LOAD replies and FUNCTION LIST shows.
+// TestLoadAsRedis checks that FUNCTION LOAD and FUNCTION LIST match redis-server for valid and invalid libraries.
 func TestLoadAsRedis(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	for _, source := range []string{
@@ -83,8 +82,8 @@ redis.register_function('raise', function() error('x') end)
 redis.register_function('raised', function() error({err = 'My x'}) end)
 `
 
-// TestCallAsRedis calls functions here and on redis-server. Those of a library share its
-// variables, from one call to the next.
+// TestCallAsRedis checks that function calls match redis-server. The functions of a library share its variables
+// across calls.
 func TestCallAsRedis(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	_, err := s.eval.Do("FUNCTION", "LOAD", library)
@@ -110,7 +109,7 @@ func TestCallAsRedis(t *testing.T) {
 	}
 }
 
-// TestLoadTimesOut: a library that does not come to an end fails when its time is up.
+// TestLoadTimesOut checks that loading a library with an infinite loop fails when the context expires.
 func TestLoadTimesOut(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()

@@ -16,7 +16,8 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// newMathServer starts a redis-server whose C library and processor are those that the interpreter imitates.
+// newMathServer starts a redis-server. It skips the test except on linux/amd64, whose C math library the
+// interpreter imitates.
 func newMathServer(t *testing.T) *server {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		t.Skip("the results of C's math functions depend on the system")
@@ -24,8 +25,8 @@ func newMathServer(t *testing.T) *server {
 	return newServer(t, oracle.StartRedis(t), 2)
 }
 
-// mapPairs runs a Lua expression of x and y on each pair of numbers, here and on the server, and
-// returns the concatenated results.
+// mapPairs evaluates a Lua expression of x and y for each pair of numbers, in the interpreter and on the server,
+// and returns the concatenated results.
 func (s *server) mapPairs(expression string, pairs [][2]float64) (ours, theirs string) {
 	source := `local r = {} for i = 1, #ARGV[1], 16 do local x, y = struct.unpack('<dd', ARGV[1], i) ` +
 		`r[#r + 1] = ` + expression + ` end return table.concat(r)`
@@ -38,8 +39,8 @@ func (s *server) mapPairs(expression string, pairs [][2]float64) (ours, theirs s
 	return read(s.t, w.Buf).Text, want.Text
 }
 
-// compareMath returns the share of identical results of an expression, and the largest difference
-// in units in the last place. Results of the server that have few digits must be identical.
+// compareMath returns the fraction of pairs for which expression matches the server, and the largest difference in
+// units in the last place. Results with few significant digits must match exactly.
 func (s *server) compareMath(expression string, pairs [][2]float64) (identical float64, worst uint64) {
 	ours, theirs := s.mapPairs(`struct.pack('<d', (`+expression+`))`, pairs)
 	same := 0
@@ -58,7 +59,7 @@ func (s *server) compareMath(expression string, pairs [][2]float64) (identical f
 	return float64(same) / float64(len(pairs)), worst
 }
 
-// float returns a number of one of the kinds that scripts compute with, or any finite number.
+// float returns a random number that is typical of scripts, or an arbitrary finite number.
 func (r generator) float() float64 {
 	switch r.IntN(8) {
 	case 0:
@@ -95,7 +96,8 @@ var (
 		"math.tan(x)", "math.asin(x)", "math.acos(x)", "math.atan(x)", "math.atan2(x, y)", "math.sinh(x)", "math.cosh(x)", "math.tanh(x)"}
 )
 
-// With -v, TestMathAsRedis prints how close each function is.
+// TestMathAsRedis checks that the math functions match Redis, exactly or within a few ULP. With -v it prints each
+// function's accuracy.
 func TestMathAsRedis(t *testing.T) {
 	s := newMathServer(t)
 	pairs := newGenerator(t).pairs(testenv.Long(200000, 3000))
@@ -171,7 +173,8 @@ func TestNumberTextsAsRedis(t *testing.T) {
 	}
 }
 
-// Redis has one sequence of random numbers for scripts and functions, whatever is loaded in between.
+// TestSharedRandomAsRedis checks that scripts and functions share one random sequence, which loading a library does
+// not reset.
 func TestSharedRandomAsRedis(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	const source = "#!lua name=l\nredis.register_function('f', function() return math.random(1e9) end)"

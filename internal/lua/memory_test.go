@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// run runs a source on a host that replies to nothing.
+// run runs source on a host that replies OK to every command, and returns the RESP3 reply.
 func run(t testing.TB, in *lua.Interp, source string) (string, error) {
 	t.Helper()
 	return runFor(t, in, source, t.Context())
@@ -29,7 +29,7 @@ func runFor(t testing.TB, in *lua.Interp, source string, ctx context.Context) (s
 	return string(w.Buf), err
 }
 
-// watchMemory tells at the end how much memory objects have taken, at most.
+// watchMemory samples the size of the heap until ctx is done, and then sends the peak on the returned channel.
 func watchMemory(ctx context.Context) <-chan uint64 {
 	peak := make(chan uint64, 1)
 	go func() {
@@ -48,7 +48,7 @@ func watchMemory(ctx context.Context) <-chan uint64 {
 	return peak
 }
 
-// TestHeldMemoryIsLimited: scripts that keep what they make fail, in whatever way they keep it.
+// TestHeldMemoryIsLimited checks that a script fails at the memory limit, however it retains its values.
 func TestHeldMemoryIsLimited(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	in := lua.New()
@@ -87,7 +87,6 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 	}
 }
 
-// TestGarbageDoesNotCountTowardLimit: only what is held counts.
 func TestGarbageDoesNotCountTowardLimit(t *testing.T) {
 	in := lua.New()
 	in.SetMemory(50 << 20)
@@ -96,7 +95,8 @@ func TestGarbageDoesNotCountTowardLimit(t *testing.T) {
 	require.Equal(t, ":300000792\r\n", got)
 }
 
-// TestDeepDataIsRefused, whatever limit a script sets: a stack of Go that overflows ends the process.
+// TestDeepDataIsRefused checks that deep nesting is an error regardless of the limit that the script sets. A Go
+// stack overflow would crash the process.
 func TestDeepDataIsRefused(t *testing.T) {
 	for source, want := range map[string]string{
 		`cjson.decode_max_depth(1e9) cjson.decode(('['):rep(5000) .. (']'):rep(5000))`:            "too many nested",

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// prelude shows any value of Lua as a text, tables in the order in which they are walked.
+// prelude defines Lua helpers that format any value as text. Tables are formatted in iteration order.
 const prelude = `math.randomseed(7) local function show(v, deep) ` +
 	`if type(v) == 'string' then return string.format('%q', v) end ` +
 	`if type(v) == 'number' then return string.format('%.17g', v) end ` +
@@ -29,12 +29,13 @@ const prelude = `math.randomseed(7) local function show(v, deep) ` +
 	`local function bad(source) return (select(2, loadstring(source))) end ` +
 	`local function try(f, ...) return all(pcall(f, ...)) end `
 
-// server is a real redis-server that runs scripts, and the commands of ours.
+// server is a connection to a real redis-server. It runs scripts for comparison, and is the host that executes the
+// commands of our interpreter.
 type server struct {
 	t     *testing.T
 	proto int
 	eval  *oracle.Client
-	calls [4]*oracle.Client // by protocol
+	calls [4]*oracle.Client // indexed by protocol version
 	logs  []string
 }
 
@@ -65,7 +66,7 @@ func (s *server) Allowed(args [][]byte) (allowed, known bool) {
 }
 func (s *server) Log(_ int, text string) { s.logs = append(s.logs, text) }
 
-// appendValue writes a reply as it was read.
+// appendValue appends the RESP encoding of v to b.
 func appendValue(b []byte, v oracle.Value) []byte {
 	w := wire.Writer{Buf: b, Proto: 3}
 	switch v.Kind {
@@ -92,7 +93,7 @@ func appendValue(b []byte, v oracle.Value) []byte {
 	return w.Buf
 }
 
-// evalLocal is what our interpreter makes of a script.
+// evalLocal runs source in the interpreter and returns the formatted reply.
 func (s *server) evalLocal(in *lua.Interp, source string, keys, args []string) string {
 	w := wire.Writer{Proto: s.proto}
 	c, err := lua.Compile([]byte(source))
@@ -114,7 +115,7 @@ func toBytes(list []string) (b [][]byte) {
 	return b
 }
 
-// evalRedis is what redis-server makes of it.
+// evalRedis runs source on redis-server and returns the formatted reply.
 func (s *server) evalRedis(source string, keys, args []string) string {
 	words := append([]string{"EVAL", source, string(rune('0' + len(keys)))}, append(keys, args...)...)
 	v, err := s.eval.Do(words...)
@@ -122,7 +123,7 @@ func (s *server) evalRedis(source string, keys, args []string) string {
 	return v.String()
 }
 
-// TestSnippets runs each line of the files in testdata here and on redis-server.
+// TestSnippets checks that each line of the Lua files in testdata has the same result as on redis-server.
 func TestSnippets(t *testing.T) {
 	addr := oracle.StartRedis(t)
 	paths, err := filepath.Glob("testdata/*.lua")
@@ -148,7 +149,8 @@ func TestSnippets(t *testing.T) {
 	}
 }
 
-// TestEveryFunctionHasASnippet: what scripts find on redis-server is here, too, and is named in testdata.
+// TestEveryFunctionHasASnippet checks that every Lua function of redis-server exists in the interpreter and is used
+// in testdata.
 func TestEveryFunctionHasASnippet(t *testing.T) {
 	const list = `local names = {} for name, v in pairs(_G) do ` +
 		`if type(v) == 'function' then names[#names + 1] = name end ` +
@@ -168,13 +170,14 @@ func TestEveryFunctionHasASnippet(t *testing.T) {
 	theirs := strings.Fields(strings.Trim(s.evalRedis(list, nil, nil), `"`))
 	require.Contains(t, theirs, "struct.pack")
 	for _, name := range theirs {
-		if name == "__redis__err__handler" { // the server's own
+		if name == "__redis__err__handler" { // internal to Redis
 			continue
 		}
 		if !slices.Contains(ours, name) {
 			t.Errorf("%s is missing", name)
 		}
-		// Those of strings are methods, too, and those of math stand in lists. There is no byte code to dump.
+		// String functions may be called as methods, and math functions are named in lists. string.dump is exempt
+		// because the interpreter has no bytecode.
 		called := strings.NewReplacer("string.", `(string\.|:)`, "math.", `(math\.|')`).Replace(name)
 		if name != "string.dump" && !regexp.MustCompile(called+`\b`).Match(snippets) {
 			t.Errorf("%s has no snippet", name)

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// program writes random programs. Each function counts its calls, so that all end.
+// program generates a random Lua program. Every function counts its calls, which guarantees termination.
 type program struct {
 	generator
 	strings.Builder
@@ -92,7 +92,7 @@ func (p *program) call(depth int) string {
 	return p.pick("f", "g", "h", "t.f", "pcall", "fn("+p.variable()+")", "fn("+p.exp(depth-1)+")") + "(" + p.list(depth-1, 3) + ")"
 }
 
-// function is a function with a body of its own, whose text is taken out of the builder.
+// function returns the source of a random function. It uses a separate builder for the body.
 func (p *program) function(depth int) string {
 	inner := &program{generator: p.generator, scope: append([]string(nil), p.scope...), names: p.names, dots: p.IntN(2) == 0, co: p.co}
 	var params []string
@@ -175,8 +175,8 @@ func (p *program) body(depth int, vars ...string) {
 	p.WriteString("end ")
 }
 
-// TestRandomPrograms runs random programs here and on redis-server: their results, their
-// errors and all that they showed on the way are the same.
+// TestRandomPrograms checks that random programs have the same results, errors and intermediate values as on
+// redis-server.
 func TestRandomPrograms(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// generator makes sources of random values.
+// generator generates Lua source for random values.
 type generator struct{ *rand.Rand }
 
 func (r generator) pick(list ...string) string { return list[r.IntN(len(list))] }
@@ -88,7 +88,8 @@ func newGenerator(t *testing.T) generator {
 	return generator{rand.New(rand.NewPCG(seed, 0))}
 }
 
-// TestRandomValues sends random values out as replies and through each library and back.
+// TestRandomValues checks that random values match Redis when they are returned as replies or passed through each
+// library.
 func TestRandomValues(t *testing.T) {
 	addr := oracle.StartRedis(t)
 	r := newGenerator(t)
@@ -108,7 +109,7 @@ func TestRandomValues(t *testing.T) {
 			s := servers[r.IntN(2)]
 			source := prelude + "local v = " + v + " " + use
 			if strings.Contains(use, "cjson") || strings.Contains(use, "return v") {
-				// Options of cjson stay in Redis.
+				// Redis retains cjson options between scripts.
 				source = prelude + "cjson.encode_sparse_array(false) local v = " + v + " " + use
 			}
 			require.Equal(t, s.evalRedis(source, nil, nil), s.evalLocal(in, source, nil, nil), source[len(prelude):])
@@ -116,9 +117,8 @@ func TestRandomValues(t *testing.T) {
 	}
 }
 
-// TestRandomTables fills, changes and empties tables at random: their order, their length
-// and what next finds are C Lua's. Its collector is stopped: that forgets where a removed key
-// was, so that one script has several results in Redis.
+// TestRandomTables checks that iteration order, length and next match C Lua after random table updates. It stops
+// Redis's garbage collector, which discards the slots of removed keys and would make the results nondeterministic.
 func TestRandomTables(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
@@ -148,7 +148,7 @@ func TestRandomTables(t *testing.T) {
 	}
 }
 
-// TestRandomPatterns matches random patterns with random texts of few letters.
+// TestRandomPatterns checks that random patterns match as in Redis, on random strings from a small alphabet.
 func TestRandomPatterns(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
@@ -172,7 +172,7 @@ func TestRandomPatterns(t *testing.T) {
 	}
 }
 
-// TestRandomFormats formats random numbers and texts in random ways.
+// TestRandomFormats checks that string.format matches Redis for random formats and arguments.
 func TestRandomFormats(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
@@ -211,7 +211,8 @@ func TestFormatsWhereRoundingCarries(t *testing.T) {
 	}
 }
 
-// requireSameResults compares the values of many expressions in one script, and names the first that differs.
+// requireSameResults evaluates calls in one script, in the interpreter and on Redis, and reports the first call
+// whose results differ.
 func (s *server) requireSameResults(in *lua.Interp, calls []string) {
 	s.t.Helper()
 	source := prelude + "return {" + strings.Join(calls, ",") + "}"

@@ -23,7 +23,8 @@ func read(t testing.TB, reply []byte) oracle.Value {
 	return v
 }
 
-// TestContextKillsScript: whatever a script does, it ends with its context, and says so as Redis does.
+// TestContextKillsScript checks that every kind of infinite loop stops when the context expires, with Redis's error
+// text.
 func TestContextKillsScript(t *testing.T) {
 	in := lua.New()
 	for name, source := range map[string]string{
@@ -56,7 +57,7 @@ func TestContextKillsScript(t *testing.T) {
 	}
 }
 
-// TestRunResetsInterpreter: whatever a script has done, the next one finds an interpreter as new.
+// TestRunResetsInterpreter checks that no state of a script is visible to the next script.
 func TestRunResetsInterpreter(t *testing.T) {
 	const look = `local r = {#KEYS, #ARGV, tostring(KEYS.x), tostring(getmetatable(KEYS)), cjson.encode_max_depth(), ` +
 		`tostring(pcall(cjson.encode, {[100] = 1})), math.random(1000) > 0 and 1} ` +
@@ -79,8 +80,8 @@ func TestRunResetsInterpreter(t *testing.T) {
 	}
 }
 
-// TestRandomSequenceContinuesAcrossRuns: numbers begin as in a redis-server that has just started, and go on from
-// run to run. A seed lasts as long as the script that has set it.
+// TestRandomSequenceContinuesAcrossRuns checks that math.random starts as on a new redis-server and continues from
+// run to run. A seed applies only to the script that sets it.
 func TestRandomSequenceContinuesAcrossRuns(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	in := lua.New()
@@ -101,7 +102,7 @@ func TestRandomSequenceContinuesAcrossRuns(t *testing.T) {
 	require.Equal(t, s.evalRedis(`math.randomseed(5) `+source, nil, nil), s.evalLocal(in, source, nil, nil))
 }
 
-// TestScriptsAreShared runs one script in many interpreters at once.
+// TestScriptsAreShared checks that several interpreters can run one compiled script concurrently.
 func TestScriptsAreShared(t *testing.T) {
 	s, err := lua.Compile([]byte(`local t = {} for i = 1, 100 do t['k' .. i % 7] = (t['k' .. i % 7] or 0) + i end return t[ARGV[1]] .. cjson.encode(t)`))
 	require.NoError(t, err)
@@ -126,7 +127,7 @@ func TestScriptsAreShared(t *testing.T) {
 	}
 }
 
-// TestReplies: what each kind of reply is in Lua, and what it is when the script returns it.
+// TestReplies checks the conversion of each RESP type to a Lua value and back.
 func TestReplies(t *testing.T) {
 	show := func(reply, source string) string {
 		s, err := lua.Compile([]byte(prelude + source))
@@ -160,7 +161,7 @@ func TestReplies(t *testing.T) {
 	require.Equal(t, `"{\"ignore_error_stats_update\"=true \"err\"=\"MY text\"}"`, show("-MY text\r\n", `return show(redis.pcall('x'))`))
 }
 
-// TestErrorIsCounted: errors of commands were counted by the command, others were not.
+// TestErrorIsCounted checks that Error.Counted is set only for errors that come from a command.
 func TestErrorIsCounted(t *testing.T) {
 	for source, counted := range map[string]bool{`redis.call('x')`: true, `error('x')`: false, `error(redis.pcall('x'))`: true} {
 		s, err := lua.Compile([]byte(source))
@@ -172,8 +173,8 @@ func TestErrorIsCounted(t *testing.T) {
 	}
 }
 
-// TestNumberArgumentsAsRedis: commands get numbers with all digits, as in Redis 7.2, where
-// 7.0 wrote 0.10000000000000001.
+// TestNumberArgumentsAsRedis checks that numbers passed to commands are formatted as in Redis 7.2 and later. Redis
+// 7.0 formats 0.1 as 0.10000000000000001.
 func TestNumberArgumentsAsRedis(t *testing.T) {
 	addr := oracle.StartOther(t, "redis-8.0")
 	s := newServer(t, addr, 2)
@@ -182,14 +183,14 @@ func TestNumberArgumentsAsRedis(t *testing.T) {
 	require.Equal(t, s.evalRedis(source, nil, nil), s.evalLocal(lua.New(), source, nil, nil))
 }
 
-// TestVersion: the number says the same as the text.
+// TestVersion checks that REDIS_VERSION_NUM agrees with RedisVersion.
 func TestVersion(t *testing.T) {
 	got, err := run(t, lua.New(), `local n = redis.REDIS_VERSION_NUM return string.format('%d.%d.%d', n / 65536, n / 256 % 256, n % 256)`)
 	require.NoError(t, err)
 	require.Equal(t, lua.RedisVersion, read(t, []byte(got)).Text)
 }
 
-// TestShebang reads the first line of scripts as redis-server does.
+// TestShebang checks that the first line of a script is parsed as by redis-server.
 func TestShebang(t *testing.T) {
 	s := newServer(t, oracle.StartRedis(t), 2)
 	for _, line := range []string{"#!lua", "#!lua flags=no-writes,allow-oom", "#!lua flags=x", "#!lua flags=", "#!lua foo=1", "#!python", "#!", "#!lua name=x",

@@ -103,7 +103,7 @@ func TestCoroutineLimit(t *testing.T) {
 	require.ErrorContains(t, err, "too many coroutines")
 }
 
-// memoryGauge is a host that records the most memory in use when a command is called.
+// memoryGauge is a host that records the peak heap and stack sizes at the calls of commands.
 type memoryGauge struct {
 	stubHost
 	heap, stack uint64

@@ -12,7 +12,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// A sweep must drop nothing that the script still uses, at whichever checkpoint it happens.
+// TestSweepKeepsValuesInUse checks that a sweep drops no value that the script still uses, at whichever checkpoint
+// it runs.
 func TestSweepKeepsValuesInUse(t *testing.T) {
 	const setup = `local function id(...) return ... end local function co() return coroutine.wrap(function(...) ` +
 		`while true do coroutine.yield(7, ...) end end) end local many = {} for i = 1, 300 do many[i] = i end `

@@ -14,7 +14,8 @@ var (
 	foreign = signature{Node: 2, Epoch: 1}.newID()
 )
 
-// restarted returns the ancestry of a primary that restarted at offset 100, changed by change.
+// restarted returns the ancestry of a primary that restarted at offset 100. If change is not nil, it modifies the
+// result.
 func restarted(change func(*Ancestry)) Ancestry {
 	a := Ancestry{ID: current, Offset: 5000, Suspect: true, Former: []formerID{{ID: before, End: 100, Restart: true}}}
 	if change != nil {

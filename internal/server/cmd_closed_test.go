@@ -20,14 +20,13 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// dataCommand is a line of a script that calls a command on data.
+// dataCommand is a call of a data command, taken from a test script, with its keys.
 type dataCommand struct {
 	words []string
 	keys  []engine.Key
 }
 
-// dataCommands are the lines that can be decoded, of every command on data by its name; the
-// shortest come first.
+// dataCommands returns the valid calls of each data command in the test scripts, by command name, shortest first.
 func dataCommands(t *testing.T, table *command.Table) map[string][]dataCommand {
 	lines := map[string][]dataCommand{}
 	for _, line := range scriptLines(t) {
@@ -51,8 +50,8 @@ func dataCommands(t *testing.T, table *command.Table) map[string][]dataCommand {
 	return lines
 }
 
-// TestEveryCommandOnAClosedStore: a server whose store is closed acknowledges nothing, and
-// shows nothing; every command on data is tried as scripts have it.
+// TestEveryCommandOnAClosedStore checks that every data command in the test scripts returns an error after the
+// store is closed.
 func TestEveryCommandOnAClosedStore(t *testing.T) {
 	const closed = "-ERR reside: the store is closed\r\n"
 	s, addr := startDurable(t, durable.Options{})
@@ -81,15 +80,15 @@ func TestEveryCommandOnAClosedStore(t *testing.T) {
 
 const closedError = "-ERR reside: the store is closed"
 
-// storeWideCommands are commands that are about the whole store, or wait for others. SHUTDOWN is
-// left out, as it ends the server.
+// storeWideCommands are commands that apply to the whole store or wait for other clients. SHUTDOWN is omitted
+// because it stops the server.
 var storeWideCommands = []string{
 	"SAVE", "BGSAVE", "BGREWRITEAOF", "DEBUG RELOAD", "DEBUG LOADAOF", "DEBUG POPULATE 3", "CONFIG SET appendonly yes",
 	"WATCH k", "INFO persistence", "WAIT 1 0",
 }
 
-// sendUntilClosed sends lines again and again until the store is closed, and behind each a SET that
-// counts them. It returns what GET is to answer the next time.
+// sendUntilClosed sends lines repeatedly until the store is closed. After each command it sets the key name to a
+// counter. It returns the reply that GET must give for that key after the store is reopened.
 func (p *peer) sendUntilClosed(name string, lines []dataCommand) (last string) {
 	last = "nil"
 	for n := 0; ; n++ {
@@ -107,11 +106,11 @@ func (p *peer) sendUntilClosed(name string, lines []dataCommand) (last string) {
 	}
 }
 
-// TestEveryCommandWhileTheStoreCloses is answered. What was acknowledged is there the next
-// time, and nothing that was refused.
+// TestEveryCommandWhileTheStoreCloses checks that every command gets a reply, and that the reopened store has every
+// acknowledged write and no rejected write.
 func TestEveryCommandWhileTheStoreCloses(t *testing.T) {
 	all := dataCommands(t, newTable())
-	flush := map[string][]dataCommand{"flushall": all["flushall"]} // which would take away what others count
+	flush := map[string][]dataCommand{"flushall": all["flushall"]} // it would delete the other clients' counters
 	delete(all, "flushall")
 	for _, policy := range []durable.Policy{durable.EverySecond, durable.Always} {
 		closeUnderLoad(t, policy, all, storeWideCommands)
@@ -119,8 +118,8 @@ func TestEveryCommandWhileTheStoreCloses(t *testing.T) {
 	}
 }
 
-// closeUnderLoad closes a store while clients send lines of commands on data, each those of one,
-// and others, and opens it again.
+// closeUnderLoad closes a store while one client for each command in onData and others sends that command. It then
+// reopens the store and checks the clients' counters.
 func closeUnderLoad(t *testing.T, policy durable.Policy, onData map[string][]dataCommand, others []string) {
 	o := durable.Options{Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Policy: policy}
 	s, addr := startDurable(t, o)

@@ -13,8 +13,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// docsDeviations are rows whose arguments are told otherwise than the oracle tells them, with
-// the reason.
+// docsDeviations maps the commands whose COMMAND DOCS arguments differ from the oracle's to the reason.
 var docsDeviations = map[string]string{
 	"zrank":                   "7.2 has WITHSCORE",
 	"zrevrank":                "7.2 has WITHSCORE",
@@ -34,8 +33,8 @@ var docsDeviations = map[string]string{
 	"config|get":              "a block of one word is told as the word",
 }
 
-// TestArgumentsEqualOracle holds the arguments that COMMAND DOCS tells of every row
-// to those of a real server: types, tokens, what is optional and what repeats.
+// TestArgumentsEqualOracle checks that the arguments in COMMAND DOCS match a real server in type, token,
+// optionality and repetition.
 func TestArgumentsEqualOracle(t *testing.T) {
 	addr := oracle.StartRedis(t)
 	c, err := oracle.Dial(addr, 3)
@@ -45,7 +44,7 @@ func TestArgumentsEqualOracle(t *testing.T) {
 		name := n.Meta().Name
 		v, err := c.Do("COMMAND", "DOCS", name)
 		require.NoError(t, err)
-		if len(v.Elems) == 0 || n.Subs != nil || n.Meta().Summary == refusedChange { // whose words are only counted
+		if len(v.Elems) == 0 || n.Subs != nil || n.Meta().Summary == refusedChange { // these commands only count their arguments
 			continue
 		}
 		want := ""
@@ -60,7 +59,7 @@ func TestArgumentsEqualOracle(t *testing.T) {
 	}
 }
 
-// mapValue is the value of a key in a map.
+// mapValue returns the value of key in the map reply v.
 func mapValue(v oracle.Value, key string) (oracle.Value, bool) {
 	for i := 0; i+1 < len(v.Elems); i += 2 {
 		if v.Elems[i].Text == key {
@@ -70,8 +69,8 @@ func mapValue(v oracle.Value, key string) (oracle.Value, bool) {
 	return oracle.Value{}, false
 }
 
-// oracleTree writes arguments as their types with tokens, keys with the number of their key
-// spec: ? for optional ones, * for those that may repeat.
+// oracleTree formats a list of arguments as their types and tokens. A key is followed by the index of its key spec,
+// an optional argument by ?, and a repeatable argument by *.
 func oracleTree(list oracle.Value) string {
 	var parts []string
 	for _, a := range list.Elems {

@@ -22,8 +22,8 @@ func newTable() *command.Table {
 	return command.NewTable(append(command.Defs(), sessionDefs()...))
 }
 
-// since72 are rows whose facts are not those of 7.0.15, with what 7.2 has changed. Then they
-// are those of 8.0.
+// since72 maps the commands whose metadata differs from Redis 7.0.15 to the change in 7.2. They are compared with
+// Redis 8.0 instead.
 var since72 = map[string]string{
 	"command|getkeys":         "a command without arguments is taken",
 	"command|getkeysandflags": "a command without arguments is taken",
@@ -44,7 +44,7 @@ var since72 = map[string]string{
 	"config|rewrite":          "tips",
 }
 
-// before80 are newer rows whose facts are not those of 8.0, as it was otherwise when they came.
+// before80 maps the commands whose metadata follows a release before Redis 8.0 to the difference.
 var before80 = map[string]string{
 	"hexpire":    "7.4 refuses it when memory is used up",
 	"hpexpire":   "7.4 refuses it when memory is used up",
@@ -54,7 +54,7 @@ var before80 = map[string]string{
 	"waitaof":    "7.2 does not let scripts wait",
 }
 
-// unimplemented are the commands of Redis that have no row yet, by what they belong to.
+// unimplemented lists the Redis commands that are not in the command table, by feature.
 var unimplemented = map[string]string{
 	"users":       "acl",
 	"monitoring":  "latency lolwut monitor slowlog",
@@ -62,9 +62,9 @@ var unimplemented = map[string]string{
 	"vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrem vsetattr vsim",
 }
 
-// TestCommandInfoMatchesRedis holds every row to what COMMAND tells of it on a real server: arity,
-// flags, key positions, ACL categories, tips and key specs. What is newer than 7.0.15 is held
-// to 8.0. Every command that these have is there, or in the list of those that are not built.
+// TestCommandInfoMatchesRedis checks each command's arity, flags, key positions, ACL categories, tips and key specs
+// against COMMAND on Redis 7.0.15, or on 8.0 for newer commands. Every command of those servers must be implemented
+// or listed in unimplemented.
 func TestCommandInfoMatchesRedis(t *testing.T) {
 	for name, addr := range map[string]func(t *testing.T) string{
 		"7.0.15": func(t *testing.T) string { return oracle.StartRedis(t) },
@@ -101,7 +101,7 @@ func isUnimplemented(name string) bool {
 	return false
 }
 
-// TestUnimplementedListIsCurrent: a command that has a row leaves the list.
+// TestUnimplementedListIsCurrent checks that no command in unimplemented is in the command table.
 func TestUnimplementedListIsCurrent(t *testing.T) {
 	table := newTable()
 	for _, names := range unimplemented {
@@ -111,7 +111,7 @@ func TestUnimplementedListIsCurrent(t *testing.T) {
 	}
 }
 
-// commandsOf are the facts of all that a server's COMMAND tells of, subcommands included.
+// commandsOf returns the metadata of every command and subcommand that the server at addr lists in COMMAND.
 func commandsOf(t *testing.T, addr string) map[string][]string {
 	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
@@ -152,7 +152,7 @@ func oracleFacts(v oracle.Value) []string {
 	return facts
 }
 
-// specText renders a key spec, given as flat names and values, without its notes.
+// specText formats a key spec, given as alternating names and values, without its notes.
 func specText(k oracle.Value) string {
 	var parts []string
 	for i := 0; i < len(k.Elems); i += 2 {
@@ -163,12 +163,12 @@ func specText(k oracle.Value) string {
 	return strings.Join(parts, " ")
 }
 
-// defFacts are what a client is told of a row.
+// defFacts returns the metadata that COMMAND reports for n.
 func defFacts(t *testing.T, n *command.Named) []string {
 	return oracleFacts(decodeReply(t, func(w *wire.Writer) { putCommand(w, n) }))
 }
 
-// decodeReply is what a RESP2 client reads of what f writes.
+// decodeReply returns the RESP2 reply that f writes, decoded.
 func decodeReply(t *testing.T, f func(*wire.Writer)) oracle.Value {
 	w := wire.Writer{Proto: 2}
 	f(&w)
@@ -177,11 +177,11 @@ func decodeReply(t *testing.T, f func(*wire.Writer)) oracle.Value {
 	return v
 }
 
-// listedCommand are the facts of a command in the list of Redis's own.
+// listedCommand is an entry of the reference list of Redis commands.
 type listedCommand struct{ group, name, since, arity, flags, acl, keys string }
 
-// readList reads the list of all commands' facts, which stands beside the
-// project where it is developed.
+// readList reads the reference list of Redis commands. The list is not in the repository, and the test is skipped
+// if it is missing.
 func readList(t *testing.T) []listedCommand {
 	f, err := os.Open("../../../shared/redis-commands.tsv")
 	if err != nil {
@@ -198,8 +198,8 @@ func readList(t *testing.T) []listedCommand {
 	return list
 }
 
-// TestCommandInfoMatchesList holds every row to the list of Redis 7.2 (and of 7.4 and 8.0
-// for hash fields), and finds commands that have no row.
+// TestCommandInfoMatchesList checks the command table against the reference list for Redis 7.2 (7.4 and 8.0 for
+// hash field commands), and reports missing commands.
 func TestCommandInfoMatchesList(t *testing.T) {
 	table := newTable()
 	families := strings.Fields("pubsub string bitmap hyperloglog list set sorted_set hash geo transactions generic connection server")
@@ -217,12 +217,12 @@ func TestCommandInfoMatchesList(t *testing.T) {
 		assert.Equal(t, l.since, m.Since, l.name)
 		assert.Equal(t, l.arity, fmt.Sprint(n.Spec.Arity), "arity of %s", l.name)
 		assert.Equal(t, visibleFlags(l.flags), sortedWords(n.Meta().Flags.Names(), "movablekeys"), "flags of %s", l.name)
-		keys := strings.ReplaceAll(l.keys, "UPDATE+ACCESS", "ACCESS+UPDATE") // the order is COMMAND's
+		keys := strings.ReplaceAll(l.keys, "UPDATE+ACCESS", "ACCESS+UPDATE") // COMMAND uses this order
 		assert.Equal(t, keys, keysText(n.Spec.Keys), "keys of %s", l.name)
 	}
 }
 
-// visibleFlags are the listed flags without those that COMMAND never shows.
+// visibleFlags returns the sorted flags, without the internal flags that COMMAND omits.
 func visibleFlags(flags string) string {
 	return sortedWords(strings.FieldsFunc(flags, func(r rune) bool { return r == ',' }),
 		"sentinel", "only_sentinel", "protected", "may_replicate", "touches_arbitrary_keys")

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDebugObjectReportsLastAccess: lru is its second in 24 bits, which goes on by itself
-// no more than the time of the key's use.
+// TestDebugObjectReportsLastAccess checks that the lru field is the time of the key's last access, in seconds
+// truncated to 24 bits.
 func TestDebugObjectReportsLastAccess(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		p := dial(t, addr)

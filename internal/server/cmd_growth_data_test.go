@@ -233,7 +233,7 @@ func argumentDimensions() []dimension {
 			RPUSH k a; SORT k ALPHA {GET v$j:*}; DEL k
 			SADD k a; SRANDMEMBER k -$n`,
 	}, {
-		name: "elements to count", // more than the sparse encoding holds, which takes O(size) for each, as in Redis
+		name: "elements to count", // exceeds the sparse encoding, in which each element costs O(size), as in Redis
 		linear: `
 			PFADD k {m$j}; DEL k`,
 	}, {

@@ -5,7 +5,7 @@ func sessionDimensions() []dimension {
 	const (
 		library = `#!lua\sname=lib$j\nredis.register_function('f$j',function()return(1)end)`
 		another = `#!lua\sname=new\nredis.register_function('new',function()return(1)end)`
-		sha     = "930269f31393d0be681588b6ab08dccee7d6bb67" // of return(1)
+		sha     = "930269f31393d0be681588b6ab08dccee7d6bb67" // SHA-1 of return(1)
 	)
 	return []dimension{{
 		name: "keys", setup: "MSET {k$j v}; {SET t$j v EX 1000;}", debug: true,

@@ -32,7 +32,7 @@ import (
 type dimension struct {
 	name    string
 	setup   string
-	clients string // is sent by each of n other clients, in which $j counts them; a blocking command is repeated
+	clients string // sent by each of n other clients, with $j as the client's number; a blocking command is repeated
 	size    int    // n; the default is 3000
 	data    bool   // the cases are also run in transactions, and beside many keys
 	debug   bool   // the server allows DEBUG
@@ -45,7 +45,7 @@ type dimension struct {
 type growthCase struct {
 	*dimension
 	line  string
-	power int // of n in the documented complexity
+	power int // exponent of n in the documented complexity
 	mode  string
 }
 
@@ -109,9 +109,9 @@ type growthRun struct {
 	conn     net.Conn
 	replies  []byte
 	others   sync.WaitGroup
-	n        int // of the dimension
-	elements int // $n
-	blocked  int // clients
+	n        int // size of the dimension
+	elements int // value of $n
+	blocked  int // number of blocked clients
 	repeated int
 	dump     string
 }

@@ -39,13 +39,13 @@ func BenchmarkGrowth(b *testing.B) {
 		})
 	}
 	if len(tooFast) > 0 {
-		fmt.Printf("Faster growth than documented:\n%s\n", strings.Join(tooFast, "\n")) // the log of a benchmark is cut off
+		fmt.Printf("Faster growth than documented:\n%s\n", strings.Join(tooFast, "\n")) // b.Log would be truncated
 		b.Fail()
 	}
 }
 
-// measure returns the nanoseconds of one repetition at n and 10n. It tries again if their ratio exceeds the limit,
-// because other processes can only add to a time.
+// measure returns the nanoseconds of one repetition at n and 10n. It measures again if their ratio exceeds limit,
+// because load from other processes can only increase a time.
 func (c growthCase) measure(b *testing.B, limit float64) (small, large float64) {
 	n := cmp.Or(c.size, 3000)
 	switch c.mode {

@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// startDurable starts a server for a store that is kept in memory.
+// startDurable starts a server whose store is persisted to in-memory backends, unless o specifies others.
 func startDurable(t testing.TB, o durable.Options) (s *Server, addr string) {
 	e := engine.New(engine.Options{})
 	if o.Snapshots == nil {
@@ -31,7 +31,7 @@ func startDurable(t testing.TB, o durable.Options) (s *Server, addr string) {
 	return startOn(t, e, k, Options{Debug: true})
 }
 
-// TestSaveScripts runs the scripts about snapshots and the log.
+// TestSaveScripts runs the test scripts against a server with persistence.
 func TestSaveScripts(t *testing.T) {
 	oracle.RunAll(t, "testdata/*.script", func(t *testing.T) (string, func(*testing.T)) {
 		_, addr := startDurable(t, durable.Options{LogOff: true})
@@ -39,7 +39,7 @@ func TestSaveScripts(t *testing.T) {
 	})
 }
 
-// TestInfoCountsKeysExpiredAtLoad, as Redis does.
+// TestInfoCountsKeysExpiredAtLoad checks that rdb_last_load_keys_expired and rdb_last_load_keys_loaded match Redis.
 func TestInfoCountsKeysExpiredAtLoad(t *testing.T) {
 	own := func(t *testing.T) string {
 		_, addr := startDurable(t, durable.Options{LogOff: true})

@@ -14,13 +14,13 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// subscriberGroup are subscribers of one channel who read all they get.
+// subscriberGroup is a set of subscribers of one channel that read every message.
 type subscriberGroup struct {
-	received []atomic.Int64 // messages, by subscriber
+	received []atomic.Int64 // number of messages, by subscriber
 	all      sync.WaitGroup
 }
 
-// listen lets somebody read messages until it has had the last one, and holds them to their order.
+// listen starts a goroutine in which subscriber i reads last messages from c and checks their order.
 func (a *subscriberGroup) listen(c *peer, i, last int) {
 	a.all.Go(func() {
 		for n := range last {
@@ -37,7 +37,7 @@ func (a *subscriberGroup) listen(c *peer, i, last int) {
 	})
 }
 
-// maxLag is how many messages the slowest of them still has to read.
+// maxLag returns how many of the sent messages the slowest subscriber has not read.
 func (a *subscriberGroup) maxLag(sent int) int {
 	most := 0
 	for i := range a.received {
@@ -46,12 +46,12 @@ func (a *subscriberGroup) maxLag(sent int) int {
 	return most
 }
 
-// TestStalledSubscribersAreIsolated: of 100 subscribers 10 never read and 10 hang up. The others miss nothing,
-// and what waits for those who stall is bounded.
+// TestStalledSubscribersAreIsolated runs 100 subscribers, of which 10 never read and 10 disconnect. It checks that
+// the others receive every message and that the output buffers are bounded.
 func TestStalledSubscribersAreIsolated(t *testing.T) {
 	const readers, stalled, leaving, messages, limit = 80, 10, 10, 2000, 1 << 20
 	s, addr := start(t, Options{})
-	patiently := func() *peer { // a thousand messages for a hundred take their time
+	patiently := func() *peer { // delivering to 100 subscribers is slow
 		c := dial(t, addr)
 		require.NoError(t, c.SetDeadline(time.Now().Add(2*testTimeout)))
 		return c
@@ -73,7 +73,7 @@ func TestStalledSubscribersAreIsolated(t *testing.T) {
 			left[i] = c
 		}
 	}
-	most := int64(0) // bytes that wait for one of them
+	most := int64(0) // largest output buffer, in bytes
 	text := strings.Repeat("x", 6000)
 	for n := range messages {
 		w.send(fmt.Sprintf("PUBLISH a \"%d %s\"\r\n", n, text))
@@ -96,7 +96,8 @@ func TestStalledSubscribersAreIsolated(t *testing.T) {
 	require.Equal(t, fmt.Sprintf(`["a" :%d]`, readers), w.ask("PUBSUB NUMSUB a"))
 }
 
-// TestSoftLimitDisconnectsSubscriber by the soft limit, as on a real server: too much waits for too long.
+// TestSoftLimitDisconnectsSubscriber checks that, as in Redis, a subscriber is disconnected when its output buffer
+// exceeds the soft limit for too long.
 func TestSoftLimitDisconnectsSubscriber(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial(t, addr), dial(t, addr)
@@ -107,7 +108,7 @@ func TestSoftLimitDisconnectsSubscriber(t *testing.T) {
 			w.send("PUBLISH a " + big + "\r\n")
 			w.read()
 		}
-		until(t, func() bool { // a real server looks when it sends something
+		until(t, func() bool { // Redis checks the limit only when it sends
 			return w.ask("PUBLISH a x") == ":0"
 		})
 	})

@@ -15,7 +15,6 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestClientListAndInfoShowSubscriptions in CLIENT LIST and INFO, as on a real server.
 func TestClientListAndInfoShowSubscriptions(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial(t, addr), dial(t, addr)
@@ -48,7 +47,8 @@ func TestClientListAndInfoShowSubscriptions(t *testing.T) {
 	})
 }
 
-// TestNotifyKeyspaceEventsMatchesRedis compares what CONFIG makes of letters.
+// TestNotifyKeyspaceEventsMatchesRedis checks that CONFIG parses and normalizes the flags of notify-keyspace-events
+// as Redis does.
 func TestNotifyKeyspaceEventsMatchesRedis(t *testing.T) {
 	answers := map[string][]string{}
 	eachServer(t, func(t *testing.T, addr string) {
@@ -62,7 +62,8 @@ func TestNotifyKeyspaceEventsMatchesRedis(t *testing.T) {
 	require.Equal(t, answers[t.Name()+"/redis"], answers[t.Name()+"/reside"])
 }
 
-// TestReplyOffDeliversMessages: who wants no replies still gets messages, and is told of subscriptions.
+// TestReplyOffDeliversMessages checks that a client with CLIENT REPLY OFF still receives messages and subscription
+// confirmations.
 func TestReplyOffDeliversMessages(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial3(t, addr, ""), dial(t, addr)
@@ -77,7 +78,7 @@ func TestReplyOffDeliversMessages(t *testing.T) {
 	})
 }
 
-// TestPublisherWithoutReplies: his messages leave though no reply does.
+// TestPublisherWithoutReplies checks that messages are delivered even if the publisher uses CLIENT REPLY OFF.
 func TestPublisherWithoutReplies(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, w := dial(t, addr), dial(t, addr)
@@ -87,7 +88,6 @@ func TestPublisherWithoutReplies(t *testing.T) {
 	})
 }
 
-// TestSubscriberHasNoIdleTimeout: the time that others may be silent does not count.
 func TestSubscriberHasNoIdleTimeout(t *testing.T) {
 	_, addr := start(t, Options{Timeout: 50 * time.Millisecond})
 	c, silent := dial(t, addr), dial(t, addr)
@@ -100,8 +100,8 @@ func TestSubscriberHasNoIdleTimeout(t *testing.T) {
 	require.Empty(t, c.readUntilClosed())
 }
 
-// TestNoMessageAfterUnsubscribe: what was published before a subscription has ended comes before the reply
-// that says so, and nothing after it, whatever others publish meanwhile.
+// TestNoMessageAfterUnsubscribe checks that, with concurrent publishers, no message follows the reply that ends a
+// subscription.
 func TestNoMessageAfterUnsubscribe(t *testing.T) {
 	for _, proto := range []string{"2", "3"} {
 		t.Run("RESP"+proto, func(t *testing.T) {
@@ -148,7 +148,8 @@ func TestNoMessageAfterUnsubscribe(t *testing.T) {
 	}
 }
 
-// TestSubscribersReceiveSameOrder: publishers are heard in one order by everybody.
+// TestSubscribersReceiveSameOrder checks that all subscribers receive the messages of concurrent publishers in the
+// same order.
 func TestSubscribersReceiveSameOrder(t *testing.T) {
 	_, addr := start(t, Options{})
 	const each, publishers = 2000, 3

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// scriptLines are the command lines of all scripts.
+// scriptLines returns the commands of all test scripts.
 func scriptLines(t *testing.T) (lines [][]string) {
 	paths, err := filepath.Glob("../command/testdata/*.script")
 	require.NoError(t, err)
@@ -34,8 +34,8 @@ func scriptLines(t *testing.T) (lines [][]string) {
 	return lines
 }
 
-// findCommand is the command that a line calls, nil for none or a wrong number of words, with
-// what stands behind its name.
+// findCommand returns the command that line calls and the arguments after its name. It returns nil if the command
+// is unknown or the arity is wrong.
 func findCommand(table *command.Table, line []string) (n *command.Named, rest [][]byte) {
 	words := make([][]byte, len(line))
 	for i, w := range line {
@@ -48,8 +48,8 @@ func findCommand(table *command.Table, line []string) (n *command.Named, rest []
 	return n, words[name:]
 }
 
-// TestScriptsCoverEveryCommand finds rows that no script calls. What a script sends counts
-// even where the reply is an error: the order of checks is part of a command.
+// TestScriptsCoverEveryCommand checks that some test script calls each command. A call counts even if its reply is
+// an error, because the order of validation is part of a command's behavior.
 func TestScriptsCoverEveryCommand(t *testing.T) {
 	called := map[string]bool{}
 	for _, line := range scriptLines(t) {
@@ -63,8 +63,8 @@ func TestScriptsCoverEveryCommand(t *testing.T) {
 	}
 }
 
-// TestSessionDecodeEncodeDecode holds the rows about connections to what package
-// command holds its own to: decoding what was encoded gives the same arguments.
+// TestSessionDecodeEncodeDecode checks that the arguments of session commands survive a round trip through Encode
+// and Decode. Package command has the same test for data commands.
 func TestSessionDecodeEncodeDecode(t *testing.T) {
 	table, decoded := newTable(), 0
 	for _, line := range scriptLines(t) {
@@ -84,7 +84,7 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 	require.NotZero(t, decoded)
 }
 
-// hasArgErr reports whether the arguments hold an error for the op to return.
+// hasArgErr reports whether the arguments of c contain a deferred error for the op to return.
 func hasArgErr(c command.Call) bool {
 	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByNameFunc(func(name string) bool { return name == "argErr" || name == "bad" })
 	return bad.IsValid() && !bad.IsNil()

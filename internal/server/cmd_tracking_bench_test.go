@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// BenchmarkTrackedGet reads over the wire without a socket, 16 commands at a time.
+// BenchmarkTrackedGet measures GET through the protocol layer, without a socket, in pipelines of 16 commands.
 func BenchmarkTrackedGet(b *testing.B) {
 	for name, on := range map[string]string{"off": "", "on": "CLIENT TRACKING ON\r\n", "broadcast": "CLIENT TRACKING ON BCAST\r\n",
 		"optin": "CLIENT TRACKING ON OPTIN\r\n"} {

@@ -19,30 +19,30 @@ import (
 
 const stressKeys = 60
 
-// versions are what writers have done to each key, whose value is the number of the
-// write that made it. A key has one writer.
+// versions records the last started and the last completed write of each key. A key's value is the number of the
+// write that set it. Each key has one writer.
 type versions struct {
 	begun, done [stressKeys]atomic.Int64
 }
 
-// cachingClient is a client that keeps copies of values, by the protocol.
+// cachingClient is a client that implements client-side caching with CLIENT TRACKING.
 type cachingClient struct {
 	*peer
 	name  string
 	of    *versions
-	read  string // a command that reads %s, its own replies before that of GET left out
-	skip  int    // how many of them
+	read  string // commands that read the key %s
+	skip  int    // number of replies before the reply that contains the value
 	cache map[int]cacheEntry
 	hits  int
 }
 
-// cacheEntry is a copy of a value.
+// cacheEntry is a cached value.
 type cacheEntry struct {
 	version int64 // -1 for a missing key
-	begun   int64 // the key's last write that had begun when the value came
+	begun   int64 // the key's last started write when the value arrived
 }
 
-// next reads the next reply; the invalidations before it take effect.
+// next returns the next reply, after applying the invalidations that precede it.
 func (c *cachingClient) next() oracle.Value {
 	for {
 		v, err := oracle.ReadValue(c.r)
@@ -61,7 +61,7 @@ func (c *cachingClient) next() oracle.Value {
 	}
 }
 
-// fetch reads keys from the server, all in one go.
+// fetch reads keys in one pipeline and caches their values.
 func (c *cachingClient) fetch(keys []int) {
 	var lines strings.Builder
 	for _, k := range keys {
@@ -91,8 +91,8 @@ func (c *cachingClient) version(v oracle.Value) int64 {
 	return n
 }
 
-// check takes a copy that was not invalidated by a message before the server's last
-// reply: it is not older than any write that was done before that was asked for.
+// check sends PING and then checks that the cache entry for k, if it is still valid, is not older than any write
+// that completed before the PING.
 func (c *cachingClient) check(k int) {
 	done := c.of.done[k].Load()
 	c.send("PING\r\n")
@@ -108,7 +108,7 @@ func (c *cachingClient) check(k int) {
 	}
 }
 
-// work keeps a cache for a while.
+// work fetches and checks random keys for the given number of rounds.
 func (c *cachingClient) work(r *rand.Rand, rounds int) {
 	for range rounds {
 		var keys []int
@@ -122,8 +122,8 @@ func (c *cachingClient) work(r *rand.Rand, rounds int) {
 	}
 }
 
-// cachingModes are the ways in which a client can keep a cache, with the number of
-// replies before that of GET.
+// cachingModes are the tracking modes under test. Each has its CLIENT TRACKING options, its read commands, and the
+// number of replies to skip.
 var cachingModes = map[string]struct {
 	on, read string
 	skip     int
@@ -135,8 +135,7 @@ var cachingModes = map[string]struct {
 	"prefixes":    {"BCAST PREFIX 1 PREFIX 2 PREFIX 3 PREFIX 4 PREFIX 5 PREFIX 6 PREFIX 7 PREFIX 8 PREFIX 9 PREFIX 0", "GET %s\r\n", 0},
 }
 
-// write makes the next write of a key by do, whose argument is the value; it reports
-// whether that has changed the key.
+// write performs the next write of key k by calling do with the new value. do reports whether it changed the key.
 func (v *versions) write(r *rand.Rand, k int, do func(value string) bool) {
 	n := v.begun[k].Add(1)
 	padding := r.IntN(10)
@@ -148,7 +147,7 @@ func (v *versions) write(r *rand.Rand, k int, do func(value string) bool) {
 	}
 }
 
-// byClient writes as a client does.
+// byClient returns a function that sets or deletes key k through the connection p.
 func byClient(p *peer, r *rand.Rand, k int) func(value string) bool {
 	return func(value string) bool {
 		words := [][]string{{"SET", strconv.Itoa(k), value}, {"SET", strconv.Itoa(k), value, "PX", strconv.Itoa(1 + r.IntN(20))}, {"DEL", strconv.Itoa(k)}}[r.IntN(3)]
@@ -159,7 +158,7 @@ func byClient(p *peer, r *rand.Rand, k int) func(value string) bool {
 	}
 }
 
-// inProcess writes as a typed handle does.
+// inProcess returns a function that sets key k directly in the engine, as a typed handle does.
 func inProcess(t *testing.T, e *engine.Engine, k int) func(value string) bool {
 	return func(value string) bool {
 		key := engine.KeyOf([]byte(strconv.Itoa(k)))
@@ -170,8 +169,8 @@ func inProcess(t *testing.T, e *engine.Engine, k int) func(value string) bool {
 	}
 }
 
-// TestCachesAreNeverStale has clients that keep caches while others write, keys
-// expire and are evicted, and more keys are read than are remembered.
+// TestCachesAreNeverStale checks client-side caches while other clients write, keys expire and are evicted, and the
+// tracking table overflows.
 func TestCachesAreNeverStale(t *testing.T) {
 	s, addr := start(t, Options{})
 	s.eng.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = 256<<10, engine.AllKeysRandom })
@@ -207,7 +206,7 @@ func TestCachesAreNeverStale(t *testing.T) {
 	st := s.eng.Stats()
 	require.True(t, st.Expired > 0 && st.Evicted > 0, "%+v", st)
 	admin.do("CONFIG SET maxmemory 0 tracking-table-max-keys 0", "+OK\r\n")
-	// All read all keys, some of which have still to expire.
+	// Every client reads every key. Some of the keys have not expired yet.
 	for k := range stressKeys {
 		admin.do("SET "+strconv.Itoa(k)+" 0: PX "+strconv.Itoa(1+k%2*30), "+OK\r\n")
 		for _, c := range all {
@@ -225,8 +224,8 @@ func TestCachesAreNeverStale(t *testing.T) {
 	}
 }
 
-// TestConcurrentWriteInvalidatesRead has keys read and written in the same moment, over and over:
-// who got the old value of one is told, without having to ask.
+// TestConcurrentWriteInvalidatesRead races reads against writes. It checks that a client that reads the old value
+// receives an invalidation without sending another command.
 func TestConcurrentWriteInvalidatesRead(t *testing.T) {
 	if runtime.GOMAXPROCS(0) < 2 {
 		t.Skip("nothing happens at once on one processor")

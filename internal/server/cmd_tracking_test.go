@@ -10,7 +10,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// What tracking.script cannot say stands here, for both servers where they agree.
+// This file has the tracking tests that tracking.script cannot express. They also run against Redis where the two
+// servers agree.
 
 // eachServer runs f against Redis and against Reside.
 func eachServer(t *testing.T, f func(t *testing.T, addr string)) {
@@ -21,7 +22,7 @@ func eachServer(t *testing.T, f func(t *testing.T, addr string)) {
 	})
 }
 
-// dial3 connects in RESP3; on is what CLIENT TRACKING is called with, if anything.
+// dial3 connects with RESP3. If on is not empty, it enables CLIENT TRACKING with those options.
 func dial3(t testing.TB, addr, on string) *peer {
 	t.Helper()
 	p := dial(t, addr)
@@ -34,7 +35,7 @@ func dial3(t testing.TB, addr, on string) *peer {
 	return p
 }
 
-// read reads a reply or a push in the notation of scripts.
+// read returns the next reply or push, in the notation of the test scripts.
 func (p *peer) read() string {
 	p.t.Helper()
 	v, err := oracle.ReadValue(p.r)
@@ -42,14 +43,14 @@ func (p *peer) read() string {
 	return v.String()
 }
 
-// ask sends a line and reads the reply.
+// ask sends line and returns the reply, in the notation of the test scripts.
 func (p *peer) ask(line string) string {
 	p.t.Helper()
 	p.send(line + "\r\n")
 	return p.read()
 }
 
-// push is an invalidation of keys as it comes.
+// pushOf returns the invalidation push for keys, in the notation of the test scripts.
 func pushOf(keys ...string) string { return `>["invalidate" ["` + strings.Join(keys, `" "`) + `"]]` }
 
 func TestInfoTrackingCounters(t *testing.T) {
@@ -117,7 +118,7 @@ func TestRedirect(t *testing.T) {
 			require.Equal(t, "+PONG", c.ask("PING"))
 			require.Equal(t, "+PONG", to.ask("PING"))
 		}
-		// A client in RESP2 may redirect.
+		// A RESP2 client may redirect.
 		two := dial(t, addr)
 		two.do("CLIENT TRACKING ON REDIRECT "+id, "+OK\r\n")
 		two.do("GET l", "$-1\r\n")
@@ -150,8 +151,8 @@ func TestRedirectToDisconnectedClient(t *testing.T) {
 	})
 }
 
-// TestRedirectToResp2: a client that speaks RESP2 is told by messages, for which it has to subscribe to
-// something. Without that it hears nothing.
+// TestRedirectToResp2 checks that a RESP2 redirect target receives invalidations as pub/sub messages, and only
+// while it has a subscription.
 func TestRedirectToResp2(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c, to, w := dial(t, addr), dial(t, addr), dial(t, addr)
@@ -181,8 +182,8 @@ func TestRedirectToResp2(t *testing.T) {
 	})
 }
 
-// TestSwapDBInvalidatesEverything is a deviation: Redis tells nobody that the keys
-// of two databases changed places, so that its clients serve old values.
+// TestSwapDBInvalidatesEverything checks a deviation from Redis, which sends no invalidation for SWAPDB and so
+// leaves its clients with stale values.
 func TestSwapDBInvalidatesEverything(t *testing.T) {
 	_, addr := start(t, Options{})
 	c, b, w := dial3(t, addr, "NOLOOP"), dial3(t, addr, "BCAST PREFIX p"), dial(t, addr)
@@ -194,19 +195,19 @@ func TestSwapDBInvalidatesEverything(t *testing.T) {
 	require.Equal(t, "+PONG", c.ask("PING"), "k was forgotten")
 }
 
-// TestNoLoopInvalidatesExpiredKeys is a deviation: what a NOLOOP client finds expired has
-// changed by time, not by the client. Redis does not tell it.
+// TestNoLoopInvalidatesExpiredKeys checks a deviation from Redis: a NOLOOP client is notified even if its own read
+// triggers the expiration, because the client did not cause the change.
 func TestNoLoopInvalidatesExpiredKeys(t *testing.T) {
 	_, addr := start(t, Options{Debug: true})
 	c := dial3(t, addr, "NOLOOP")
 	c.do("DEBUG SET-ACTIVE-EXPIRE 0", "+OK\r\n")
-	c.do("SET k v PX 1\r\nEXISTS k", "+OK\r\n:1\r\n") // at one time
+	c.do("SET k v PX 1\r\nEXISTS k", "+OK\r\n:1\r\n") // pipelined, so both see the same time
 	until(t, func() bool { return strings.Contains(c.ask("PTTL k"), ":-2") })
 	require.Equal(t, pushOf("k"), c.read())
 }
 
-// TestOverlapOfSecondPrefix is a deviation: Redis answers an overlap that the first
-// prefix has no part in with the error and with OK, and tracks.
+// TestOverlapOfSecondPrefix checks a deviation from Redis. If an overlap does not involve the first prefix, Redis
+// replies with both an error and OK, and enables tracking.
 func TestOverlapOfSecondPrefix(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial3(t, addr, "")

@@ -17,25 +17,25 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// seedCommands is a value for a command of a group to find, with one element, so that none is
-// picked by chance.
+// seedCommands maps a command group to a command that creates a key of its type. The key has one element, so that
+// random picks are deterministic.
 var seedCommands = map[string][]string{
 	"list": {"RPUSH", "", "1"}, "set": {"SADD", "", "1"}, "sorted-set": {"ZADD", "", "1", "1"}, "hash": {"HSET", "", "f", "1"},
 }
 
-// caller is a client in a database of its own, with a line of a command on data.
+// caller is a client that calls one data command in its own database.
 type caller struct {
 	*peer
 	conn   *conn
 	name   string
-	line   string // and behind it, if that writes, a SET of the key "done"
+	line   string // followed by a SET of the key "done" if the command writes
 	writes bool
 	keys   []engine.Key
 }
 
-// callers are one for each command on data, whose keys have a value.
+// callers returns a caller for each data command, and creates the command's keys.
 func callers(t *testing.T, s *Server, addr string) (all []*caller) {
-	db := 20 // the lines of scripts have smaller ones
+	db := 20 // above the databases that the test scripts use
 	for name, lines := range dataCommands(t, s.table) {
 		info := s.table.Find(name).Meta()
 		c := &caller{peer: dial(t, addr), name: name, line: wireCommand(lines[0].words...), writes: info.Flags.Has(command.Write)}
@@ -63,7 +63,7 @@ func callers(t *testing.T, s *Server, addr string) (all []*caller) {
 
 var errUndone = errors.New("undone")
 
-// inUpdate calls f while a transaction of a user's has put "2" in the place of all that the keys had, which is undone then.
+// inUpdate calls f inside an Update transaction that has set every key to "2". The transaction is then rolled back.
 func inUpdate(s *Server, keys []engine.Key, f func()) error {
 	return runner.Update(context.Background(), s.eng, runner.Options{Keys: keys}, func(ctx context.Context, in *runner.Session) error {
 		for _, k := range keys {
@@ -76,7 +76,7 @@ func inUpdate(s *Server, keys []engine.Key, f func()) error {
 	})
 }
 
-// answered reports whether there is a reply by now.
+// answered reports whether a reply has arrived.
 func (c *caller) answered() bool {
 	require.NoError(c.t, c.SetReadDeadline(time.Now().Add(time.Millisecond)))
 	_, err := c.r.Peek(1)
@@ -84,8 +84,8 @@ func (c *caller) answered() bool {
 	return err == nil
 }
 
-// TestEveryCommandWhileAnUpdateIsOpen on its keys waits for the end of that, or shows what
-// there was before. What it has written is there then, or it is told that the store is closed.
+// TestEveryCommandWhileAnUpdateIsOpen checks that a command on keys that an Update has locked either waits or
+// returns the previous data. Afterwards its write must be applied, or it must report that the store is closed.
 func TestEveryCommandWhileAnUpdateIsOpen(t *testing.T) {
 	e := engine.New(engine.Options{Databases: 400})
 	t.Cleanup(e.Close)
@@ -96,9 +96,9 @@ func TestEveryCommandWhileAnUpdateIsOpen(t *testing.T) {
 	for _, c := range callers(t, s, addr) {
 		keys = append(keys, c.keys...)
 		switch {
-		case c.name == "flushall": // which would take away what others have done
+		case c.name == "flushall": // it would delete the other callers' writes
 			flush = append(flush, c)
-		case c.name == "object|idletime": // which goes on
+		case c.name == "object|idletime": // its result changes with time
 		case c.writes:
 			writes = append(writes, c)
 		default:
@@ -115,7 +115,7 @@ func TestEveryCommandWhileAnUpdateIsOpen(t *testing.T) {
 			for _, c := range callers {
 				c.send(c.line)
 			}
-			until(t, func() bool { // they have been begun, each after those before it in its loop
+			until(t, func() bool { // wait until every command has started
 				return !slices.ContainsFunc(callers, func(c *caller) bool { return c.conn.cmd.Load() == int32(s.pingID)+1 })
 			})
 			for _, c := range callers {

@@ -14,15 +14,15 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// repeatingConn is a connection whose client sends the same bytes each time go is
-// signalled, and tells when the server waits for more.
+// repeatingConn is a connection that delivers input again for each signal on next. It signals on waits when the
+// server has read everything.
 type repeatingConn struct {
-	net.Conn // for what the server does not call
+	net.Conn // nil; supplies the methods that the server does not call
 	input    string
 	rest     string
 	next     chan struct{}
 	waits    chan struct{}
-	replies  int // bytes
+	replies  int // bytes written by the server
 	last     [64]byte
 }
 
@@ -50,8 +50,8 @@ func (e *repeatingConn) RemoteAddr() net.Addr             { return nil }
 func (e *repeatingConn) SetReadDeadline(time.Time) error  { return nil }
 func (e *repeatingConn) SetWriteDeadline(time.Time) error { return nil }
 
-// TestWireAllocatesNothing counts what commands allocate from the bytes of the
-// command to the bytes of the reply.
+// TestWireAllocatesNothing checks that common commands do not allocate between reading the request and writing the
+// reply.
 func TestWireAllocatesNothing(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("the checked build allocates")
@@ -88,13 +88,14 @@ func TestPipelineKeysArePrefetched(t *testing.T) {
 	require.Subset(t, s.clients()[0].hashes, []uint64{engine.HashOf([]byte("b")), engine.HashOf([]byte("c"))})
 }
 
-// noopHook is a hook that lets everything pass.
+// noopHook is a hook that allows every connection and command.
 type noopHook struct{}
 
 func (noopHook) Connect(net.Addr) bool { return true }
 func (noopHook) Command(Call) Verdict  { return Verdict{} }
 
-// requireNoAllocs runs the command many times in batches, once some others were run.
+// requireNoAllocs sends the setup commands in first, and then checks that batches of command return reply without
+// allocating.
 func requireNoAllocs(t *testing.T, o Options, first, command, reply string) {
 	t.Helper()
 	const batch = 16

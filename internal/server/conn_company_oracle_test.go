@@ -17,12 +17,13 @@ var (
 	companyRounds = commandline.Int("company.rounds", 8, "rounds of TestInterleavedClientsMatchRedis")
 )
 
-// commandGenerator makes up what guests say.
+// commandGenerator generates random commands for the clients of a clientGroup.
 type commandGenerator struct{ *rand.Rand }
 
 func (r commandGenerator) pick(list ...string) string { return list[r.IntN(len(list))] }
 
-// lines are some of a guest's: one, or a transaction in which time passes.
+// lines returns a client's next commands: a single command, or a transaction during which a key expires. queuing
+// reports whether the client is inside MULTI.
 func (r commandGenerator) lines(queuing bool) []string {
 	reads := []string{"GET {s}", "MGET s1 s2", "EXISTS {s} {l}", "LRANGE {l} 0 -1", "LLEN {l}", "STRLEN {s}", "TYPE {l}"}
 	writes := []string{"SET {s} v", "SET {s} 7", "INCR {s}", "APPEND {s} x", "DEL {s} {l}", "RPUSH {l} a", "LPUSH {l} b c", "LPOP {l}", "EXPIRE {s} 1000",
@@ -41,9 +42,9 @@ func (r commandGenerator) lines(queuing bool) []string {
 	return strings.Split(strings.NewReplacer("{s}", r.pick("s1", "s2"), "{l}", r.pick("l1", "l2")).Replace(text), "\n")
 }
 
-// TestInterleavedClientsMatchRedis has some clients do this and that at the same time, wait for each
-// other, be paused and track keys, here and on a real server: each hears the same there,
-// in the same order.
+// TestInterleavedClientsMatchRedis interleaves random commands of several clients, including blocking commands,
+// pauses and tracking. It checks that each client receives the same replies and pushes as from Redis, in the same
+// order.
 func TestInterleavedClientsMatchRedis(t *testing.T) {
 	seed := testenv.Seed(t)
 	oracle, r := oracle.StartRedis(t), commandGenerator{rand.New(rand.NewPCG(seed, 0))}
@@ -68,7 +69,7 @@ func compareGroups(t *testing.T, r commandGenerator, oracle, subject *clientGrou
 		require.Equal(t, want, on(subject))
 		log = append(log, want...)
 	}
-	paused, late := false, false // writes, and somebody's: after the pause they come in any order
+	paused, late := false, false // late: a write is paused; several would resume in any order
 	for range 40 {
 		i := r.IntN(len(oracle.clients))
 		for _, line := range r.lines(oracle.clients[i].queuing) {
@@ -78,7 +79,7 @@ func compareGroups(t *testing.T, r commandGenerator, oracle, subject *clientGrou
 			same(fmt.Sprint("guest ", i, ": ", line), func(co *clientGroup) []string { return co.send(i, line) })
 			paused = (paused || strings.HasPrefix(line, "CLIENT PAUSE")) && line != "CLIENT UNPAUSE"
 			late = paused && (late || oracle.clients[i].waits)
-			if oracle.served && !paused { // and what the real server remembers of the list does not hold
+			if oracle.served && !paused { // Redis's tracking state for the list is unreliable now
 				same("flush", func(co *clientGroup) []string { return co.sendAsAdmin("FLUSHDB") })
 			}
 		}

@@ -13,23 +13,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// groupClient is one client of a company, which may wait for the others.
+// groupClient is a client in a clientGroup. It may block until another client acts.
 type groupClient struct {
 	*peer
 	id       string
 	received []string
-	waited   bool // when he was listened to before
-	waits    bool // for the reply to its last line
-	begins   bool // his last line is MULTI
+	waited   bool // value of waits at the previous collect
+	waits    bool // the last command has no reply yet
+	begins   bool // the last command is MULTI
 	queuing  bool // between MULTI and EXEC
 }
 
-// clientGroup are some clients of one server, and one who looks on.
+// clientGroup is a set of clients of one server, with an admin connection that observes them.
 type clientGroup struct {
 	t       testing.TB
 	clients []*groupClient
 	admin   *peer
-	served  bool // somebody who waited was, when they were listened to last
+	served  bool // the last collect found that a waiting client had been served
 }
 
 func newClientGroup(t testing.TB, addr string, n int) *clientGroup {
@@ -52,7 +52,7 @@ func (co *clientGroup) close() {
 	_ = co.admin.Close()
 }
 
-// arrived reports whether the guest has got something, without waiting for it.
+// arrived reports whether the client has unread input. It does not block.
 func (g *groupClient) arrived() bool {
 	require.NoError(g.t, g.SetReadDeadline(time.Now().Add(200*time.Microsecond)))
 	_, err := g.r.Peek(1)
@@ -63,8 +63,8 @@ func (g *groupClient) arrived() bool {
 	return !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// send has a guest send a line, in which $1 is the ID of guest 1, and returns what everybody
-// hears of it. What has expired by then is looked for, so that it goes.
+// send sends line from client i and returns what every client received as a result. In line, $1 is replaced by the
+// ID of client 1, and so on. send also looks up every key, so that expired keys are deleted.
 func (co *clientGroup) send(i int, line string) (heard []string) {
 	g := co.clients[i]
 	for j, other := range co.clients {
@@ -78,7 +78,7 @@ func (co *clientGroup) send(i int, line string) (heard []string) {
 	return co.collect()
 }
 
-// await hears a guest until he has his reply, or waits for others.
+// await reads from client i until it has received its reply or is blocked.
 func (co *clientGroup) await(i int) {
 	g, blocked := co.clients[i], regexp.MustCompile(fmt.Sprintf(` name=guest%d .* flags=\w*b`, i))
 	for g.waits {
@@ -92,13 +92,13 @@ func (co *clientGroup) await(i int) {
 	}
 }
 
-// waiting reports whether somebody waits. If that is for a list that expires in a transaction,
-// redis-server 7.0.15 crashes.
+// waiting reports whether any client is blocked. redis-server 7.0.15 crashes if a client is blocked on a list that
+// expires in a transaction.
 func (co *clientGroup) waiting() bool {
 	return slices.ContainsFunc(co.clients, func(g *groupClient) bool { return g.waits })
 }
 
-// awaitAll awaits everybody, who may have waited for each other.
+// awaitAll calls await twice for each client, because one client may unblock another.
 func (co *clientGroup) awaitAll() {
 	for i := range 2 * len(co.clients) {
 		co.await(i % len(co.clients))
@@ -111,7 +111,7 @@ func (g *groupClient) receive() string {
 	return v
 }
 
-// collect returns what each guest has heard since it was asked before.
+// collect returns what each client has received since the previous call.
 func (co *clientGroup) collect() (heard []string) {
 	co.awaitAll()
 	co.served = slices.ContainsFunc(co.clients, func(g *groupClient) bool { return g.waited && !g.waits })
@@ -121,10 +121,10 @@ func (co *clientGroup) collect() (heard []string) {
 			for g.receive() != "+PONG" {
 			}
 		}
-		if g.waited { // Redis broadcasts behind the reply to who has waited, Reside at once
+		if g.waited { // Redis broadcasts to a blocked client after its reply, Reside immediately
 			slices.Sort(g.received)
 		}
-		if co.served { // Redis does not always tell that a list was changed by who is served
+		if co.served { // Redis does not always invalidate a list that an unblocked client changed
 			g.received = slices.DeleteFunc(g.received, func(v string) bool { return strings.HasPrefix(v, `>["invalidate" ["l`) })
 		}
 		// A key may expire before its change is broadcast, or after.
@@ -134,22 +134,22 @@ func (co *clientGroup) collect() (heard []string) {
 	return heard
 }
 
-// tableKeys are strings and lists.
+// tableKeys are the string and list keys that the clients use.
 var tableKeys = []string{"s1", "s2", "l1", "l2"}
 
-// sendAsAdmin has the host send a line, and returns what the guests hear then.
+// sendAsAdmin sends line on the admin connection and returns what the clients received as a result.
 func (co *clientGroup) sendAsAdmin(line string) []string {
 	co.admin.ask(line)
 	return co.collect()
 }
 
-// infoCounters are those of INFO that tell what the guests have done.
+// infoCounters returns the INFO fields that count the clients' activity.
 func (co *clientGroup) infoCounters() (list []string) {
 	for line := range strings.SplitSeq(co.admin.ask("INFO everything"), `\r\n`) {
 		name, value, _ := strings.Cut(line, ":")
 		switch {
 		case name == "cmdstat_client|list" || name == "cmdstat_info":
-		case strings.HasPrefix(name, "cmdstat_b"): // 7.0 takes a timeout for a failure
+		case strings.HasPrefix(name, "cmdstat_b"): // Redis 7.0 counts a timeout as a failed call
 			list = append(list, name+strings.TrimRight(callsIn.ReplaceAllString(value, ""), "0123456789"))
 		case strings.HasPrefix(name, "cmdstat_"):
 			list = append(list, name+callsIn.ReplaceAllString(value, ""))

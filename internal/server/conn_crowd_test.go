@@ -16,14 +16,16 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// idleClientsEnv makes the test binary a crowd of idle clients of the server at that address.
+// idleClientsEnv names the environment variable that makes the test binary run idle clients. Its value is the
+// server's address.
 const idleClientsEnv = "RESIDE_TEST_CROWD"
 
-// numIdleClients is how many clients a crowd has. The system allows 20,000 open files to
-// a process, and both ends are files: so the clients are in another process.
+// numIdleClients is the number of idle clients. They run in a child process, because each end of a connection uses
+// a file descriptor and a process may be limited to 20,000.
 const numIdleClients = 10_000
 
-// runIdleClients connects, calls PING once from each client, and stays until its input ends.
+// runIdleClients connects the clients to addr, sends PING on each connection, and waits until standard input is
+// closed.
 func runIdleClients(addr string) error {
 	clients := make([]net.Conn, numIdleClients)
 	for i := range clients {
@@ -44,11 +46,12 @@ func runIdleClients(addr string) error {
 	}
 	fmt.Println("here")
 	_, err := io.Copy(io.Discard, os.Stdin)
-	runtime.KeepAlive(clients) // or the garbage collector hangs up for them
+	runtime.KeepAlive(clients) // otherwise finalizers would close the connections
 	return err
 }
 
-// startIdleClients lets a crowd connect; leave ends it.
+// startIdleClients runs the idle clients in a child process and waits until they are connected. leave disconnects
+// them.
 func startIdleClients(t *testing.T, addr string) (leave func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -68,8 +71,8 @@ func startIdleClients(t *testing.T, addr string) (leave func()) {
 	}
 }
 
-// TestManyIdleConnections holds 10,000 idle connections to a bounded memory each, and others
-// to be served as before.
+// TestManyIdleConnections checks that 10,000 idle connections use bounded memory each and do not slow other
+// clients.
 func TestManyIdleConnections(t *testing.T) {
 	testenv.SkipShort(t, "connects 10,000 times")
 	each := int64(7_500)
@@ -82,7 +85,7 @@ func TestManyIdleConnections(t *testing.T) {
 	require.Equal(t, numIdleClients+2, s.connected())
 	bytes := (heap() - before) / numIdleClients
 	t.Logf("%d bytes an idle connection", bytes)
-	if !s.clients()[0].sock.CanIdle() { // each has a goroutine
+	if !s.clients()[0].sock.CanIdle() { // each connection has a goroutine
 		each = 16 << 10
 	}
 	require.Less(t, bytes, each)
@@ -98,7 +101,6 @@ func TestManyIdleConnections(t *testing.T) {
 	require.Greater(t, len(p.bulk()), numIdleClients*100)
 	leave()
 	until(t, func() bool { return s.connected() == 2 })
-	// What they took is given back, but for the descriptors of goroutines, which Go
-	// keeps to use them again.
+	// The memory is released, except for the goroutine descriptors that the Go runtime retains for reuse.
 	until(t, func() bool { return (heap()-before)/numIdleClients < 1<<10 })
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPipelineMatchesSequentialReplies sends commands one by one, and to another server all at once: the
-// replies are the same, wherever the keys stand and whatever has to wait in between.
+// TestPipelineMatchesSequentialReplies checks that commands get the same replies whether they arrive byte by byte
+// or in one pipeline, for various key positions and with blocking commands in between.
 func TestPipelineMatchesSequentialReplies(t *testing.T) {
 	var lines []string
 	for _, line := range []string{
@@ -46,7 +46,8 @@ func TestPipelineMatchesSequentialReplies(t *testing.T) {
 	require.Equal(t, want, ask(strings.Join(lines, "")))
 }
 
-// TestTransactionsDropWrittenResults pops large elements in one transaction. Each is copied for its reply.
+// TestTransactionsDropWrittenResults checks that a transaction that pops many large elements does not retain the
+// copies made for their replies.
 func TestTransactionsDropWrittenResults(t *testing.T) {
 	s, _ := start(t, Options{})
 	var l Local

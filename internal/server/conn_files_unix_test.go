@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
-// TestMaxClientsRespectsFileLimit lets the process have too few open files for as many clients as were
-// asked for.
+// TestMaxClientsRespectsFileLimit checks that maxclients is capped when the limit on open files is too low for the
+// requested value.
 func TestMaxClientsRespectsFileLimit(t *testing.T) {
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

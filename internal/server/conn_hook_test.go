@@ -14,13 +14,13 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// verdictHook is a hook that decides by the command's line and keeps what it saw.
+// verdictHook is a hook that looks up its verdict by the command's text and records the calls.
 type verdictHook struct {
 	mu       sync.Mutex
 	verdicts map[string]Verdict
 	seen     []Call
 	keys     [][]byte
-	closed   bool // to new clients
+	closed   bool // reject new connections
 }
 
 func (j *verdictHook) Connect(net.Addr) bool { return !j.closed }
@@ -125,7 +125,7 @@ func TestHookDelaysOnTheEnginesClock(t *testing.T) {
 	require.NoError(t, client.Close())
 	require.Zero(t, e.Len(0))
 	clock.fire()
-	until(t, func() bool { return e.Len(0) == 1 }) // though its client has left
+	until(t, func() bool { return e.Len(0) == 1 }) // although its client has disconnected
 }
 
 func TestCloseEndsADelay(t *testing.T) {
@@ -149,7 +149,7 @@ func TestCloseEndsADelay(t *testing.T) {
 	e.Close()
 }
 
-// manualClock is a clock whose one timer goes off by hand.
+// manualClock is a clock with a single timer that the test fires.
 type manualClock struct {
 	engine.SystemClock
 	mu    sync.Mutex
@@ -165,7 +165,7 @@ func (c *manualClock) AfterFunc(d time.Duration, f func()) engine.Timer {
 	return time.NewTimer(time.Hour)
 }
 
-// wait returns how long the timer that is set next will run.
+// wait waits until a timer is set and returns its duration.
 func (c *manualClock) wait(t *testing.T) time.Duration {
 	t.Helper()
 	select {
@@ -187,7 +187,7 @@ func TestHookRefusesConnections(t *testing.T) {
 	j := &verdictHook{closed: true}
 	_, addr := start(t, Options{Hook: j})
 	nc, err := net.Dial("tcp", addr)
-	if err == nil { // before the server has looked at it
+	if err == nil { // Dial may succeed before the server rejects the connection
 		require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 		_, err = nc.Read(make([]byte, 1))
 	}
@@ -250,7 +250,7 @@ func TestRefusable(t *testing.T) {
 	}
 }
 
-// refusableHook keeps whether the last command is one that Redis would refuse.
+// refusableHook records whether Redis would reject the last command with the error err.
 type refusableHook struct {
 	err  string
 	last bool
@@ -263,7 +263,7 @@ func (r *refusableHook) Command(c Call) Verdict {
 	return Verdict{}
 }
 
-// scriptCallHook hears what scripts call.
+// scriptCallHook records the commands that scripts call.
 type scriptCallHook struct {
 	calls []string
 }
@@ -276,7 +276,8 @@ func (l *scriptCallHook) Called(c Call, keys [][]byte, line int) {
 
 func (l *scriptCallHook) Connect(net.Addr) bool { return true }
 
-// TestHookReceivesScriptCalls, in functions and transactions too, but not what a script could not call.
+// TestHookReceivesScriptCalls checks that the hook receives the commands of a script, also in a transaction, except
+// for invalid calls.
 func TestHookReceivesScriptCalls(t *testing.T) {
 	l := new(scriptCallHook)
 	_, addr := start(t, Options{Hook: l})

@@ -13,11 +13,11 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// set is a command with a value of any bytes.
+// set returns an encoded SET of the key k. The value may be binary.
 func set(value string) string { return wireCommand("SET", "k", value) }
 
-// hostile is what no well-behaved client sends, by name. What the server says to
-// it before it hangs up, or before the client does, is compared by the byte.
+// hostile contains malformed and unusual inputs, by name. The server's output until either side disconnects is
+// compared with Redis byte for byte.
 var hostile = map[string]string{
 	"nothing":                    "",
 	"empty lines":                "\r\n\n\r\n\r\nPING\r\n",
@@ -94,7 +94,7 @@ var hostile = map[string]string{
 	"Host of a browser":          "hOST: x\r\nPING\r\n",
 }
 
-// unauthenticated is what a client sends that has yet to give the password.
+// unauthenticated contains inputs from clients that have not authenticated, by name.
 var unauthenticated = map[string]string{
 	"10 words":             "*10\r\n",
 	"11 words":             "*11\r\n",
@@ -108,8 +108,8 @@ var unauthenticated = map[string]string{
 	"wrong password twice": "AUTH wrong\r\nAUTH default wrong\r\nAUTH a b c\r\nPING\r\n",
 }
 
-// answer is all that a server says to the input of a client which then hangs up.
-// The input goes in pieces of the given size, the whole at once if that is 0.
+// answer sends input, closes the sending side, and returns all of the server's output. It writes piece bytes at a
+// time, or everything at once if piece is 0.
 func answer(t *testing.T, addr, input string, piece int) string {
 	t.Helper()
 	p := dial(t, addr)
@@ -119,7 +119,7 @@ func answer(t *testing.T, addr, input string, piece int) string {
 			n = min(n, piece)
 		}
 		if _, err := io.WriteString(p, rest[:n]); err != nil {
-			break // the server has hung up already
+			break // the server has already closed the connection
 		}
 		rest = rest[n:]
 	}
@@ -153,7 +153,7 @@ func compare(t *testing.T, redis, reside string, inputs map[string]string) {
 	}
 }
 
-// TestJunkEqualsOracle sends random bytes, in which the marks of RESP are frequent.
+// TestJunkEqualsOracle checks that the replies to random bytes, with frequent RESP type markers, match Redis.
 func TestJunkEqualsOracle(t *testing.T) {
 	redis := oracle.StartRedis(t)
 	_, reside := start(t, Options{})
@@ -169,7 +169,8 @@ func TestJunkEqualsOracle(t *testing.T) {
 	}
 }
 
-// startBystander keeps a client at work until the test ends, to see that nobody harms it.
+// startBystander runs a client in the background until the test ends, and fails the test if that client gets a
+// wrong reply.
 func startBystander(t *testing.T, addr string) {
 	p := dial(t, addr)
 	done, ended := make(chan struct{}), make(chan int)
@@ -199,8 +200,8 @@ func startBystander(t *testing.T, addr string) {
 	})
 }
 
-// TestDeclaredLengthsAllocateNothing holds clients that announce much and send little to the
-// memory of an idle connection.
+// TestDeclaredLengthsAllocateNothing checks that a client that declares a huge length but sends little uses about
+// as much memory as an idle connection.
 func TestDeclaredLengthsAllocateNothing(t *testing.T) {
 	s, addr := start(t, Options{})
 	startBystander(t, addr)
@@ -227,8 +228,7 @@ func TestDeclaredLengthsAllocateNothing(t *testing.T) {
 	}
 }
 
-// TestIdleConnectionReleasesBuffers looks at a connection that has sent big commands and is
-// idle.
+// TestIdleConnectionReleasesBuffers checks the memory of a connection that has sent large commands and is now idle.
 func TestIdleConnectionReleasesBuffers(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
@@ -246,8 +246,8 @@ func TestIdleConnectionReleasesBuffers(t *testing.T) {
 	require.Less(t, heap()-before, int64(1<<20))
 }
 
-// TestConnectStorm has waves of clients of which some cannot be served, and that leave
-// in the middle of what they say.
+// TestConnectStorm checks that the server survives waves of clients that exceed maxclients and disconnect in the
+// middle of a command.
 func TestConnectStorm(t *testing.T) {
 	s, addr := start(t, Options{MaxClients: 300})
 	startBystander(t, addr)

@@ -14,8 +14,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// dribble sends a command a byte at a time from many clients, one byte of each in
-// turn, and calls between after each turn.
+// dribble sends text from every client, one byte of each in turn, and calls between after each round.
 func dribble(t *testing.T, clients []*peer, text string, between func(sent int)) {
 	t.Helper()
 	for i := range text {
@@ -26,8 +25,8 @@ func dribble(t *testing.T, clients []*peer, text string, between func(sent int))
 	}
 }
 
-// TestSlowSenders lets 300 clients take their time over a command. Each byte wakes the
-// server; it keeps what it got and nothing else, and others notice nothing.
+// TestSlowSenders checks that 300 clients that send a command byte by byte use bounded memory and do not delay
+// other clients.
 func TestSlowSenders(t *testing.T) {
 	_, addr := start(t, Options{})
 	startBystander(t, addr)
@@ -51,8 +50,8 @@ func TestSlowSenders(t *testing.T) {
 	require.Less(t, slowest, time.Second)
 }
 
-// TestTimeoutOfSlowSenders cuts off who stops in the middle of a command. Who goes on,
-// be it a byte at a time, is not idle, as on a real server.
+// TestTimeoutOfSlowSenders checks that the idle timeout disconnects a client that stops in the middle of a command.
+// As in Redis, a client that keeps sending single bytes is not idle.
 func TestTimeoutOfSlowSenders(t *testing.T) {
 	const timeout = time.Second
 	_, addr := start(t, Options{Timeout: timeout})
@@ -73,8 +72,8 @@ func TestTimeoutOfSlowSenders(t *testing.T) {
 	require.Empty(t, goes.readUntilClosed(), "now it is idle")
 }
 
-// TestSlowSenderWithoutPassword must not be given more room for its patience: what
-// clients may send before they have given the password is 10 short words.
+// TestSlowSenderWithoutPassword checks that the limit of 10 short arguments before authentication also applies to a
+// client that sends byte by byte.
 func TestSlowSenderWithoutPassword(t *testing.T) {
 	_, addr := start(t, Options{Password: "secret"})
 	p := dial(t, addr)
@@ -83,8 +82,8 @@ func TestSlowSenderWithoutPassword(t *testing.T) {
 	require.Equal(t, "-ERR Protocol error: unauthenticated bulk length\r\n", p.readUntilClosed())
 }
 
-// TestLengthsOf2GB lets clients claim payloads that are allowed by their limits and more than
-// there is memory: nothing is set aside for what has not come.
+// TestLengthsOf2GB checks that the server allocates nothing for bytes that have not arrived, when clients declare
+// lengths that are within the limits but together exceed memory.
 func TestLengthsOf2GB(t *testing.T) {
 	const size = 2 << 30
 	s, addr := start(t, Options{MaxBulk: size, MaxQuery: 4 * size})
@@ -113,8 +112,8 @@ func TestLengthsOf2GB(t *testing.T) {
 	require.Equal(t, "-ERR Protocol error: invalid bulk length\r\n", p.readUntilClosed())
 }
 
-// TestOversizedBulkIsRejectedEarly are refused before they come, and their clients are cut
-// off as by Redis, though proto-max-bulk-len lets them in: no string is longer than 512 MiB.
+// TestOversizedBulkIsRejectedEarly checks that a string over 512 MiB is rejected by its declared length, even if
+// proto-max-bulk-len is larger. The client is disconnected, as in Redis.
 func TestOversizedBulkIsRejectedEarly(t *testing.T) {
 	const raise = "CONFIG SET proto-max-bulk-len 1gb client-query-buffer-limit 3gb"
 	tooLong := func(words ...string) string {

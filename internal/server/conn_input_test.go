@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestClientListShowsUnfinishedCommands: what has come of an argument, and those before it.
+// TestClientListShowsUnfinishedCommands checks that qbuf counts the bytes of a partially received argument.
 func TestClientListShowsUnfinishedCommands(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		admin, p := dial(t, addr), dial(t, addr)
@@ -31,8 +31,8 @@ func TestClientListShowsUnfinishedCommands(t *testing.T) {
 	})
 }
 
-// TestQueryLimitAppliesPerArgument: client-query-buffer-limit is for what is no whole argument
-// yet, not for commands.
+// TestQueryLimitAppliesPerArgument checks that client-query-buffer-limit limits an incomplete argument, not the
+// whole command.
 func TestQueryLimitAppliesPerArgument(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		p := dial(t, addr)
@@ -45,7 +45,7 @@ func TestQueryLimitAppliesPerArgument(t *testing.T) {
 		p.want("+OK\r\n")
 		p.send(wireCommand("SET", "k", strings.Repeat("v", 1_000_000)))
 		p.want("+OK\r\n")
-		_, _ = p.Write([]byte(wireCommand("SET", "k", strings.Repeat("v", 2_000_000)))) // it may be cut off meanwhile
+		_, _ = p.Write([]byte(wireCommand("SET", "k", strings.Repeat("v", 2_000_000)))) // the server may disconnect during the write
 		require.Empty(t, p.readUntilClosed())
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// awaitBlockedClients waits until so many clients wait in a blocking command.
+// awaitBlockedClients waits until n clients are in a blocking command.
 func awaitBlockedClients(t *testing.T, s *Server, n int) {
 	t.Helper()
 	until(t, func() bool {
@@ -42,7 +42,7 @@ func TestKillWhileBlocked(t *testing.T) {
 		}
 		admin.do(fmt.Sprintf("CLIENT KILL ID %d", id), ":1\r\n")
 		require.Empty(t, p.readUntilClosed())
-		admin.do("RPUSH k v", ":1\r\n") // nobody is there to take it
+		admin.do("RPUSH k v", ":1\r\n") // the killed client must not pop it
 		admin.do("LPOP k", "$1\r\nv\r\n")
 	}
 }
@@ -95,7 +95,8 @@ func TestPauseKillAndLeave(t *testing.T) {
 	admin.do("GET k", "$1\r\nv\r\n")
 }
 
-// TestShutdownAmidBlockedPops ends a server while many wait, push and come and go.
+// TestShutdownAmidBlockedPops checks that Shutdown and Close return while clients block, push, connect and
+// disconnect.
 func TestShutdownAmidBlockedPops(t *testing.T) {
 	for round := range 10 {
 		e := engine.New(engine.Options{})

@@ -14,14 +14,14 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// racingConn is a client of whom a word arrives just as a read is told to end.
+// racingConn is a connection on which input arrives just as a read is interrupted by a deadline in the past.
 type racingConn struct {
 	net.Conn
 	mu      sync.Mutex
 	changed sync.Cond
-	past    bool // the deadline
+	past    bool // the read deadline has passed
 	closed  bool
-	says    []string // P as the time to read ends, nothing when it has
+	says    []string // results of Read; "P" and "" (a timeout) wait for the deadline
 }
 
 func (c *racingConn) Close() error {
@@ -71,8 +71,8 @@ func TestInputDuringReadInterruptIsRetained(t *testing.T) {
 	s.clients()[0].finish()
 }
 
-// TestHalfClosedClientGetsAllReplies hangs up for sending behind a pipeline, whose
-// replies it takes then.
+// TestHalfClosedClientGetsAllReplies checks a client that sends a pipeline and closes its sending side before it
+// reads.
 func TestHalfClosedClientGetsAllReplies(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// echoBlockingHook is a hook in whose code the command ECHO waits.
+// echoBlockingHook is a hook that blocks ECHO until it receives from release.
 type echoBlockingHook struct{ entered, release chan struct{} }
 
 func (echoBlockingHook) Connect(net.Addr) bool { return true }
@@ -45,8 +45,8 @@ func TestLoopIsHandedOverBeforeAWait(t *testing.T) {
 	}
 }
 
-// TestReaderDoesNotWaitForWriterSync serves both in one round, while the disk holds the
-// writer's reply back.
+// TestReaderDoesNotWaitForWriterSync checks that a reader gets its reply while the reply to a writer in the same
+// loop iteration waits for the disk.
 func TestReaderDoesNotWaitForWriterSync(t *testing.T) {
 	d, h := newFaultyDisk(), echoBlockingHook{make(chan struct{}), make(chan struct{})}
 	kept, _ := startDurable(t, d.options(durable.Always))
@@ -83,8 +83,8 @@ func TestIdleConnectionsHaveNoGoroutines(t *testing.T) {
 	until(t, func() bool { return runtime.NumGoroutine() < before+10 })
 }
 
-// TestCommandsInPieces sends commands in pieces that end anywhere, and goes on at once
-// or when the server has read them.
+// TestCommandsInPieces checks commands that are split at every offset, with the rest sent either immediately or
+// after the server has read the first part.
 func TestCommandsInPieces(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)

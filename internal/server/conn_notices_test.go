@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPushQueueReusesMemory, though short batches come between long ones.
+// TestPushQueueReusesMemory checks that the queue does not allocate when short and long batches alternate.
 func TestPushQueueReusesMemory(t *testing.T) {
 	var n pushQueue
 	require.Zero(t, testing.AllocsPerRun(100, func() {
@@ -19,8 +19,8 @@ func TestPushQueueReusesMemory(t *testing.T) {
 	}))
 }
 
-// TestNotificationClassesMatchRedis: each letter of notify-keyspace-events lets the same messages through as on a real
-// server, in the channels of keys and in those of events.
+// TestNotificationClassesMatchRedis checks that each flag of notify-keyspace-events enables the same keyspace and
+// keyevent messages as in Redis.
 func TestNotificationClassesMatchRedis(t *testing.T) {
 	var heard [][]string // by server
 	eachServer(t, func(t *testing.T, addr string) {

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// hasInput reports whether the client has been sent something. It does not wait for that.
+// hasInput reports whether the client has unread input. It does not block.
 func (p *peer) hasInput() (is bool) {
 	raw, err := p.SyscallConn()
 	require.NoError(p.t, err)
@@ -26,7 +26,7 @@ func (p *peer) hasInput() (is bool) {
 	return is || p.r.Buffered() > 0
 }
 
-// blockingHook is a hook that holds ECHO up.
+// blockingHook is a hook that blocks ECHO until it receives from release.
 type blockingHook struct{ entered, release chan struct{} }
 
 func (blockingHook) Connect(net.Addr) bool { return true }
@@ -39,8 +39,8 @@ func (b blockingHook) Command(c Call) (v Verdict) {
 	return v
 }
 
-// TestInvalidationsPrecedeWriteReply: when a client has the reply to a command, everybody has
-// been told whose copies that has made stale, on whatever loop he is and whatever he does.
+// TestInvalidationsPrecedeWriteReply checks that when a writer receives its reply, every tracking client has been
+// sent its invalidation, even if that client is busy or on another event loop.
 func TestInvalidationsPrecedeWriteReply(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
 	hook := blockingHook{make(chan struct{}), make(chan struct{})}

@@ -13,20 +13,20 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// faultyDisk is a place for a log and snapshots in memory that can be slow, and can fail.
+// faultyDisk is an in-memory backend for a log and snapshots whose calls can be made to block or fail.
 type faultyDisk struct {
 	persist.MemoryLog
 	snaps persist.MemorySnapshots
 
 	mu      sync.Mutex
-	held    chan struct{} // what Append and Sync wait for, nil for nothing
-	entered chan string   // told of those that wait
-	err     error         // of all calls
+	held    chan struct{} // if not nil, Append and Sync block until it is closed
+	entered chan string   // receives the name of each call that blocks
+	err     error         // returned by every call
 }
 
 func newFaultyDisk() *faultyDisk { return &faultyDisk{entered: make(chan string, 16)} }
 
-// hold makes the calls of the log wait until release.
+// hold blocks Append and Sync until release is called.
 func (d *faultyDisk) hold() (release func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -40,14 +40,14 @@ func (d *faultyDisk) hold() (release func()) {
 	})
 }
 
-// fail makes every call fail; nil mends the disk.
+// fail makes every call return err. A nil err repairs the disk.
 func (d *faultyDisk) fail(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.err = err
 }
 
-// touch waits, or fails, as the disk does.
+// touch blocks while the disk is held, and then returns the injected error.
 func (d *faultyDisk) touch(call string) error {
 	d.mu.Lock()
 	held := d.held
@@ -75,7 +75,7 @@ func (d *faultyDisk) Sync() error {
 	return d.MemoryLog.Sync()
 }
 
-// faultySnapshots fail as the disk does.
+// faultySnapshots is the snapshot backend of a faultyDisk. Create returns the disk's injected error.
 type faultySnapshots struct{ *faultyDisk }
 
 func (s faultySnapshots) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
@@ -92,17 +92,17 @@ func (s faultySnapshots) Open(ctx context.Context) (persist.SnapshotReader, erro
 	return s.snaps.Open(ctx)
 }
 
-// options keep a store on the disk.
+// options returns options that persist a store on d with the sync policy p.
 func (d *faultyDisk) options(p durable.Policy) durable.Options {
 	return durable.Options{Snapshots: faultySnapshots{d}, Log: d, Policy: p}
 }
 
-// nopCloseLog is a log that another goes on using.
+// nopCloseLog is a log whose Close does nothing, so that its owner can continue to use it.
 type nopCloseLog struct{ persist.Log }
 
 func (nopCloseLog) Close() error { return nil }
 
-// reopened is the content that the disk has.
+// reopened returns a new engine that is loaded from d.
 func (d *faultyDisk) reopened(t testing.TB) *engine.Engine {
 	t.Helper()
 	e := engine.New(engine.Options{})
@@ -115,7 +115,7 @@ func (d *faultyDisk) reopened(t testing.TB) *engine.Engine {
 	return e
 }
 
-// opaqueListener makes connections that no event loop can serve.
+// opaqueListener hides the concrete type of its connections, so that no event loop can adopt them.
 type opaqueListener struct{ net.Listener }
 
 func (l opaqueListener) Accept() (net.Conn, error) {
@@ -126,8 +126,8 @@ func (l opaqueListener) Accept() (net.Conn, error) {
 	return struct{ net.Conn }{nc}, nil
 }
 
-// eachPath runs a test on a server whose connections an event loop serves, where there is
-// one, and on one whose connections have a goroutine each.
+// eachPath runs test twice on a faultyDisk: with connections served by an event loop, where the platform has one,
+// and with a goroutine per connection. room is the value of MaxBuffered.
 func eachPath(t *testing.T, p durable.Policy, room int, test func(t *testing.T, s *Server, addr string, d *faultyDisk)) {
 	for _, name := range []string{"loop", "goroutine"} {
 		t.Run(name, func(t *testing.T) {
@@ -135,7 +135,7 @@ func eachPath(t *testing.T, p durable.Policy, room int, test func(t *testing.T, 
 			o := d.options(p)
 			o.MaxBuffered = room
 			s, addr := startDurable(t, o)
-			if name == "goroutine" { // by another door
+			if name == "goroutine" { // use a second listener
 				l, err := net.Listen("tcp", "127.0.0.1:0")
 				require.NoError(t, err)
 				addr = l.Addr().String()

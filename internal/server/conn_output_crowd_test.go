@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/internal/durable"
 )
 
-// stutter makes the disk's calls wait for some milliseconds now and then, until end: long
-// enough for a loop to be taken from whoever waits.
+// stutter blocks the disk's calls for a few milliseconds at random intervals until end is called. The stalls are
+// long enough for another goroutine to take over a blocked event loop.
 func (d *faultyDisk) stutter() (end func()) {
 	over, done := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -46,9 +46,9 @@ func (d *faultyDisk) stutter() (end func()) {
 	}
 }
 
-// TestManyWritersOnStallingDisk has many clients write in pipelines of all lengths, of which
-// some hang up and some are cut off while they wait: everybody else gets all replies, in
-// order, and what was acknowledged is on disk.
+// TestManyWritersOnStallingDisk runs clients that write in pipelines of random length. Some disconnect or are
+// killed while they wait. It checks that the others receive every reply in order, and that acknowledged writes are
+// on disk.
 func TestManyWritersOnStallingDisk(t *testing.T) {
 	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		end := d.stutter()
@@ -97,7 +97,8 @@ func TestManyWritersOnStallingDisk(t *testing.T) {
 	})
 }
 
-// TestDisconnectWhileReplyAwaitsSync ends clients while their replies wait for the disk.
+// TestDisconnectWhileReplyAwaitsSync checks that clients can disconnect or be killed while their replies wait for
+// the disk.
 func TestDisconnectWhileReplyAwaitsSync(t *testing.T) {
 	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		release := d.hold()
@@ -110,7 +111,7 @@ func TestDisconnectWhileReplyAwaitsSync(t *testing.T) {
 		s.awaitCalls(t, "set", 3)
 		require.NoError(t, hangs.Close())
 		killer := dial(t, addr)
-		killer.send("CLIENT KILL ADDR " + cut.LocalAddr().String() + "\r\n") // looks at all keys, so its reply waits, too
+		killer.send("CLIENT KILL ADDR " + cut.LocalAddr().String() + "\r\n") // locks all keys, so its reply also waits
 		require.Empty(t, cut.readUntilClosed())
 		stays.requireNoReply("who waits")
 		release()

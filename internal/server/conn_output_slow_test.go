@@ -13,18 +13,18 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// big is a value whose replies fill sockets soon.
+// big is a value whose replies quickly fill socket buffers.
 var big = strings.Repeat("x", 50000)
 
-const bigReply = 50009 // bytes of its reply
+const bigReply = 50009 // length of the reply to GET big
 
-// flood sends commands with big replies, which it does not read.
+// flood sends GET big the given number of times and reads no reply.
 func flood(p *peer, commands int) {
 	p.t.Helper()
 	p.send(strings.Repeat("GET big\r\n", commands))
 }
 
-// bulk reads a reply that is a bulk string.
+// bulk reads a bulk string reply.
 func (p *peer) bulk() string {
 	p.t.Helper()
 	head, err := p.r.ReadString('\n')
@@ -37,7 +37,8 @@ func (p *peer) bulk() string {
 	return string(b[:n])
 }
 
-// TestSlowReaderIsDisconnected sets a limit while the server runs, as on a real one.
+// TestSlowReaderIsDisconnected checks that an output buffer limit that is set at run time disconnects a slow
+// reader, as in Redis.
 func TestSlowReaderIsDisconnected(t *testing.T) {
 	_, reside := start(t, Options{})
 	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": reside} {
@@ -54,7 +55,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 				return !strings.Contains(p.bulk(), "name=slow")
 			})
 			require.Less(t, len(slow.readUntilClosed()), 10_000*bigReply/2)
-			// One that reads has as many replies without being cut off.
+			// A client that reads its replies is not disconnected.
 			reads := dial(t, addr)
 			for range 500 {
 				reads.do("GET big", "$50000\r\n"+big+"\r\n")
@@ -63,8 +64,8 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 	}
 }
 
-// TestSlowReaderMemory lets a client without a limit ask for a hundred times more
-// than may wait for it.
+// TestSlowReaderMemory checks that memory is bounded when a client without an output limit requests far more than
+// the server buffers.
 func TestSlowReaderMemory(t *testing.T) {
 	s, addr := start(t, Options{})
 	startBystander(t, addr)
@@ -75,17 +76,16 @@ func TestSlowReaderMemory(t *testing.T) {
 	flood(p, commands)
 	until(t, func() bool { return s.clients()[1].sock.Buffered() > maxWaiting })
 	require.Less(t, heap()-before, int64(8<<20))
-	// It gets every reply, should it care to read.
+	// The client still receives every reply when it starts to read.
 	n, err := io.CopyN(io.Discard, p.r, commands*bigReply)
 	require.NoError(t, err)
 	require.Equal(t, int64(commands*bigReply), n)
 }
 
-// TestSoftLimitAllowsBriefExcess is over the limit for a moment only.
 func TestSoftLimitAllowsBriefExcess(t *testing.T) {
 	s, addr := start(t, Options{OutputSoft: 100_000, OutputTime: testTimeout})
 	p := dial(t, addr)
-	require.NoError(t, p.SetReadBuffer(64<<10)) // or the system may take all replies
+	require.NoError(t, p.SetReadBuffer(64<<10)) // otherwise the kernel may buffer all replies
 	p.do("SET big "+big, "+OK\r\n")
 	c := s.clients()[0]
 	for range 3 {
@@ -97,8 +97,7 @@ func TestSoftLimitAllowsBriefExcess(t *testing.T) {
 	}
 }
 
-// TestLongPipeline sends 100,000 commands in one go and reads no reply before the
-// last is sent.
+// TestLongPipeline checks the replies and peak memory when a client sends 100,000 commands before it reads.
 func TestLongPipeline(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)
@@ -135,8 +134,8 @@ func TestLongPipeline(t *testing.T) {
 	p.do("GET n", "$5\r\n25000\r\n")
 }
 
-// TestBulkLengthOverflowIsRejected raises the limit beyond what lengths in memory can
-// say: longer arguments are refused, none is cut.
+// TestBulkLengthOverflowIsRejected checks that a 4 GiB argument is rejected, not truncated, even if
+// proto-max-bulk-len allows it.
 func TestBulkLengthOverflowIsRejected(t *testing.T) {
 	_, addr := start(t, Options{})
 	p := dial(t, addr)

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// requireNoReply finds that nothing has come.
+// requireNoReply fails the test if the client has received anything. why describes the client.
 func (p *peer) requireNoReply(why string) {
 	p.t.Helper()
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(2*time.Millisecond)))
@@ -23,7 +23,7 @@ func (p *peer) requireNoReply(why string) {
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(testTimeout)))
 }
 
-// durableKey is a key of which no change waits for the disk.
+// durableKey returns a key that can be read without waiting for the disk.
 func durableKey(t testing.TB, e *engine.Engine) string {
 	t.Helper()
 	for i := range 1000 {
@@ -36,8 +36,8 @@ func durableKey(t testing.TB, e *engine.Engine) string {
 	return ""
 }
 
-// TestRepliesWaitForDurability writes to a disk that is slow. Whoever writes, reads
-// what was written, is told of it or is served by it waits; others do not.
+// TestRepliesWaitForDurability checks that, while the disk is blocked, no reply or invalidation reveals a write
+// that is not durable. Clients that use unrelated keys must not wait.
 func TestRepliesWaitForDurability(t *testing.T) {
 	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		writer, reader, blocked, pusher := dial(t, addr), dial(t, addr), dial(t, addr), dial(t, addr)
@@ -84,15 +84,15 @@ func TestRepliesWaitForDurability(t *testing.T) {
 	})
 }
 
-// awaitCalls waits until a command was called so often.
+// awaitCalls waits until the named command has been called at least calls times.
 func (s *Server) awaitCalls(t testing.TB, name string, calls int64) {
 	t.Helper()
 	at := s.table.Find(name).ID
 	until(t, func() bool { return s.stats.commands[at].calls.Load() >= calls })
 }
 
-// TestFullLogBufferBlocksWriters fills the buffer before a log that takes nothing: writers wait,
-// readers do not.
+// TestFullLogBufferBlocksWriters checks that writers wait and readers do not when the log is blocked and its buffer
+// is full.
 func TestFullLogBufferBlocksWriters(t *testing.T) {
 	eachPath(t, durable.Never, 64, func(t *testing.T, _ *Server, addr string, d *faultyDisk) {
 		writer, reader, multi := dial(t, addr), dial(t, addr), dial(t, addr)
@@ -120,14 +120,14 @@ func TestFullLogBufferBlocksWriters(t *testing.T) {
 
 var errDisk = errors.New("input/output error")
 
-// What is answered to a command that was not run, and to one that was.
+// The replies, after a disk error, to a command that was rejected and to a command that was executed.
 const (
 	misconf        = "-MISCONF Errors writing to the AOF file: input/output error\r\n"
 	unknownOutcome = "-ERR the command was run, but it is not known whether its changes will last: input/output error\r\n"
 )
 
-// TestFailingDisk has the disk fail under a write, stay broken for a while, and be well
-// again.
+// TestFailingDisk checks the replies when the disk fails during a write, while it stays broken, and after it
+// recovers.
 func TestFailingDisk(t *testing.T) {
 	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		writer, reader, pipeline, tracker := dial(t, addr), dial(t, addr), dial(t, addr), dial3(t, addr, "BCAST")
@@ -137,7 +137,7 @@ func TestFailingDisk(t *testing.T) {
 		d.fail(errDisk)
 
 		pipeline.send("GET k\r\nSET k new\r\nSET other v\r\nGET k\r\n")
-		pipeline.want(strings.Repeat(unknownOutcome, 4)) // each, as it cannot be told what the replies show
+		pipeline.want(strings.Repeat(unknownOutcome, 4)) // any of the replies may depend on the failed write
 		writer.do("SET k newer", misconf)
 		writer.do("PING", misconf)
 		writer.do("DEL k\r\nGET k", misconf+"$3\r\nnew\r\n")
@@ -161,8 +161,8 @@ func TestFailingDisk(t *testing.T) {
 	})
 }
 
-// TestBlockingCommandAfterFailedWrite pipelines a write that fails and a command that waits: that one
-// is served when the disk is well.
+// TestBlockingCommandAfterFailedWrite checks that a blocking command that is pipelined after a failed write is
+// served when the disk recovers.
 func TestBlockingCommandAfterFailedWrite(t *testing.T) {
 	for next, reply := range map[string]string{"BLPOP l 0": "*2\r\n$1\r\nl\r\n$1\r\nv\r\n", "WAITAOF 1 0 0": "*2\r\n:1\r\n:0\r\n"} {
 		eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
@@ -179,7 +179,8 @@ func TestBlockingCommandAfterFailedWrite(t *testing.T) {
 	}
 }
 
-// TestWaitaofTimesOut waits for a disk that is slower than the client likes.
+// TestWaitaofTimesOut checks that WAITAOF ends at its timeout, or when the client disconnects, while the disk is
+// blocked.
 func TestWaitaofTimesOut(t *testing.T) {
 	eachPath(t, durable.Never, 0, func(t *testing.T, _ *Server, addr string, d *faultyDisk) {
 		c, gone := dial(t, addr), dial(t, addr)
@@ -198,8 +199,8 @@ func TestWaitaofTimesOut(t *testing.T) {
 	})
 }
 
-// TestWaitaofOutlastsAFailingDisk waits until the disk is well, as Redis does, or until the
-// client's time is over.
+// TestWaitaofOutlastsAFailingDisk checks that, as in Redis, WAITAOF waits until the disk recovers or the timeout
+// expires.
 func TestWaitaofOutlastsAFailingDisk(t *testing.T) {
 	eachPath(t, durable.Never, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
 		waits, hurries := dial(t, addr), dial(t, addr)

@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// faultyDefs are commands with bugs.
+// faultyDefs returns commands that panic.
 func faultyDefs() []command.Command {
 	row := func(name string, run func(c *conn, key engine.Key) error) command.Command {
 		return command.DefineSession(command.Info{Name: name, Group: "server"}, (*watchArgs).walk,
@@ -141,7 +141,7 @@ func (p *peer) query(line string) string {
 	return reply
 }
 
-// panickingClock panics once, when a command of a primary reads it.
+// panickingClock panics the first time that it is read during the replay of a primary's command.
 type panickingClock struct {
 	engine.SystemClock
 	sprung atomic.Bool

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPauseKeepsKeys: while writes are held back, time and want of room delete nothing.
+// TestPauseKeepsKeys checks that keys are neither expired nor evicted while writes are paused.
 func TestPauseKeepsKeys(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		admin, writer := dial(t, addr), dial(t, addr)

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestPushesAreBounded: without an output limit the commands of a client that reads
-// nothing wait, but pushes come by themselves.
+// TestPushesAreBounded checks that a tracking client that never reads is disconnected. Backpressure pauses its
+// commands, but cannot stop its pushes.
 func TestPushesAreBounded(t *testing.T) {
 	s, addr := start(t, Options{})
 	w, reads := dial(t, addr), dial3(t, addr, "BCAST PREFIX k")
@@ -32,7 +32,7 @@ func TestPushesAreBounded(t *testing.T) {
 		w.do("SET k"+long+" 1", "+OK\r\n")
 		require.Equal(t, pushOf("k"+long), reads.read())
 		if writes == 100 {
-			// A big reply that waits is not what its pushes are.
+			// A large pending reply does not count toward the limit for pushes.
 			require.Equal(t, 400*len(big)+2, len(patient.read()))
 		}
 		require.Less(t, writes, 10_000)
@@ -41,8 +41,8 @@ func TestPushesAreBounded(t *testing.T) {
 	require.Less(t, len(slow.readUntilClosed()), 8<<20)
 }
 
-// TestPushesDoNotSplitReplies has many pushes come while the client gets replies
-// that are long.
+// TestPushesDoNotSplitReplies checks that frequent pushes are written only between complete replies, even if the
+// replies are long.
 func TestPushesDoNotSplitReplies(t *testing.T) {
 	_, addr := start(t, Options{})
 	c, w := dial3(t, addr, "BCAST"), dial(t, addr)
@@ -76,8 +76,8 @@ func TestPushesDoNotSplitReplies(t *testing.T) {
 	require.NotZero(t, replies)
 }
 
-// TestUnblockedClientReceivesInvalidation: who was served gets the reply and then the news of what that has
-// changed, without having to ask, however late his server's goroutine comes to tell of it.
+// TestUnblockedClientReceivesInvalidation checks that an unblocked client receives its reply and then the
+// invalidation for its own pop, without sending another command.
 func TestUnblockedClientReceivesInvalidation(t *testing.T) {
 	s, addr := start(t, Options{})
 	c, w := dial3(t, addr, "BCAST"), dial(t, addr)

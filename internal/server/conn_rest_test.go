@@ -19,7 +19,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// startBlocked is a server in whose hook a client's ECHO waits until release.
+// startBlocked starts a server and a client whose ECHO is blocked in the hook until release is called.
 func startBlocked(t *testing.T, o Options) (s *Server, p *peer, release func()) {
 	t.Helper()
 	h := echoBlockingHook{make(chan struct{}), make(chan struct{})}
@@ -77,7 +77,8 @@ func TestShutdownBeforeConnectionStarts(t *testing.T) {
 	require.Empty(t, p.readUntilClosed())
 }
 
-// TestUrgentDataDoesNotStallReads sends a byte out of band, at which a read ends early.
+// TestUrgentDataDoesNotStallReads checks that input after an out-of-band byte is processed, although that byte
+// causes a short read.
 func TestUrgentDataDoesNotStallReads(t *testing.T) {
 	_, p, release := startBlocked(t, Options{})
 	p.send("PING\r\n")
@@ -92,7 +93,7 @@ func TestUrgentDataDoesNotStallReads(t *testing.T) {
 	p.want("$1\r\nx\r\n+PONG\r\n+PONG\r\n+PONG\r\n")
 }
 
-// TestPacketsAreAllRead has a kind of connection of which a read takes a packet.
+// TestPacketsAreAllRead checks a unixpacket connection, on which each read returns only one packet.
 func TestPacketsAreAllRead(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
@@ -135,8 +136,8 @@ func TestClosedConnectionsAreCollected(t *testing.T) {
 	})
 }
 
-// TestIdleTimeoutStartsAfterCommand lets a command take longer than a client may be
-// silent.
+// TestIdleTimeoutStartsAfterCommand checks that a command that runs longer than the idle timeout does not
+// disconnect its client.
 func TestIdleTimeoutStartsAfterCommand(t *testing.T) {
 	s, p, release := startBlocked(t, Options{Timeout: 100 * time.Millisecond})
 	line := s.clients()[0].sock
@@ -149,12 +150,13 @@ func TestIdleTimeoutStartsAfterCommand(t *testing.T) {
 	require.Empty(t, p.readUntilClosed(), "now it is silent")
 }
 
-// TestQueryLimitOfPipelinedTransaction has all its commands wait to be read.
+// TestQueryLimitOfPipelinedTransaction checks that the query limit applies when all commands of a transaction are
+// already in the socket buffer.
 func TestQueryLimitOfPipelinedTransaction(t *testing.T) {
 	const limit, each, commands = 100_000, 1000, 250
 	_, p, release := startBlocked(t, Options{MaxQuery: limit})
 	p.send("MULTI\r\n" + strings.Repeat(set(strings.Repeat("x", each)), commands) + "EXEC\r\n")
 	release()
-	const buffered = 64 << 10 // what was read before the limit was known may be queued
+	const buffered = 64 << 10 // commands that were read before the limit was checked may be queued
 	require.Less(t, strings.Count(p.readUntilClosed(), "QUEUED"), (limit+buffered)/each)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// FuzzServer sends bytes to a whole server: it answers or hangs up, never panics,
-// and serves the next client. What would hold the test up is left out.
+// FuzzServer checks that, for arbitrary input, the server replies or disconnects, never panics, and serves the next
+// client. It skips inputs that could stall the test.
 func FuzzServer(f *testing.F) {
 	for _, input := range hostile {
 		if len(input) < 1000 {
@@ -23,7 +23,7 @@ func FuzzServer(f *testing.F) {
 	f.Add([]byte("BLPOP l 0\r\nRPUSH l a\r\nCLIENT LIST\r\nRESET\r\nINFO everything\r\nCONFIG GET *\r\n"))
 	f.Add([]byte("ZADD z 1 a 2 b\r\nZRANGE z 0 -1 WITHSCORES\r\nSORT z BY nosort\r\nSCAN 0\r\nOBJECT ENCODING z\r\nSET k v EX 10\r\n"))
 	f.Fuzz(func(t *testing.T, input []byte) {
-		// A value of gigabytes is legal where it is asked for by number.
+		// A short command can legally request a value of several gigabytes.
 		for _, word := range []string{"setrange", "setbit", "pause", "randfield", "randmember"} {
 			if bytes.Contains(bytes.ToLower(input), []byte(word)) {
 				t.Skip("a value of gigabytes may be asked for, or a long pause: ", word)
@@ -36,7 +36,7 @@ func FuzzServer(f *testing.F) {
 		s.ServeConn(b)
 		go func() {
 			_, _ = a.Write(input)
-			// It goes on reading behind a blocking command until its client leaves.
+			// The server continues to read after a blocking command until the client disconnects.
 			_, _ = a.Write([]byte("\r\nRESET\r\nQUIT\r\n"))
 		}()
 		other, c := net.Pipe()

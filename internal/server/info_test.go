@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestInfoPersistenceHasRedisFields compares the names of the fields, in their order, with
-// those of a real server: without a log, with one, and with a snapshot and a rewriting.
+// TestInfoPersistenceHasRedisFields checks that the field names and their order match Redis, with and without a log
+// and after a snapshot.
 func TestInfoPersistenceHasRedisFields(t *testing.T) {
 	redis, err := oracle.Dial(oracle.StartRedis(t), 2)
 	require.NoError(t, err)
@@ -41,8 +41,8 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 	}
 }
 
-// TestInfoHasRedisFields: every field of a real server, in its order, with a few of our own;
-// of commands and errors what is told of each.
+// TestInfoHasRedisFields checks that INFO and MEMORY STATS have Redis's fields in Redis's order, including the
+// subfields of command and error statistics. Reside adds a few fields.
 func TestInfoHasRedisFields(t *testing.T) {
 	own := []string{"reside_version", "go_version", "reside_panics"}
 	redis, err := oracle.Dial(oracle.StartRedis(t), 3)
@@ -69,8 +69,8 @@ func TestInfoHasRedisFields(t *testing.T) {
 	require.Equal(t, stats(redis), stats(reside))
 }
 
-// TestInfoUsedMemoryMatchesAccounting: used_memory is that, and gone when the keys are;
-// of the machine all memory is told.
+// TestInfoUsedMemoryMatchesAccounting checks that used_memory is the figure that is compared with maxmemory and is
+// zero for an empty store. It also checks the system's memory figures.
 func TestInfoUsedMemoryMatchesAccounting(t *testing.T) {
 	s, addr := start(t, Options{})
 	p := dial(t, addr)
@@ -100,7 +100,8 @@ func TestInfoUsedMemoryMatchesAccounting(t *testing.T) {
 	}
 }
 
-// TestInfoCountsLazyFreedObjects, as Redis does: values of many parts, and flushed keys.
+// TestInfoCountsLazyFreedObjects checks that lazyfreed_objects counts large collections and flushed keys, as in
+// Redis.
 func TestInfoCountsLazyFreedObjects(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		p := dial(t, addr)
@@ -130,7 +131,7 @@ func TestInfoCountsLazyFreedObjects(t *testing.T) {
 	})
 }
 
-// keysOf are the keys of a map, and of the maps in it.
+// keysOf returns the keys of the map reply v and of its nested maps.
 func keysOf(v oracle.Value) (names []string) {
 	for i, kid := range v.Elems {
 		if i%2 == 0 {
@@ -142,7 +143,8 @@ func keysOf(v oracle.Value) (names []string) {
 	return names
 }
 
-// fieldsOf are the names of the fields, each with those of its parts. Commands have no order.
+// fieldsOf returns the name of each INFO field, followed by the names of its subfields. It removes the command from
+// cmdstat names, because their order is unspecified.
 func fieldsOf(info string) (names []string) {
 	for line := range strings.Lines(info) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")

@@ -18,8 +18,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TestMain holds every test to leave no goroutine behind. It is a crowd of clients
-// where one is asked for.
+// TestMain checks for goroutine leaks. If idleClientsEnv is set, it runs the idle clients instead of the tests.
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(idleClientsEnv); addr != "" {
 		if err := runIdleClients(addr); err != nil {
@@ -41,15 +40,15 @@ func start(t testing.TB, o Options) (s *Server, addr string) {
 	return startOn(t, e, nil, o)
 }
 
-// startOn serves an engine, and its keeper, on a free port until the test ends.
+// startOn serves e, persisted by k, on a free port until the test ends. k may be nil.
 func startOn(t testing.TB, e *engine.Engine, k *durable.Manager, o Options) (s *Server, addr string) {
 	t.Helper()
 	s = New(e, k, o)
 	return s, serve(t, s)
 }
 
-// startInOneLoop is start, where all connections share a loop, however many processors
-// there are, and none has it taken away by time.
+// startInOneLoop is like start, but all connections share one event loop, and a slow command does not cause the
+// loop to be taken over.
 func startInOneLoop(t testing.TB, o Options) (s *Server, addr string) {
 	t.Helper()
 	e := engine.New(engine.Options{})
@@ -59,7 +58,7 @@ func startInOneLoop(t testing.TB, o Options) (s *Server, addr string) {
 	return s, serve(t, s)
 }
 
-// serve lets a server listen on a free port until the test ends.
+// serve runs s on a free port until the test ends.
 func serve(t testing.TB, s *Server) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -73,7 +72,7 @@ func serve(t testing.TB, s *Server) (addr string) {
 	return l.Addr().String()
 }
 
-// peer is a client that works with bytes.
+// peer is a client that sends and receives raw bytes.
 type peer struct {
 	*net.TCPConn
 	t testing.TB
@@ -95,7 +94,7 @@ func (p *peer) send(s string) {
 	require.NoError(p.t, err)
 }
 
-// do sends lines and reads exactly the given reply.
+// do sends lines and checks that the next bytes received equal reply.
 func (p *peer) do(lines, reply string) {
 	p.t.Helper()
 	p.send(lines + "\r\n")
@@ -110,8 +109,8 @@ func (p *peer) want(reply string) {
 	require.Equal(p.t, reply, string(b))
 }
 
-// readUntilClosed reads until the server has closed the connection and returns what came.
-// The server may cut it off with bytes of ours unread, which resets it.
+// readUntilClosed returns everything that the server sends until it closes the connection. It tolerates a reset,
+// which occurs if the server closes with unread input.
 func (p *peer) readUntilClosed() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.r)
@@ -119,7 +118,7 @@ func (p *peer) readUntilClosed() string {
 	return string(b)
 }
 
-// until polls a condition.
+// until polls cond until it is true, and fails the test after testTimeout.
 func until(t testing.TB, cond func() bool) {
 	t.Helper()
 	end := time.After(testTimeout)
@@ -132,10 +131,10 @@ func until(t testing.TB, cond func() bool) {
 	}
 }
 
-// connected is how many connections the server has.
+// connected returns the number of open connections.
 func (s *Server) connected() int { return len(s.clients()) }
 
-// heap is how many bytes are in use, once garbage is collected.
+// heap runs the garbage collector and returns the bytes of heap and stack in use.
 func heap() int64 {
 	runtime.GC()
 	var m runtime.MemStats
@@ -143,7 +142,7 @@ func heap() int64 {
 	return int64(m.HeapAlloc) + int64(m.StackInuse)
 }
 
-// wireCommand is a command as client libraries send it.
+// wireCommand encodes a command as a RESP array, as client libraries do.
 func wireCommand(words ...string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "*%d\r\n", len(words))

@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// TestKilledScriptsAreAtomic: one that is killed has written nothing, at whatever moment that happens.
+// TestKilledScriptsAreAtomic checks that a killed script has written nothing, regardless of when it is killed.
 func TestKilledScriptsAreAtomic(t *testing.T) {
 	s, addr := start(t, Options{})
 	c := dial(t, addr)
@@ -26,7 +26,7 @@ func TestKilledScriptsAreAtomic(t *testing.T) {
 	var killer sync.WaitGroup
 	killer.Go(func() {
 		for !over.Load() {
-			_ = s.killScripts(false) // there may be none, or one that has written
+			_ = s.killScripts(false) // fails if no script runs or the script has written
 			for range rand.IntN(300) {
 				runtime.Gosched()
 			}
@@ -35,7 +35,7 @@ func TestKilledScriptsAreAtomic(t *testing.T) {
 	defer killer.Wait()
 	defer over.Store(true)
 	killed, done := 0, 0
-	for i := 0; i < 300 || min(killed, done) == 0 && i < 100000; i++ { // on a busy machine the killer may come late
+	for i := 0; i < 300 || min(killed, done) == 0 && i < 100000; i++ { // on a busy machine the killer may start late
 		reply := c.ask(`EVAL "for i = 1, 9000 do end redis.call('INCR', 'a') for i = 1, 11000 do end return redis.call('INCR', 'b')" 0`)
 		if strings.Contains(reply, "killed by user") {
 			killed++
@@ -48,7 +48,8 @@ func TestKilledScriptsAreAtomic(t *testing.T) {
 	require.Positive(t, done)
 }
 
-// TestScriptKillUnblocksWaiters for the key of a script that loops: they go on when it has ended.
+// TestScriptKillUnblocksWaiters checks that SCRIPT KILL works while a client waits for the script's key, and that
+// the client then proceeds.
 func TestScriptKillUnblocksWaiters(t *testing.T) {
 	s, addr := start(t, Options{})
 	looping, waiting, killer := dial(t, addr), dial(t, addr), dial(t, addr)
@@ -62,8 +63,8 @@ func TestScriptKillUnblocksWaiters(t *testing.T) {
 	waiting.want(":1\r\n")
 }
 
-// TestWaitersReceiveBusyError: who has asked for the key of a script before that took long is told so
-// when it does, as by Redis, and nothing of what he asked for is done.
+// TestWaitersReceiveBusyError checks that a client that already waits for a script's key gets BUSY when the script
+// exceeds the threshold, as in Redis, and that its command has no effect.
 func TestWaitersReceiveBusyError(t *testing.T) {
 	const busy = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.\r\n"
 	for name, c := range map[string]struct{ before, asks, hears string }{
@@ -78,7 +79,7 @@ func TestWaitersReceiveBusyError(t *testing.T) {
 			s, addr := start(t, Options{})
 			looping, waiting, admin := dial(t, addr), dial(t, addr), dial(t, addr)
 			admin.do("SET k 7", "+OK\r\n")
-			for range 2 { // the second time shows that waits are not cut short for ever
+			for range 2 { // the second round checks that commands can wait again
 				waiting.do("PING", "+PONG\r\n")
 				if c.before != "" {
 					waiting.do("MULTI", "+OK\r\n")
@@ -99,8 +100,8 @@ func TestWaitersReceiveBusyError(t *testing.T) {
 	}
 }
 
-// TestBusyScriptLocksMoreKeys: it takes more keys when others hear BUSY already, and waits for a transaction of
-// the program's that has one of them.
+// TestBusyScriptLocksMoreKeys checks that a script can lock further keys after other clients start to get BUSY, and
+// that it waits for an in-process transaction that holds one of them.
 func TestBusyScriptLocksMoreKeys(t *testing.T) {
 	s, addr := start(t, Options{})
 	slow, other := dial(t, addr), dial(t, addr)
@@ -127,8 +128,8 @@ func (s *Server) runsScripts() bool {
 	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.script.RunsScript() })
 }
 
-// TestConcurrentSlowScriptsAreAtomic: scripts that are just slow enough move amounts between keys that they have not
-// declared, beside readers. Each is done as a whole, or refused as a whole.
+// TestConcurrentSlowScriptsAreAtomic runs scripts near the busy threshold that transfer amounts between undeclared
+// keys, with concurrent readers. It checks that each script is applied completely or rejected.
 func TestConcurrentSlowScriptsAreAtomic(t *testing.T) {
 	_, addr := start(t, Options{})
 	admin := dial(t, addr)

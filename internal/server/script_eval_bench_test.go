@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// BenchmarkScripts runs scripts from the bytes of the command to those of the reply, 16 at a time.
+// BenchmarkScripts measures EVAL from the request bytes to the reply bytes, in pipelines of 16 commands.
 func BenchmarkScripts(b *testing.B) {
 	for name, source := range map[string]string{
 		"get": "return redis.call('GET', KEYS[1])",

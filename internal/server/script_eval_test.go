@@ -11,7 +11,6 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestEndlessScriptIsBusyUntilKilled: others hear that it runs, until somebody kills it.
 func TestEndlessScriptIsBusyUntilKilled(t *testing.T) {
 	_, addr := start(t, Options{})
 	a, b := dial(t, addr), dial(t, addr)
@@ -26,8 +25,8 @@ func TestEndlessScriptIsBusyUntilKilled(t *testing.T) {
 	a.do("GET other", "$1\r\n1\r\n")
 }
 
-// TestScriptThatHasWrittenIsNotKilled, as half of it would stay. It ends with the server, and nothing of it
-// stays, nor of the transaction that it is in.
+// TestScriptThatHasWrittenIsNotKilled checks that SCRIPT KILL returns UNKILLABLE after a write. Closing the server
+// stops the script and rolls it back, with its enclosing transaction.
 func TestScriptThatHasWrittenIsNotKilled(t *testing.T) {
 	const loop = "EVAL \"redis.call('SET', 'k', 1) while true do end\" 0\r\n"
 	for _, lines := range []string{loop, "MULTI\r\nSET other 1\r\n" + loop + "SET third 1\r\nEXEC\r\n"} {
@@ -47,8 +46,8 @@ func TestScriptThatHasWrittenIsNotKilled(t *testing.T) {
 	}
 }
 
-// TestScriptWritesOnReplicaAndOOM: what they may not do fails when they call for it, or at once if
-// they have said beforehand that they may.
+// TestScriptWritesOnReplicaAndOOM checks that a forbidden write fails when the script calls it, or before the
+// script starts if its shebang allows writes.
 func TestScriptWritesOnReplicaAndOOM(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial(t, addr)
@@ -71,8 +70,8 @@ func TestScriptWritesOnReplicaAndOOM(t *testing.T) {
 	c.do(`EVAL "return redis.call('GET', 'k')" 0`, "$-1\r\n")
 }
 
-// TestTimeOfScripts: limiters name what they count by it, so scripts that follow each other in a
-// millisecond see different microseconds.
+// TestTimeOfScripts checks that TIME is constant within a script, and that scripts in the same millisecond see
+// different microseconds. Rate limiters use the time as a unique member name.
 func TestTimeOfScripts(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial(t, addr)
@@ -88,8 +87,8 @@ func TestTimeOfScripts(t *testing.T) {
 	require.Greater(t, len(seen), 5)
 }
 
-// TestScriptInTransactionOverMaxMemory: what the transaction has added makes nobody look for room while it
-// has keys, but what was full before it began is.
+// TestScriptInTransactionOverMaxMemory checks that a transaction's own writes cause neither eviction nor OOM for a
+// script in it. The script does get OOM if the store was full before the transaction began.
 func TestScriptInTransactionOverMaxMemory(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial(t, addr)
@@ -108,8 +107,8 @@ func TestScriptInTransactionOverMaxMemory(t *testing.T) {
 	require.Contains(t, c.read(), "-OOM command not allowed when used memory > 'maxmemory'.")
 }
 
-// TestScriptIgnoresOOMAfterFirstWrite: a job that it has taken from one list would be lost if the other
-// refused it.
+// TestScriptIgnoresOOMAfterFirstWrite checks that a script may continue to write over maxmemory. Otherwise a job
+// popped from one list would be lost when the push to another list fails.
 func TestScriptIgnoresOOMAfterFirstWrite(t *testing.T) {
 	eachServer(t, func(t *testing.T, addr string) {
 		c := dial(t, addr)
@@ -121,7 +120,7 @@ func TestScriptIgnoresOOMAfterFirstWrite(t *testing.T) {
 	})
 }
 
-// TestScriptsAreCompiledOnce, and interpreters used again.
+// TestScriptsAreCompiledOnce checks that compiled scripts are cached and interpreters are reused.
 func TestScriptsAreCompiledOnce(t *testing.T) {
 	const source, runs = "return 1", 200
 	s, addr := start(t, Options{})

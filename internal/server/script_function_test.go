@@ -13,7 +13,8 @@ import (
 const loops = "FUNCTION LOAD \"#!lua name=lib\\nredis.register_function('loop', function() while true do end end)\\n" +
 	"redis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}\""
 
-// TestEndlessFunctionIsBusyUntilKilled: others hear that it runs, and what it is, until somebody kills it.
+// TestEndlessFunctionIsBusyUntilKilled checks the BUSY errors, FUNCTION STATS and FUNCTION KILL while a function
+// loops.
 func TestEndlessFunctionIsBusyUntilKilled(t *testing.T) {
 	_, addr := start(t, Options{})
 	a, b := dial(t, addr), dial(t, addr)
@@ -39,8 +40,8 @@ func TestEndlessFunctionIsBusyUntilKilled(t *testing.T) {
 	require.Contains(t, a.read(), "Script killed")
 }
 
-// TestFcallDuringLibraryReplace are called while their library is replaced: each call runs the one or the other,
-// and never finds none.
+// TestFcallDuringLibraryReplace checks that a concurrent FCALL runs either the old or the new function, and never
+// finds it missing.
 func TestFcallDuringLibraryReplace(t *testing.T) {
 	_, addr := start(t, Options{})
 	load := func(n string) string {
@@ -69,7 +70,8 @@ func TestFcallDuringLibraryReplace(t *testing.T) {
 	c.do("FCALL f 1 k", ":1\r\n")
 }
 
-// TestFunctionRestoreIsAtomic, with redis-server's replies: libraries that collide with others change nothing.
+// TestFunctionRestoreIsAtomic checks that FUNCTION RESTORE changes nothing if a name conflicts, and that its
+// replies match Redis.
 func TestFunctionRestoreIsAtomic(t *testing.T) {
 	_, own := start(t, Options{})
 	for name, addr := range map[string]string{"redis": oracle.StartRedis(t), "reside": own} {
@@ -99,7 +101,7 @@ func TestFunctionRestoreIsAtomic(t *testing.T) {
 				do("-ERR Function not found", "FCALL", "fa", "0")
 				do(":1", "FCALL", "fb", "0")
 			}
-			load("b", "fa") // which moves to the library a
+			load("b", "fa") // the restore moves fa to library a
 			do("+OK", "FUNCTION", "RESTORE", both, "REPLACE")
 			do(":1", "FCALL", "fa", "0")
 			do("+OK", "FUNCTION", "RESTORE", both, "FLUSH")

@@ -12,7 +12,8 @@ import (
 	"github.com/residedb/reside/internal/lua"
 )
 
-// TestLocalScriptsCanCallEveryCommand that scripts of clients may, though there is no connection.
+// TestLocalScriptsCanCallEveryCommand checks that an in-process script, which has no connection, can call every
+// command that a client's script can.
 func TestLocalScriptsCanCallEveryCommand(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()

@@ -22,7 +22,7 @@ func formatReply(r Reply[string]) (string, error) {
 	return string(r.Kind) + r.Text, nil
 }
 
-// formatTokens is formatReply by way of CutToken.
+// formatTokens is like formatReply, but decodes b with CutToken.
 func formatTokens(b []byte) (string, []byte) {
 	t, rest := CutToken(b)
 	r := Reply[string]{Kind: t.Kind, Null: t.Len < 0, Text: string(t.Text)}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGroup takes commands that have arrived together, and one behind them that is not whole.
+// TestGroup checks Group and InGroup for commands that arrive together and are followed by an incomplete command.
 func TestGroup(t *testing.T) {
 	var all []byte
 	for _, word := range []string{"a", "b", "c"} {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// read takes every command from the stream and the error that ended it.
+// read returns every command in src and the error that ended the stream.
 func read(src io.Reader, l Limits) (commands [][][]byte, err error) {
 	r := NewReader(src)
 	r.Limits = l
@@ -29,7 +29,7 @@ func read(src io.Reader, l Limits) (commands [][][]byte, err error) {
 	}
 }
 
-// appendCommand is a command as client libraries write it.
+// appendCommand appends args to dst as a RESP array, as client libraries encode a command.
 func appendCommand(dst []byte, args [][]byte) []byte {
 	w := Writer{Buf: dst, Proto: 2}
 	w.Array(len(args))
@@ -39,7 +39,7 @@ func appendCommand(dst []byte, args [][]byte) []byte {
 	return w.Buf
 }
 
-// chunkedReader delivers a stream in pieces of sizes that a seed chooses.
+// chunkedReader returns its data in chunks of pseudorandom size.
 type chunkedReader struct {
 	rest []byte
 	seed uint64
@@ -88,7 +88,7 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// TestReaderGrows holds the buffer to what has arrived, whatever is announced.
+// TestReaderGrows checks that the buffer grows with the bytes received, not with the declared length.
 func TestReaderGrows(t *testing.T) {
 	for arrived := range 18 {
 		n := 1 << arrived
@@ -99,15 +99,14 @@ func TestReaderGrows(t *testing.T) {
 	}
 }
 
-// TestReaderReleasesLargeBuffer looks at the buffer behind a big command.
-// slow delivers a stream in short pieces, and counts what its reader copies meanwhile.
+// copyCountingReader returns its data in short reads, and counts the bytes that the Reader moves between reads.
 type copyCountingReader struct {
 	rest   []byte
 	r      *Reader
 	at     *byte // where the command began before the last read
 	came   int
 	copied int
-	most   int // memory in use for each byte that has come
+	most   int // peak buffer size per byte received
 }
 
 func (s *copyCountingReader) Read(b []byte) (int, error) {
@@ -122,8 +121,8 @@ func (s *copyCountingReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// TestReaderCopiesLittle has a long argument in short reads, behind a short command whose
-// bytes may be in the way.
+// TestReaderCopiesLittle checks that copying is linear when a long argument arrives in short reads after a short
+// command.
 func TestReaderCopiesLittle(t *testing.T) {
 	const size = 2 << 20
 	src := &copyCountingReader{rest: appendCommand([]byte("PING\r\n"), [][]byte{[]byte("ECHO"), make([]byte, size)})}
@@ -170,7 +169,7 @@ func TestReaderReadAhead(t *testing.T) {
 	require.Error(t, r.ReadAhead(), "the client has left")
 }
 
-// TestReaderErrors are the protocol errors that a stream ends with.
+// TestReaderErrors checks the text of each protocol error.
 func TestReaderErrors(t *testing.T) {
 	long := strings.Repeat("1", maxInline+1)
 	for input, want := range map[string]string{
@@ -220,7 +219,7 @@ func TestSmallCommandsAfterLargeCommand(t *testing.T) {
 	}
 }
 
-// endlessReader yields any number of bytes.
+// endlessReader yields an unlimited number of bytes.
 type endlessReader struct{}
 
 func (endlessReader) Read(p []byte) (int, error) { return len(p), nil }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// putAny writes a reply of any kind, also one that has others in it.
+// putAny writes a reply of a random type, nested up to depth levels.
 func putAny(w *Writer, rng *rand.Rand, depth int) {
 	kinds := 10
 	if depth == 0 {
@@ -18,7 +18,7 @@ func putAny(w *Writer, rng *rand.Rand, depth int) {
 	case 0:
 		w.Int(rng.Int64() - rng.Int64())
 	case 1:
-		w.BulkString(fmt.Sprint("$5\r\n", rng.IntN(100), "\r\n+x\r\n")) // looks like replies
+		w.BulkString(fmt.Sprint("$5\r\n", rng.IntN(100), "\r\n+x\r\n")) // the payload resembles RESP
 	case 2:
 		w.SimpleString("OK")
 	case 3:
@@ -49,7 +49,7 @@ func putAny(w *Writer, rng *rand.Rand, depth int) {
 	}
 }
 
-// TestReplies: they come one by one as they were written, and one that was cut off does not.
+// TestReplies checks that Replies yields each complete reply in order and omits a truncated reply.
 func TestReplies(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// encode is a text as bytes of an encoding.
+// encode returns text in the encoding e.
 func encode(t *testing.T, e encoding.Encoding, text string) string {
 	t.Helper()
 	b, err := e.NewEncoder().String(text)
@@ -27,7 +27,7 @@ func encode(t *testing.T, e encoding.Encoding, text string) string {
 
 const text = "the first line\nZürich, 東京, 🙂\n"
 
-// TestTextConvertsToUTF8 reads a text in all forms that tell what they are.
+// TestTextConvertsToUTF8 checks that Text decodes UTF-8 and UTF-16, with and without a byte order mark.
 func TestTextConvertsToUTF8(t *testing.T) {
 	for name, b := range map[string]string{
 		"plain":                   text,
@@ -49,7 +49,8 @@ func TestTextConvertsToUTF8(t *testing.T) {
 	}
 }
 
-// TestTextErrorSuggestsEncodings with the line, and with what the word would be in them.
+// TestTextErrorSuggestsEncodings checks that the error for invalid UTF-8 names the line and shows the word decoded
+// in likely encodings.
 func TestTextErrorSuggestsEncodings(t *testing.T) {
 	for want, b := range map[string]string{
 		`line 3: "Z\xfcrich" is not UTF-8, but would be "Zürich" in Latin-1 (windows-1252), `: encode(t, charmap.ISO8859_1, "a\n\nin Zürich."),
@@ -63,7 +64,8 @@ func TestTextErrorSuggestsEncodings(t *testing.T) {
 	}
 }
 
-// TestTextReportsLineOfLateError are longer than all buffers, with the fault at the end.
+// TestTextReportsLineOfLateError checks the line number of an invalid byte at the end of a text that exceeds every
+// buffer.
 func TestTextReportsLineOfLateError(t *testing.T) {
 	long := strings.Repeat("äöü\n", 100_000)
 	f, err := Open("-", strings.NewReader(long+"\xfc"))
@@ -73,7 +75,8 @@ func TestTextReportsLineOfLateError(t *testing.T) {
 	require.ErrorContains(t, err, `line 100001: "\xfc" is not UTF-8`)
 }
 
-// TestOpenDetectsCompression are unpacked, whatever their names are.
+// TestOpenDetectsCompression checks that a gzip file is decompressed regardless of its name, and that truncation is
+// an error.
 func TestOpenDetectsCompression(t *testing.T) {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestProgress tells once a second of what takes longer.
+// TestProgress checks that progress is printed at most once a second, and not during the first second.
 func TestProgress(t *testing.T) {
 	var out strings.Builder
 	tell := progress(&out, time.Now().Add(-time.Minute))

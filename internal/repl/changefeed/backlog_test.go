@@ -11,15 +11,15 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// effectsOf are different for every position.
+// effectsOf returns size pseudorandom bytes that are determined by position.
 func effectsOf(position int64, size int) []byte {
 	b := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{byte(position), byte(position >> 8), byte(position >> 16)}).Read(b)
 	return b
 }
 
-// TestBacklogViewsMatchRecords: random records, read from random positions, are what was
-// added, and views stay what they were.
+// TestBacklogViewsMatchRecords checks that views at random positions contain the records that were added, and that
+// later appends and trims do not modify them.
 func TestBacklogViewsMatchRecords(t *testing.T) {
 	const keep, most = 200 << 10, 600 << 10
 	seed := testenv.Seed(t)
@@ -67,8 +67,8 @@ func requireView(t *testing.T, v view, sizes map[int64]int) {
 	}
 }
 
-// TestBacklogRetention: so many bytes of what was read, more of what was not, and always
-// the last record.
+// TestBacklogRetention checks that trim applies one limit to records that were read and a larger limit to unread
+// records, and always retains the last record.
 func TestBacklogRetention(t *testing.T) {
 	var l backlog
 	l.begin(0)

@@ -13,7 +13,8 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// TestLongElementsAreCopiedOnce: there is one buffer, and it is not much longer. With the race detector slices.Grow makes two.
+// TestLongElementsAreCopiedOnce checks that Append allocates a single buffer, only slightly larger than its output.
+// With the race detector, slices.Grow allocates twice.
 func TestLongElementsAreCopiedOnce(t *testing.T) {
 	rec := record(nil).and(effect.ListPush, 0, "k", numbers(1), slices.Repeat([]string{strings.Repeat("x", 10<<20)}, 5)...)
 	var w Writer

@@ -14,17 +14,17 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// content is that of oracle.Contents, and what else there is to be seen.
+// content is a server's data in comparable form: the result of oracle.Contents and the metadata that it omits.
 type content struct {
 	keys    string
-	streams string // what they remember, and their groups
-	fields  string // and their deadlines, from 7.4 on
+	streams string // stream metadata and consumer groups
+	fields  string // hash field expiration times (Redis 7.4 and later)
 }
 
-// counts are what streams remember from 7.0 on.
+// counts matches the stream counters that were added in Redis 7.0.
 var counts = regexp.MustCompile(` (max-deleted-entry-id|entries-added|entries-read)=\S+`)
 
-// forVersion is what a replica of a version can have of it.
+// forVersion returns the part of c that a replica of version v can store.
 func (c content) forVersion(v propagate.Version) content {
 	if v < propagate.Redis74 {
 		c.fields = ""
@@ -59,7 +59,7 @@ func (a inspector) do(words ...string) oracle.Value {
 	return v
 }
 
-// each is what is to be said of the keys of a type, in the databases that tests use.
+// each returns one line for each key of the given type in databases 0 to 2. The line ends with the result of say.
 func (a inspector) each(kind string, say func(key string) string) string {
 	var all strings.Builder
 	for db := range 3 {
@@ -73,7 +73,7 @@ func (a inspector) each(kind string, say func(key string) string) string {
 	return all.String()
 }
 
-// fields are those of a hash that have deadlines.
+// fields formats the hash fields that have a TTL, with their expiration times.
 func (a inspector) fields(key string) string {
 	words := []string{"HPEXPIRETIME", key, "FIELDS", ""}
 	for _, f := range a.do("HKEYS", key).Elems {
@@ -90,7 +90,7 @@ func (a inspector) fields(key string) string {
 	return all.String()
 }
 
-// stream is all of one but its entries.
+// stream formats a stream's metadata, groups, consumers and pending entries.
 func (a inspector) stream(key string) string {
 	var all strings.Builder
 	all.WriteString(formatFields(a.do("XINFO", "STREAM", key), "length", "last-generated-id", "max-deleted-entry-id", "entries-added", "groups"))
@@ -107,7 +107,7 @@ func (a inspector) stream(key string) string {
 	return all.String()
 }
 
-// formatFields of the values of a map.
+// formatFields formats the named fields of the map reply v, sorted by name.
 func formatFields(v oracle.Value, names ...string) string {
 	all := map[string]string{}
 	for i := 0; i+1 < len(v.Elems); i += 2 {

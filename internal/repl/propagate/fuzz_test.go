@@ -9,7 +9,8 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// FuzzAppend says any bytes. They never panic, and what comes of them is whole commands.
+// FuzzAppend checks that Append never panics on arbitrary records, and that it writes only complete commands and
+// transactions.
 func FuzzAppend(f *testing.F) {
 	x := stream.New()
 	x.Add(stream.ID{Ms: 1}, [][]byte{[]byte("f"), []byte("v")}, stream.DefaultLimits())

@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestLargeKeys are several commands, when they are made and when they are copied.
+// TestLargeKeys checks that keys that need several commands are replicated correctly, both when they are created
+// and when they are copied.
 func TestLargeKeys(t *testing.T) {
 	testenv.SkipShort(t, "has very large inputs")
 	replicas := startReplicas(t)
@@ -47,7 +48,7 @@ func TestLargeKeys(t *testing.T) {
 	s.compare(t)
 }
 
-// TestHashFieldTTLsPropagate of one hash that is copied, in no order.
+// TestHashFieldTTLsPropagate checks that field TTLs are replicated when a hash is modified or copied.
 func TestHashFieldTTLsPropagate(t *testing.T) {
 	s := newSource(t, newest(startReplicas(t)))
 	c, err := oracle.Dial(s.addr, 2)

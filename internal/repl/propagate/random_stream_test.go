@@ -33,7 +33,7 @@ func (a *txGenerator) stream(tx *engine.Tx, k engine.Key) error {
 	return nil
 }
 
-// existingID is an entry that is there, if there is one.
+// existingID returns the ID of a random entry of s, or 1-0 if s is empty.
 func (a *txGenerator) existingID(s *stream.Stream) stream.ID {
 	var all []stream.ID
 	s.Pieces(func(piece []byte) {
@@ -77,7 +77,7 @@ func (a *txGenerator) group(tx *engine.Tx, k engine.Key, s *stream.Stream) (err 
 	return err
 }
 
-// deliverNew is XREADGROUP for up to two new entries.
+// deliverNew delivers up to two new entries to consumer, like XREADGROUP.
 func (a *txGenerator) deliverNew(tx *engine.Tx, k engine.Key, s *stream.Stream, group, consumer []byte) error {
 	given, most := engine.Delivery{Read: int64(a.IntN(2)), Time: tx.Now()}, 1+a.IntN(2)
 	first, _ := s.Group(group).Last.Next()

@@ -16,8 +16,7 @@ import (
 	"github.com/residedb/reside/internal/repl/propagate"
 )
 
-// TestRandomHistories tells replicas of random transactions, which use every mutator there is.
-// They have the same content after each of them.
+// TestRandomHistories checks that real replicas match the source after random transactions that use every mutator.
 func TestRandomHistories(t *testing.T) {
 	replicas := startReplicas(t)
 	count := map[effect.Op]int{}
@@ -48,11 +47,11 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
-// txGenerator makes random changes of a store with few keys in three databases, so that they meet.
+// txGenerator generates random transactions. It uses few keys, in three databases, so that the changes interact.
 type txGenerator struct {
 	*rand.Rand
 	eng   *engine.Engine
-	newer bool // uses what some replicas cannot have
+	newer bool // use features that older replicas lack
 }
 
 func (a *txGenerator) transaction(t testing.TB) {
@@ -67,7 +66,7 @@ func (a *txGenerator) transaction(t testing.TB) {
 	}
 }
 
-// word is one of few, and sometimes one of any bytes.
+// word returns a random value from a small set, or occasionally binary data.
 func (a *txGenerator) word() []byte {
 	switch a.IntN(12) {
 	case 0:
@@ -91,7 +90,7 @@ func (a *txGenerator) key(kind engine.Kind) engine.Key {
 	return engine.KeyOf(fmt.Appendf(nil, "%d:%d", kind, a.IntN(3))).In(a.IntN(3))
 }
 
-// deadline is none, or one in a far future.
+// deadline returns zero or an expiration time in the distant future.
 func (a *txGenerator) deadline(tx *engine.Tx) int64 {
 	return []int64{0, tx.Now() + 100_000_000 + a.Int64N(1000)}[a.IntN(2)]
 }
@@ -147,7 +146,7 @@ func (a *txGenerator) keyspace(tx *engine.Tx, k engine.Key, kind engine.Kind) (e
 	return err
 }
 
-// copy makes a key anew of the elements of another one.
+// copy replaces the key to with a new collection that is built from the elements of from.
 func (a *txGenerator) copy(tx *engine.Tx, from, to engine.Key, kind engine.Kind) error {
 	e, err := tx.LookupNoEffects(from)
 	if err != nil || e == nil || kind == engine.String {
@@ -174,7 +173,7 @@ func (a *txGenerator) str(tx *engine.Tx, k engine.Key) (err error) {
 	return err
 }
 
-// insert is LINSERT with the element at an index as the pivot.
+// insert runs the equivalent of LINSERT, with the element at index i as the pivot.
 func (a *txGenerator) insert(tx *engine.Tx, k engine.Key, i int) error {
 	e, _ := tx.LookupNoEffects(k)
 	pivot, first := bytes.Clone(e.List().Index(i)), 0

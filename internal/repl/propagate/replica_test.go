@@ -22,7 +22,7 @@ import (
 // testTimeout is how long a test waits for a replica.
 const testTimeout = 20 * time.Second
 
-// replica is a real server that follows this test, which is its primary.
+// replica is a real server for which the test acts as the primary.
 type replica struct {
 	name string
 	addr string
@@ -33,11 +33,11 @@ type replica struct {
 	w      propagate.Writer
 	buf    []byte
 	sent   int64
-	behind bool // it could not be told all
+	behind bool // a record needed a newer version and was not sent
 	acked  chan int64
 }
 
-// startReplica starts a server and takes it as a replica, which begins with nothing.
+// startReplica starts the named server as an empty replica of the test.
 func startReplica(t testing.TB, name string, v propagate.Version) *replica {
 	r := &replica{name: name, w: propagate.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 64)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func startReplica(t testing.TB, name string, v propagate.Version) *replica {
 	return r
 }
 
-// handshake answers until the replica has its first content, an empty dump file.
+// handshake answers the replica's commands until PSYNC, and then sends an empty RDB file.
 func (r *replica) handshake(in *bufio.Reader) error {
 	for {
 		v, err := oracle.ReadValue(in)
@@ -93,7 +93,7 @@ func (r *replica) handshake(in *bufio.Reader) error {
 	}
 }
 
-// readAcks hears how far the replica is.
+// readAcks sends each offset that the replica acknowledges to r.acked.
 func (r *replica) readAcks(in *bufio.Reader) {
 	defer close(r.acked)
 	for {
@@ -113,7 +113,7 @@ func (r *replica) send(b []byte) error {
 	return err
 }
 
-// propagate tells the replica of a record.
+// propagate sends rec to the replica as commands.
 func (r *replica) propagate(t testing.TB, rec engine.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,7 +131,7 @@ func (r *replica) propagate(t testing.TB, rec engine.Record) {
 	}
 }
 
-// awaitAck waits until the replica has done all that it was told.
+// awaitAck waits until the replica has acknowledged everything that was sent.
 func (r *replica) awaitAck(t testing.TB) {
 	r.mu.Lock()
 	want := r.sent
@@ -157,7 +157,7 @@ func (r *replica) logTail() string {
 	return string(log[max(0, len(log)-2000):])
 }
 
-// clear empties the replica, and begins anew with one that could not be told all.
+// clear empties the replica and resets r.behind, so that propagation resumes.
 func (r *replica) clear(t testing.TB) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestScripts runs every script of commands, and those about EVAL and FCALL. After each case real
-// servers that follow have the same content, unless there was something that they cannot have.
+// TestScripts checks that real replicas match the source after each case of the command, EVAL and FCALL scripts. A
+// replica is skipped if the case needs a newer version.
 func TestScripts(t *testing.T) {
 	replicas := startReplicas(t)
 	for _, pattern := range []string{"../../command/testdata/*.script", "../../server/testdata/eval*.script", "../../server/testdata/function*.script"} {

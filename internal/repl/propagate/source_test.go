@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// source is a store whose records are told to replicas.
+// source is a store whose records are propagated to replicas.
 type source struct {
 	addr     string
 	eng      *engine.Engine
@@ -30,11 +30,10 @@ type source struct {
 	mu    sync.Mutex
 	count map[effect.Op]int
 
-	skipped int // comparisons with a replica that could not be told all
+	skipped int // comparisons skipped because the replica's version is too old
 }
 
-// startReplicas are replicas of all versions that are installed, and some that are told less than they
-// know.
+// startReplicas starts a replica of each installed version. Some servers also run with an older target version.
 func startReplicas(t testing.TB) (all []*replica) {
 	for _, o := range []struct {
 		name string
@@ -47,7 +46,7 @@ func startReplicas(t testing.TB) (all []*replica) {
 	return all
 }
 
-// newest are those that can have all.
+// newest returns the replicas that support every effect.
 func newest(replicas []*replica) []*replica {
 	return slices.DeleteFunc(slices.Clone(replicas), func(r *replica) bool { return r.w.Version < propagate.Redis74 })
 }
@@ -84,7 +83,7 @@ func (s *source) propagate(t testing.TB, rec engine.Record) {
 	}
 }
 
-// compare holds every replica to the content of the source.
+// compare checks that every replica has the same data as the source.
 func (s *source) compare(t testing.TB) {
 	t.Helper()
 	want := contents(t, s.addr, propagate.Redis74)
@@ -98,7 +97,7 @@ func (s *source) compare(t testing.TB) {
 		r.awaitAck(t)
 		expected, got := want.forVersion(v), contents(t, r.addr, v).forVersion(v)
 		for end := time.Now().Add(testTimeout / 10); got != expected && time.Now().Before(end); {
-			want = contents(t, s.addr, propagate.Redis74) // a key's time may have come
+			want = contents(t, s.addr, propagate.Redis74) // a key may have expired
 			r.awaitAck(t)
 			expected, got = want.forVersion(v), contents(t, r.addr, v).forVersion(v)
 		}

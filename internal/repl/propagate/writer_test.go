@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// record lays out effects, each given by what Append takes.
+// record builds the encoded effects of a record. Its method and takes the arguments of effect.Append.
 type record []byte
 
 func (r record) and(op effect.Op, db int, key string, ints []int64, blobs ...string) record {
@@ -30,7 +30,7 @@ func (r record) and(op effect.Op, db int, key string, ints []int64, blobs ...str
 
 func numbers(all ...int64) []int64 { return all }
 
-// formatCommands reads commands, a line each.
+// formatCommands decodes the RESP commands in b and returns them one per line.
 func formatCommands(t testing.TB, b []byte) string {
 	var lines []string
 	for _, words := range commands(t, b) {
@@ -94,7 +94,7 @@ func TestAppendEncodesCommands(t *testing.T) {
 	}
 }
 
-// TestSelect is written where the database is another one, or not known.
+// TestSelect checks that SELECT is written only when the database changes or is unknown.
 func TestSelect(t *testing.T) {
 	var w Writer
 	say := func(db int) string {
@@ -109,7 +109,8 @@ func TestSelect(t *testing.T) {
 	require.Equal(t, "SELECT 7\nUNLINK k", say(7))
 }
 
-// TestAppendRejectsOlderVersion are named by the errors of what a replica cannot have.
+// TestAppendRejectsOlderVersion checks that an effect that the replica's version does not support appends nothing
+// and returns an error that names the versions.
 func TestAppendRejectsOlderVersion(t *testing.T) {
 	due := string(binary.BigEndian.AppendUint64(nil, 77))
 	for _, c := range []struct {
@@ -138,7 +139,7 @@ func TestAppendRejectsOlderVersion(t *testing.T) {
 	}
 }
 
-// TestEveryEffectHasEncoder that records have can be said.
+// TestEveryEffectHasEncoder checks that exactly the ops that can be propagated have an encoder.
 func TestEveryEffectHasEncoder(t *testing.T) {
 	for op := range effect.Op(255) {
 		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark && op != effect.HashUpdate
@@ -165,7 +166,8 @@ func TestMalformed(t *testing.T) {
 	}
 }
 
-// TestAppendSplitsLargeEffects: what has many elements, or long ones, is several commands, and one transaction.
+// TestAppendSplitsLargeEffects checks that an effect with many or long elements becomes several commands in one
+// transaction.
 func TestAppendSplitsLargeEffects(t *testing.T) {
 	testenv.SkipShort(t, "has very large inputs")
 	short, long := make([]string, 300_000), slices.Repeat([]string{strings.Repeat("x", 25<<20)}, 6)
@@ -199,7 +201,7 @@ func TestAppendSplitsLargeEffects(t *testing.T) {
 	}
 }
 
-// withoutFieldTTLs makes fields without deadlines of words.
+// withoutFieldTTLs returns a copy of words as (field, value, expiration time) triples with empty expiration times.
 func withoutFieldTTLs(words []string) []string {
 	all := slices.Clone(words)
 	for i := 2; i < len(all); i += 3 {

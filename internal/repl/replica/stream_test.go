@@ -23,7 +23,7 @@ func encodeCommands(lines string) (b []byte) {
 	return b
 }
 
-// newTestFollower is a copier at the beginning of a stream.
+// newTestFollower returns a follower with an empty engine that reads the replication stream from the reader from.
 func newTestFollower(ctx context.Context, t testing.TB, part repl.Part, from io.Reader) *follower {
 	e := engine.New(engine.Options{Stripes: 4})
 	r, tx := repl.Of(e, nil), e.Begin(nil, true, false)
@@ -35,8 +35,8 @@ func newTestFollower(ctx context.Context, t testing.TB, part repl.Part, from io.
 	return c
 }
 
-// FuzzStream: whatever a primary sends, the reader takes memory only for what has come, and the offset is that of
-// what was done.
+// FuzzStream checks, for arbitrary input, that the reader allocates only for bytes that have arrived and that the
+// offset counts only applied commands.
 func FuzzStream(f *testing.F) {
 	for _, seed := range [][]byte{
 		encodeCommands("SELECT 1;SET a 1;PING;MULTI;RPUSH b x;LMOVE b a LEFT LEFT;EXEC"), encodeCommands("MSET a 1 b 2;COPY a b DB 2;MOVE a 1;SWAPDB 0 1"),
@@ -52,7 +52,7 @@ func FuzzStream(f *testing.F) {
 			part = repl.Part{Databases: []int{0}, Patterns: []string{"a"}}
 		}
 		c, done := newTestFollower(t.Context(), t, part, iotest.OneByteReader(bytes.NewReader(text))), 0
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // for scripts
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // stops endless scripts
 		defer cancel()
 		for _, err := c.step(ctx); err == nil; _, err = c.step(ctx) {
 			require.True(t, bytes.HasPrefix(text[done:], c.in.bytes()))

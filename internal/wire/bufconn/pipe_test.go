@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// What waits is seen in virtual time: a bubble whose goroutines all wait moves its
-// clock on, and one that waits where it is not seen hangs.
+// Tests observe blocking in virtual time. A synctest bubble advances its clock when all of its goroutines are
+// durably blocked, and hangs if one blocks in any other way.
 
 func TestReadWaitsForWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -86,8 +86,8 @@ func TestServerWriteWaitsForWindow(t *testing.T) {
 	})
 }
 
-// TestWritesAreNotMixed has one write there in the moment in which there is room for
-// another, which has begun before.
+// TestWritesAreNotMixed checks that a new write does not overtake a blocked write at the moment when buffer space
+// becomes free.
 func TestWritesAreNotMixed(t *testing.T) {
 	for range 100 {
 		synctest.Test(t, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestWritesAreNotMixed(t *testing.T) {
 	}
 }
 
-// TestStaleDeadlineTimerIsIgnored has a timer ring in the moment in which it is replaced.
+// TestStaleDeadlineTimerIsIgnored checks that a timer that fires just as its deadline is replaced has no effect.
 func TestStaleDeadlineTimerIsIgnored(t *testing.T) {
 	_, server := New(Options{})
 	require.NoError(t, server.SetReadDeadline(time.Now().Add(time.Hour)))
@@ -151,7 +151,7 @@ func TestDeadlines(t *testing.T) {
 				require.NoError(t, way.set(c, time.Unix(1, 0)))
 				late(0)
 				require.NoError(t, way.set(c, time.Time{}))
-				go func() { // who waits already is told of a change
+				go func() { // a new deadline applies to a blocked call
 					time.Sleep(time.Second)
 					_ = way.set(c, time.Now().Add(time.Hour))
 					_ = way.set(c, time.Now().Add(time.Second))
@@ -212,7 +212,7 @@ func TestHalfClose(t *testing.T) {
 	require.NoError(t, server.Close())
 }
 
-// TestCloseFreesWriter closes the reader's end while a writer waits for it.
+// TestCloseFreesWriter checks that closing the reader's end unblocks a writer.
 func TestCloseFreesWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := New(Options{Window: 1})
@@ -237,7 +237,8 @@ func TestErrorsIncludeAddresses(t *testing.T) {
 	require.Equal(t, server.LocalAddr(), client.RemoteAddr())
 }
 
-// TestBidirectionalTransfer sends random bytes in random pieces both ways at a time.
+// TestBidirectionalTransfer checks that random data in random chunks arrives intact in both directions
+// concurrently.
 func TestBidirectionalTransfer(t *testing.T) {
 	for _, window := range []int{0, 1, 100, 5000} {
 		client, server := New(Options{Window: window})

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// eachConn runs a test on a connection that can rest where there are loops, one that
-// cannot, and one in memory.
+// eachConn runs test on three connections: a socket adopted by an event loop (where the platform has one), a socket
+// without a loop, and an in-memory pipe.
 func eachConn(t *testing.T, test func(t *testing.T, c *Conn, client net.Conn)) {
 	var loops Loops
 	for name, take := range map[string]func(t *testing.T) (*Conn, net.Conn){
@@ -37,7 +37,7 @@ func eachConn(t *testing.T, test func(t *testing.T, c *Conn, client net.Conn)) {
 	}
 }
 
-// TestWriteNeverWaits writes far more than the system takes, and reads it afterwards.
+// TestWriteNeverWaits checks that Write buffers far more than the kernel accepts, and that the data arrives later.
 func TestWriteNeverWaits(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		const pieces = 1000
@@ -60,12 +60,13 @@ func TestWriteNeverWaits(t *testing.T) {
 	})
 }
 
-// TestSoftLimitClosesSlowConn: more bytes wait than are wanted, for too long.
+// TestSoftLimitClosesSlowConn checks that a connection is closed when its buffer exceeds the soft limit for too
+// long.
 func TestSoftLimitClosesSlowConn(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		_, err := c.Write(make([]byte, 30<<20))
 		require.NoError(t, err)
-		c.EnforceSoftLimit(c.Buffered(), time.Nanosecond) // so many may wait
+		c.EnforceSoftLimit(c.Buffered(), time.Nanosecond) // exactly at the limit is allowed
 		over := c.NotifyDrained(0)
 		c.EnforceSoftLimit(1000, time.Millisecond)
 		<-over
@@ -77,7 +78,6 @@ func TestSoftLimitClosesSlowConn(t *testing.T) {
 	})
 }
 
-// TestSoftLimitTimerStopsAfterDrain: no timer is left of a moment in which too much has waited.
 func TestSoftLimitTimerStopsAfterDrain(t *testing.T) {
 	eachConn(t, func(t *testing.T, c *Conn, client net.Conn) {
 		const size = 30 << 20
@@ -94,7 +94,6 @@ func TestSoftLimitTimerStopsAfterDrain(t *testing.T) {
 	})
 }
 
-// TestRejectSendsMessage tells a client why it is not served.
 func TestRejectSendsMessage(t *testing.T) {
 	client, nc := connect(t)
 	new(Loops).Adopt(nc).Reject("too many")

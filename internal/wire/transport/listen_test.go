@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// flakyListener is a listener that fails before each connection.
+// flakyListener returns the next error of errs before each connection.
 type flakyListener struct {
 	net.Listener
 	errs []error
-	next bool // to accept
+	next bool // toggles between failing and accepting
 }
 
 func (l *flakyListener) Accept() (net.Conn, error) {
@@ -28,14 +28,14 @@ func (l *flakyListener) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// acceptErrors are what accept says of one client, the network, or a shortage.
+// acceptErrors are the errors of accept that concern one client, the network or a temporary shortage of resources.
 var acceptErrors = []error{
 	syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED, syscall.ECONNRESET, syscall.EPROTO,
 	syscall.ENETDOWN, syscall.ENETUNREACH, syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENOPROTOOPT, syscall.EOPNOTSUPP,
 	syscall.ETIMEDOUT, syscall.EPERM, syscall.Errno(10024), // too many sockets, on Windows
 }
 
-// accept runs Accept, and closes the connections.
+// accept runs Accept in a goroutine, closes each connection, and sends Accept's result on the returned channel.
 func accept(l net.Listener, over <-chan struct{}) (ended <-chan error) {
 	result := make(chan error, 1)
 	go func() { result <- Accept(l, over, func(nc net.Conn) { _ = nc.Close() }) }()
@@ -54,19 +54,20 @@ func TestAcceptRetriesTemporaryErrors(t *testing.T) {
 		require.NoError(t, nc.Close())
 	}
 	require.NoError(t, CloseListener(l))
-	if err := <-ended; !errors.Is(err, syscall.EINVAL) { // as it is while the socket is shut, but not closed yet
+	if err := <-ended; !errors.Is(err, syscall.EINVAL) { // EINVAL: the socket is shut down but not yet closed
 		require.ErrorIs(t, err, net.ErrClosed)
 	}
 }
 
-// TestAcceptEndsWithItsListener, whatever kind that is.
+// TestAcceptEndsWithItsListener checks that Accept returns each error that means that the listener is closed.
 func TestAcceptEndsWithItsListener(t *testing.T) {
 	for _, end := range []error{syscall.EBADF, syscall.EINVAL, errors.New("a listener of another kind is closed")} {
 		require.ErrorIs(t, <-accept(&flakyListener{errs: []error{end}}, nil), end)
 	}
 }
 
-// TestAcceptStopsRetryingWhenDone: the trouble would last.
+// TestAcceptStopsRetryingWhenDone checks that Accept returns a temporary error instead of backing off after its
+// done channel is closed.
 func TestAcceptStopsRetryingWhenDone(t *testing.T) {
 	over := make(chan struct{})
 	close(over)
@@ -77,8 +78,8 @@ func TestAcceptStopsRetryingWhenDone(t *testing.T) {
 	require.ErrorIs(t, <-accept(&flakyListener{errs: trouble}, over), syscall.EMFILE)
 }
 
-// TestCloseListenerReleasesAddress closes listeners and opens others at the same address, while the
-// process starts programs, which have its open files for a moment.
+// TestCloseListenerReleasesAddress checks that an address can be reused immediately, even while child processes
+// briefly hold copies of the descriptors.
 func TestCloseListenerReleasesAddress(t *testing.T) {
 	const programs = 20
 	started := make(chan error, programs)

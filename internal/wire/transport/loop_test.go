@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pair is a socket in a loop of its own and its client.
+// pair returns a socket with its own event loop, and the client end of the connection.
 func pair(t *testing.T) (*socket, *net.TCPConn) {
 	t.Helper()
 	client, nc := connect(t)
@@ -33,7 +33,7 @@ func TestSocketDeadlines(t *testing.T) {
 	woken := make(chan struct{}, 1)
 	require.NoError(t, s.open(func(loopStep) Turn { woken <- struct{}{}; return Idle }))
 	require.NoError(t, s.SetReadDeadline(time.Now().Add(time.Millisecond)))
-	<-woken // idle no more
+	<-woken // the deadline wakes an idle socket
 	_, err := s.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.False(t, s.setIdle(), "there is an end to be found out")
@@ -41,7 +41,7 @@ func TestSocketDeadlines(t *testing.T) {
 	require.NoError(t, s.SetDeadline(time.Now().Add(20*time.Millisecond)))
 	_, err = s.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-	_, err = s.Write(make([]byte, 64<<20)) // more than the system takes
+	_, err = s.Write(make([]byte, 64<<20)) // more than the kernel buffers
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 
 	require.NoError(t, s.SetDeadline(time.Time{}))
@@ -108,8 +108,8 @@ func TestSocketIsClosedOnce(t *testing.T) {
 	require.Empty(t, woken)
 }
 
-// TestSocketIgnoresStaleHangup gives a socket the news of one that had its
-// descriptor before.
+// TestSocketIgnoresStaleHangup checks that a hangup event for the previous owner of a descriptor does not end the
+// connection.
 func TestSocketIgnoresStaleHangup(t *testing.T) {
 	s, client := pair(t)
 	require.NoError(t, s.open(func(loopStep) Turn { return Idle }))
@@ -122,7 +122,7 @@ func TestSocketIgnoresStaleHangup(t *testing.T) {
 	until(t, func() bool { return !s.setIdle() })
 }
 
-// count is how many loops have connections.
+// count returns the number of loops that have connections.
 func (g *Loops) count() (n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -151,7 +151,7 @@ func TestLoopEndsWithItsLastConnection(t *testing.T) {
 	g.Wait()
 }
 
-// echo answers what it reads, as a server does, and calls first before each answer.
+// echo serves c by echoing its input. It calls first before each reply.
 func echo(c *Conn, first func(word string)) {
 	c.Serve(func() Turn {
 		b := make([]byte, 100)
@@ -171,7 +171,7 @@ func echo(c *Conn, first func(word string)) {
 	})
 }
 
-// ask sends a word and waits for it to come back.
+// ask sends word and checks that it is echoed.
 func ask(t *testing.T, client net.Conn, word string) {
 	t.Helper()
 	_, err := client.Write([]byte(word))
@@ -182,7 +182,8 @@ func ask(t *testing.T, client net.Conn, word string) {
 	require.Equal(t, word, string(b[:n]))
 }
 
-// TestLoopContinuesWhileHandlerBlocks: he hands it over, or has it taken from him.
+// TestLoopContinuesWhileHandlerBlocks checks that other connections are served when a blocked handler hands its
+// loop over or exceeds MaxStep.
 func TestLoopContinuesWhileHandlerBlocks(t *testing.T) {
 	for name, c := range map[string]struct {
 		longest time.Duration
@@ -220,7 +221,7 @@ func TestLoopContinuesWhileHandlerBlocks(t *testing.T) {
 	}
 }
 
-// occupy keeps the loop busy until release is called, so that others are ready at the same time.
+// occupy blocks the loop until release is called, so that other connections become ready in the same iteration.
 func occupy(t *testing.T, g *Loops) (release func()) {
 	entered, leave := make(chan struct{}), make(chan struct{})
 	client, nc := connect(t)
@@ -237,13 +238,13 @@ func occupy(t *testing.T, g *Loops) (release func()) {
 	}
 }
 
-// TestRequeuedConnRunsAfterReadyConns: who asks for it is served again when all who are ready
-// have been served.
+// TestRequeuedConnRunsAfterReadyConns checks that handlers that return Soon run again after all ready connections,
+// followed by those that return Last.
 func TestRequeuedConnRunsAfterReadyConns(t *testing.T) {
 	const clients = 5
 	g := Loops{MaxLoops: 1, MaxStep: time.Hour}
 	release := occupy(t, &g)
-	var order []int // by the loop alone
+	var order []int // accessed only by the loop
 	for i := range clients {
 		client, nc := connect(t)
 		c, served := g.Adopt(nc), 0
@@ -263,7 +264,8 @@ func TestRequeuedConnRunsAfterReadyConns(t *testing.T) {
 	require.Equal(t, []int{0, 1, 2, 3, 4, 1, 3, 0, 2, 4}, order)
 }
 
-// TestBlockedRequeuedConnDelaysNoOthers: those whose turn comes behind his are served meanwhile.
+// TestBlockedRequeuedConnDelaysNoOthers checks that the rest of the queue is served when a requeued handler hands
+// the loop over and blocks.
 func TestBlockedRequeuedConnDelaysNoOthers(t *testing.T) {
 	for _, turn := range []Turn{Soon, Last} {
 		g := Loops{MaxLoops: 1, MaxStep: time.Hour}
@@ -293,7 +295,8 @@ func TestBlockedRequeuedConnDelaysNoOthers(t *testing.T) {
 	}
 }
 
-// A child process has copies of all descriptors between fork and exec.
+// TestCloseLeavesEpollWhileCopyIsOpen checks that Close deregisters a descriptor that has an open duplicate. A
+// child process has duplicates of all descriptors between fork and exec.
 func TestCloseLeavesEpollWhileCopyIsOpen(t *testing.T) {
 	s, _ := pair(t)
 	s.loops.MaxLoops = 1 // s keeps the loop running

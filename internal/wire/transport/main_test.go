@@ -9,13 +9,13 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain checks for goroutine leaks.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
 const testTimeout = 2 * time.Minute
 
-// until polls a condition.
+// until polls cond until it is true, and fails the test after testTimeout.
 func until(t testing.TB, cond func() bool) {
 	t.Helper()
 	end := time.After(testTimeout)
@@ -28,7 +28,7 @@ func until(t testing.TB, cond func() bool) {
 	}
 }
 
-// connect makes both ends of a TCP connection.
+// connect returns both ends of a new TCP connection.
 func connect(t *testing.T) (client *net.TCPConn, server net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
