@@ -44,7 +44,7 @@ func TestWait(t *testing.T) {
 	for i := range 20 {
 		_, err := counter.Incr(t.Context())
 		require.NoError(t, err)
-		p.Must("PUBLISH news 1") // makes a record that holds only a bookmark
+		p.Must("PUBLISH news 1") // creates a record that contains only the replication offset
 		n, err := psync.Wait(t.Context(), p.store, 2)
 		require.NoError(t, err)
 		require.Equal(t, 2, n)

@@ -49,7 +49,7 @@ func ExampleFailover() {
 	defer stop()
 	second, _, stop := startNode(address)
 	defer stop()
-	if _, err := psync.Wait(ctx, first, 1); err != nil { // until the replica is online
+	if _, err := psync.Wait(ctx, first, 1); err != nil { // wait until the replica is online
 		panic(err)
 	}
 
@@ -74,7 +74,7 @@ func ExampleDemote() {
 
 	done := make(chan error)
 	go func() { done <- psync.Demote(ctx, s, psync.Options{Address: address}) }()
-	if _, err := psync.Wait(ctx, primary, 1); err != nil { // until s follows
+	if _, err := psync.Wait(ctx, primary, 1); err != nil { // wait until s is a replica
 		panic(err)
 	}
 	_, err := types.NewCounter(s, "orders").Incr(ctx)

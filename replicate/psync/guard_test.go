@@ -20,7 +20,7 @@ import (
 
 const refusedAsAhead = "this replica has data that this master has lost"
 
-// lostPrimary returns a primary that came back empty, and the replica that it refuses.
+// lostPrimary returns a primary that restarted empty, the replica that it rejects, and the proxy between them.
 func lostPrimary(t *testing.T) (p, r *node, link *oracle.Proxy) {
 	old, p, r := inMemory(t), inMemory(t), inMemory(t)
 	old.Must("SET precious 1")
@@ -176,7 +176,7 @@ func TestGuardAfterRestartOfBoth(t *testing.T) {
 			r.stop(t)
 
 			p = onDisk(t, earlier, "", d)
-			p.Must("SET since", strings.Repeat("v", 1000)) // its own offset is the larger one now
+			p.Must("SET since", strings.Repeat("v", 1000)) // the primary's offset now exceeds the replica's
 			p.stop(t)
 			p = onDisk(t, earlier, "", d)
 			link.Route(p.Addr)

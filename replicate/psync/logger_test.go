@@ -39,7 +39,8 @@ func TestPrimaryAndReplicaLogLinkEvents(t *testing.T) {
 	require.NotContains(t, above.String()+below.String(), secret)
 }
 
-// TestLinkFailureIsLoggedOnce, and nothing of what the server says.
+// TestLinkFailureIsLoggedOnce checks that a repeated connection failure is logged once, without the text of the
+// server's reply.
 func TestLinkFailureIsLoggedOnce(t *testing.T) {
 	for reply, want := range map[string]string{
 		"-ERR unknown command " + secret: "down.*error reply from the server: ERR",
@@ -61,7 +62,7 @@ func TestLinkFailureIsLoggedOnce(t *testing.T) {
 	}
 }
 
-// fixedReplyConn is a connection to a server that has one reply to everything.
+// fixedReplyConn returns a connection to a fake server that sends reply in response to every write.
 func fixedReplyConn(reply string) net.Conn {
 	near, far := net.Pipe()
 	go func() {

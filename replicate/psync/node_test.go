@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// node is a store behind a server.
+// node is a store with a server and a client.
 type node struct {
 	*oracle.Node
 	store *store.Store
@@ -34,7 +34,7 @@ func serve(t testing.TB, s *store.Store, o resp.Options) *node {
 
 func inMemory(t testing.TB) *node { return serve(t, store.New(store.Options{}), resp.Options{}) }
 
-// onDisk starts a node from a directory, as a replica unless the address of its primary is "".
+// onDisk starts a node that is persisted in dir. It is a replica of primary, unless primary is empty.
 func onDisk(t testing.TB, dir, primary string, d store.Durability) *node {
 	s, err := store.Open(dir, store.Options{Follower: primary != "", Durability: d})
 	require.NoError(t, err)
@@ -43,12 +43,12 @@ func onDisk(t testing.TB, dir, primary string, d store.Durability) *node {
 
 func redis(t testing.TB, args ...string) *oracle.Node { return oracle.NodeAt(t, start(t, args...)) }
 
-// stop ends it cleanly.
+// stop shuts the server down and closes the store.
 func (n *node) stop(t testing.TB) {
 	require.NoError(t, cmp.Or(n.srv.Shutdown(t.Context()), n.store.Close()))
 }
 
-// replicaOf is a new one that has caught up.
+// replicaOf starts an in-memory replica of primary and waits until it has caught up.
 func replicaOf(t testing.TB, primary *oracle.Node) *node {
 	n := inMemory(t)
 	n.Follow(primary.Addr)
@@ -56,7 +56,8 @@ func replicaOf(t testing.TB, primary *oracle.Node) *node {
 	return n
 }
 
-// behindProxy makes replicas follow by a link that the test can cut.
+// behindProxy connects replicas to primary through a proxy that the test controls, and waits until they have caught
+// up.
 func behindProxy(t testing.TB, primary *oracle.Node, replicas ...*oracle.Node) *oracle.Proxy {
 	link := oracle.StartProxy(t, primary.Addr)
 	for _, r := range replicas {
@@ -74,12 +75,12 @@ func requireSame(t testing.TB, primary *oracle.Node, replicas ...*oracle.Node) {
 	}
 }
 
-// syncs are how many full and partial ones a primary has counted.
+// syncs formats the numbers of full and partial syncs that the primary n has served.
 func syncs(n *oracle.Node) string {
 	return fmt.Sprintf("%d full, %d partial", n.Number("sync_full"), n.Number("sync_partial_ok"))
 }
 
-// copyOf is a directory as a kill would leave it now.
+// copyOf copies dir to a new directory, which has the files that a kill would leave.
 func copyOf(t testing.TB, dir string) string {
 	to := t.TempDir()
 	require.NoError(t, os.CopyFS(to, os.DirFS(dir)))

@@ -16,7 +16,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// partOf makes a store follow the keys "in:*" of the databases 0 and 1.
+// partOf makes s a partial replica of the keys "in:*" in databases 0 and 1. The channel receives the result of
+// Follow.
 func partOf(ctx context.Context, t *testing.T, s *store.Store, p *oracle.Node) (*node, <-chan error) {
 	n, ended := serve(t, s, resp.Options{}), make(chan error, 1)
 	go func() {
@@ -43,7 +44,7 @@ func mustAll(p *oracle.Node, lines string) {
 
 const bothSides = "MSET in:a 1 in:b 2 in:c 3 out:a 4; SADD in:s 1 2; SADD out:s 3; RPUSH in:l 1 2 3; RPUSH out:l 4 5; SELECT 2; SET in:far 1; SELECT 0"
 
-// TestPartialReplicaNeedsNoResync follows what leaves it, and what has nothing to do with it, without a further sync.
+// TestPartialReplicaNeedsNoResync checks commands that move data out of the replicated subset or do not affect it.
 func TestPartialReplicaNeedsNoResync(t *testing.T) {
 	t.Parallel()
 	for _, p := range []*oracle.Node{redis(t), inMemory(t).Node} {
@@ -61,7 +62,8 @@ func TestPartialReplicaNeedsNoResync(t *testing.T) {
 	}
 }
 
-// TestPartialReplicaResyncsOnOutsideSource takes a full sync, and names the command and the key meanwhile.
+// TestPartialReplicaResyncsOnOutsideSource checks that a command that writes into the subset from a key outside it
+// causes a full sync, and that the status names the command and the key.
 func TestPartialReplicaResyncsOnOutsideSource(t *testing.T) {
 	t.Parallel()
 	p := redis(t, "--repl-diskless-sync", "no")
@@ -88,11 +90,12 @@ func TestPartialReplicaResyncsOnOutsideSource(t *testing.T) {
 	}
 }
 
-// TestPartialReplicaCannotReplacePrimary, and does not call missing what it has left out; after a restart neither.
+// TestPartialReplicaCannotReplacePrimary checks that a partial replica cannot be promoted, does not count for WAIT,
+// and returns an error for keys outside its subset, also after a restart.
 func TestPartialReplicaCannotReplacePrimary(t *testing.T) {
 	t.Parallel()
 	p, dir := inMemory(t), t.TempDir()
-	p.Must("DEBUG POPULATE 2000 in") // so that reads need no lock
+	p.Must("DEBUG POPULATE 2000 in") // enables lock-free reads
 	open := func() *store.Store {
 		s, err := store.Open(dir, store.Options{Follower: true})
 		require.NoError(t, err)

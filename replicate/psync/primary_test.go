@@ -22,8 +22,8 @@ import (
 
 const library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
 
-// TestStoresFollowEveryCommand: between two stores nothing is lost in the words of Redis 6.0, not even what streams
-// have remembered only since.
+// TestStoresFollowEveryCommand checks that replication between stores loses nothing although it uses Redis 6.0
+// commands, not even the stream metadata of later versions.
 func TestStoresFollowEveryCommand(t *testing.T) {
 	t.Parallel()
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
@@ -59,7 +59,8 @@ func TestStoresFollowEveryCommand(t *testing.T) {
 	require.Equal(t, "1 full, 0 partial", syncs(p.Node))
 }
 
-// TestInfoAndRoleAsRedis: both ends have the fields of a real pair, with the link up and down.
+// TestInfoAndRoleAsRedis checks that INFO and ROLE match Redis on both primary and replica, with the link up and
+// down.
 func TestInfoAndRoleAsRedis(t *testing.T) {
 	t.Parallel()
 	numbers := regexp.MustCompile(`[0-9a-f]{40}|\d+|master_link_error:.*\n`)
@@ -129,7 +130,7 @@ func TestChainPropagatesExpiryEvictionAndMessages(t *testing.T) {
 	p.Must("SELECT 3")
 	p.Must("SET first 1")
 	middle.CatchUp(p.Node)
-	last.Follow(middle.Addr) // in the middle of a stream that will not say SELECT again
+	last.Follow(middle.Addr) // joins a stream that will not repeat SELECT
 	last.CatchUp(p.Node)
 	hearer := oracle.NodeAt(t, last.Addr)
 	hearer.Must("SUBSCRIBE news")
@@ -149,7 +150,8 @@ func TestChainPropagatesExpiryEvictionAndMessages(t *testing.T) {
 	requireSame(t, p.Node, middle.Node, last)
 }
 
-// TestNewerFeatureDropsOlderReplica ends the link to an older one, with the reason, unless it is left out.
+// TestNewerFeatureDropsOlderReplica checks that data that needs a newer Redis drops an older replica and reports
+// the reason, unless repl-leave-out-newer is set.
 func TestNewerFeatureDropsOlderReplica(t *testing.T) {
 	t.Parallel()
 	p, old := inMemory(t), redis(t)
@@ -194,7 +196,8 @@ func TestRedisCliTakesABackup(t *testing.T) {
 	require.Equal(t, "0", p.Info("repl_backlog_active"), "writes do not pay for a backup")
 }
 
-// dialRawReplica is a replica that says something and reads only what the test does.
+// dialRawReplica connects to addr, sends the text says, and returns a reader for the response. Nothing is read
+// unless the test reads it.
 func dialRawReplica(t *testing.T, addr, says string) *bufio.Reader {
 	c, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
@@ -213,7 +216,8 @@ func lineOf(t *testing.T, in *bufio.Reader, prefix string) (line string) {
 	return line
 }
 
-// TestReplicasShareSnapshot, as their offsets show while the stream goes on.
+// TestReplicasShareSnapshot checks that replicas that request a full sync within the delay get the same offset,
+// although writes continue.
 func TestReplicasShareSnapshot(t *testing.T) {
 	t.Parallel()
 	p := inMemory(t)
@@ -238,7 +242,8 @@ func TestReplicasShareSnapshot(t *testing.T) {
 	require.Equal(t, "REDIS0009", string(head))
 }
 
-// TestStalledReplicasShareOutputLimit hold no writer up, and cost the output limit together. It runs alone, as it weighs the heap.
+// TestStalledReplicasShareOutputLimit checks that stalled replicas do not block writers and together use no more
+// memory than one output limit. It measures the heap, so it is not parallel.
 func TestStalledReplicasShareOutputLimit(t *testing.T) {
 	const limit = 16 << 20
 	p := inMemory(t)

@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// liveCopy is a store that follows a server, and a client of each.
+// liveCopy is a store that follows a server, with a client for each.
 type liveCopy struct {
 	store       *store.Store
 	server, own *oracle.Client
@@ -90,7 +90,7 @@ func (c *liveCopy) last() psync.Status {
 	return c.changes[len(c.changes)-1]
 }
 
-// loads is how often the whole content was taken.
+// loads returns the number of full syncs.
 func (c *liveCopy) loads() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,7 +102,7 @@ func (c *liveCopy) loads() (n int) {
 	return n
 }
 
-// disconnect ends the connection, as a network does.
+// disconnect closes the current connection to simulate a network failure.
 func (c *liveCopy) disconnect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +115,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 	return v
 }
 
-// wait waits until the copy has all that the server has.
+// wait waits until the copy has caught up with the server.
 func (c *liveCopy) wait(t *testing.T) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); do(t, c.server, "WAIT", "1", "100").Text != "1"; {
@@ -128,7 +128,8 @@ func (c *liveCopy) wait(t *testing.T) {
 	}
 }
 
-// requireSame waits for what the server has, and for keys that are about to expire.
+// requireSame checks that the copy has the same data as the server. It retries briefly, because keys may be about
+// to expire.
 func (c *liveCopy) requireSame(t *testing.T, what string) {
 	t.Helper()
 	c.wait(t)
@@ -155,14 +156,14 @@ func info(t *testing.T, c *oracle.Client, name string) string {
 	return ""
 }
 
-// noSyncDelay makes a server begin to send its content when somebody asks for it.
+// noSyncDelay holds the arguments that make a server start a full sync immediately.
 var noSyncDelay = []string{"--repl-diskless-sync-delay", "0"}
 
 func start(t testing.TB, args ...string) string {
 	return oracle.StartRedis(t, append(args, noSyncDelay...)...)
 }
 
-// servers are those that the tests follow.
+// servers returns a start function for each server that the tests replicate from, by name.
 func servers() map[string]func(t testing.TB, args ...string) string {
 	all := map[string]func(t testing.TB, args ...string) string{"redis-server": start}
 	for _, name := range oracle.OtherVersions() {
@@ -173,16 +174,16 @@ func servers() map[string]func(t testing.TB, args ...string) string {
 	return all
 }
 
-// noContent are scripts that change other things than content, and what old servers choose from a small set
-// for ever.
+// noContent matches the scripts to skip: those that do not change data, and those with random picks from a small
+// set, on which old servers loop indefinitely.
 var noContent = regexp.MustCompile(`(pubsub|server|connection|random)[^/]*$`)
 
-// skippedScripts is what a server does otherwise: Redis 6.0 chooses from a small set for ever, too, and takes
-// deadlines behind the end of time; Valkey has another HSETEX.
+// skippedScripts lists the scripts to skip on particular servers. Redis 6.0 loops on random picks from a small set
+// and accepts expiration times that overflow. Valkey has a different HSETEX.
 var skippedScripts = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 string.script": true, "valkey-9.1 hash_8.0.script": true}
 
-// TestCopyOfEveryCommand runs what the scripts of all commands run on a server, and finds the copy equal
-// behind each script: what was there before, and what has come since.
+// TestCopyOfEveryCommand runs the command scripts on a real server and checks that the copy is equal after each
+// script, for both the initial snapshot and the stream.
 func TestCopyOfEveryCommand(t *testing.T) {
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
@@ -214,7 +215,7 @@ func TestCopyOfEveryCommand(t *testing.T) {
 	}
 }
 
-// run sends the commands of a case that does not block anybody, but for those about the connection.
+// run sends the commands of c to addr, except for DEBUG, SHUTDOWN, WAIT and CLIENT. It skips cases that block.
 func run(t *testing.T, addr string, c oracle.Case) {
 	for _, s := range c.Steps {
 		if s.Blocks || s.Send == nil {
@@ -230,7 +231,7 @@ func run(t *testing.T, addr string, c oracle.Case) {
 			continue
 		}
 		if _, err := conns[s.Conn].Do(s.Send...); err != nil {
-			return // it was cut off
+			return // the server closed the connection
 		}
 	}
 	for _, conn := range conns {
@@ -238,8 +239,8 @@ func run(t *testing.T, addr string, c oracle.Case) {
 	}
 }
 
-// TestReconnectResumesOrResyncs: the copy goes on where it was, and if the server has lost what came since, it takes all
-// anew.
+// TestReconnectResumesOrResyncs checks that the copy resumes with a partial sync after a disconnection, and does a
+// full sync if the backlog has overflowed.
 func TestReconnectResumesOrResyncs(t *testing.T) {
 	c := follow(t, start(t, "--repl-backlog-size", "1mb"), psync.Options{})
 	c.wait(t)
@@ -259,7 +260,7 @@ func TestReconnectResumesOrResyncs(t *testing.T) {
 	require.Equal(t, info(t, c.server, "master_replid"), c.last().ID)
 
 	func() {
-		c.mu.Lock() // so it does not come back too soon
+		c.mu.Lock() // delays the reconnection
 		defer c.mu.Unlock()
 		do(t, c.server, "CLIENT", "KILL", "TYPE", "replica")
 		for range 3 {
@@ -270,7 +271,8 @@ func TestReconnectResumesOrResyncs(t *testing.T) {
 	require.Equal(t, "2", info(t, c.server, "sync_full"))
 }
 
-// TestStreamTrimMatchesPrimary, though the server passes on a line that no client could send.
+// TestStreamTrimMatchesPrimary checks trimming with LIMIT, which Redis propagates in a form that it would reject
+// from a client.
 func TestStreamTrimMatchesPrimary(t *testing.T) {
 	p := redis(t, "--stream-node-max-entries", "2", "--repl-diskless-sync", "no")
 	r := replicaOf(t, p)
@@ -281,7 +283,8 @@ func TestStreamTrimMatchesPrimary(t *testing.T) {
 	requireSame(t, p, r.Node)
 }
 
-// TestKeysOfAMovingSlotAreFollowed: a node of a cluster passes on the command by which they come to it.
+// TestKeysOfAMovingSlotAreFollowed checks that the replica applies RESTORE-ASKING, which a cluster node propagates
+// when it imports a key.
 func TestKeysOfAMovingSlotAreFollowed(t *testing.T) {
 	p := redis(t, "--repl-diskless-sync", "no")
 	r := replicaOf(t, p)
@@ -290,7 +293,8 @@ func TestKeysOfAMovingSlotAreFollowed(t *testing.T) {
 	requireSame(t, p, r.Node)
 }
 
-// TestReplicaDeliversMessages by who subscribes to the copy, behind what the same transaction has changed.
+// TestReplicaDeliversMessages checks that a subscriber of the copy receives a message after the writes of the same
+// transaction are visible.
 func TestReplicaDeliversMessages(t *testing.T) {
 	c := follow(t, start(t), psync.Options{})
 	c.wait(t)
@@ -307,7 +311,7 @@ func TestReplicaDeliversMessages(t *testing.T) {
 	require.Equal(t, "v", k)
 }
 
-// TestCopyOnDisk is there when the store is opened again, before it follows anybody.
+// TestCopyOnDisk checks that a reopened follower has its data before it connects to a primary.
 func TestCopyOnDisk(t *testing.T) {
 	addr, dir := start(t), t.TempDir()
 	server := dial(t, addr)
@@ -335,7 +339,8 @@ func TestCopyOnDisk(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// TestFollowErrors, and with what error.
+// TestFollowErrors checks the error of Follow for a wrong password, for a store that is not a follower, and after a
+// promotion.
 func TestFollowErrors(t *testing.T) {
 	addr := start(t, "--requirepass", "secret")
 	refused := psync.Follow(t.Context(), newFollower(t), psync.Options{Address: addr, Password: "wrong"})

@@ -145,7 +145,7 @@ func TestCommandStatsOfAReplica(t *testing.T) {
 func TestRedisCLIAsAReplica(t *testing.T) {
 	t.Parallel()
 	p := inMemory(t)
-	p.Must("HSETEX h EX 1000 FIELDS 1 f v") // which no snapshot for Redis 6.0 can hold
+	p.Must("HSETEX h EX 1000 FIELDS 1 f v") // a snapshot for Redis 6.0 cannot contain a field TTL
 	host, port, _ := net.SplitHostPort(p.Addr)
 	cli := exec.CommandContext(t.Context(), oracle.LookPath(t, "stdbuf"), "-oL", oracle.LookPath(t, "redis-cli"), "-h", host, "-p", port, "--replica")
 	out, err := cli.StdoutPipe()

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestCleanRestartNeedsNoFullSync, of either end, however the store is kept.
+// TestCleanRestartNeedsNoFullSync checks restarts of the primary and of the replica, for each kind of persistence.
 func TestCleanRestartNeedsNoFullSync(t *testing.T) {
 	for _, how := range []string{"log", "snapshots", "dump.rdb"} {
 		t.Run(how, func(t *testing.T) {
@@ -39,7 +39,7 @@ func TestCleanRestartNeedsNoFullSync(t *testing.T) {
 			require.Equal(t, "2 full, 1 partial", syncs(p.Node))
 
 			p.Must("SAVE")
-			p.Must("SET last", strings.Repeat("v", 8<<20)) // which is on its way still
+			p.Must("SET last", strings.Repeat("v", 8<<20)) // still in transit at shutdown
 			p.stop(t)
 			link.Route("")
 			open(first, "").stop(t)
@@ -52,7 +52,8 @@ func TestCleanRestartNeedsNoFullSync(t *testing.T) {
 	}
 }
 
-// TestKilledPrimaryAllowsPartialSync under a new id, though the last that it sent has changed nothing.
+// TestKilledPrimaryAllowsPartialSync checks that a killed primary restarts with a new ID and accepts a partial
+// sync, even if its last propagated commands changed no data.
 func TestKilledPrimaryAllowsPartialSync(t *testing.T) {
 	t.Parallel()
 	dir, r := t.TempDir(), redis(t)
@@ -74,7 +75,8 @@ func TestKilledPrimaryAllowsPartialSync(t *testing.T) {
 	require.Equal(t, "0 full, 1 partial", syncs(again.Node))
 }
 
-// TestReplicaThatStartsAsAPrimary, and drops a key there, is no reason for its primary to doubt itself.
+// TestReplicaThatStartsAsAPrimary checks that a replica that restarts as a primary and deletes a key does not
+// trigger the data loss guard of its primary when it rejoins.
 func TestReplicaThatStartsAsAPrimary(t *testing.T) {
 	t.Parallel()
 	p, dir := inMemory(t), t.TempDir()

@@ -72,7 +72,7 @@ func TestUnknownCommandResyncs(t *testing.T) {
 	r.Follow(p.Addr)
 	p.Must("SET k a")
 	r.CatchUp(p)
-	p.Must("CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 1000") // holds the resync back
+	p.Must("CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 1000") // delays the resync
 	before := p.Number("master_repl_offset")
 	mustAll(p, "MULTI; SET other 1; GLUE k secret; EXEC")
 	r.Await("master_link_error", "GLUE")

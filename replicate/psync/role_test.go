@@ -19,7 +19,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestPromotion: the others go on by the second id, unless they have what the new primary has not.
+// TestPromotion checks that other nodes resume with the secondary replication ID, unless they have writes that the
+// new primary lacks.
 func TestPromotion(t *testing.T) {
 	t.Parallel()
 	p, other := inMemory(t), redis(t)
@@ -42,7 +43,7 @@ func TestPromotion(t *testing.T) {
 	require.Equal(t, "1 full, 1 partial", syncs(heir.Node))
 }
 
-// TestFailover changes roles there and back under writes of the program, and loses none.
+// TestFailover checks that no acknowledged in-process write is lost in a failover and back.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	for _, other := range []*oracle.Node{inMemory(t).Node, redis(t)} {
@@ -86,13 +87,14 @@ func TestFailoverToAReplicaThatLags(t *testing.T) {
 	require.Contains(t, p.Ask("REPLICAOF NO ONE"), "not allowed while failing over")
 	p.Must("FAILOVER ABORT")
 	p.Must("FAILOVER TIMEOUT 20")
-	p.Must("SET k v") // which waits
+	p.Must("SET k v") // blocks until the failover times out
 	p.Until("the next one begins", func() bool { return p.Ask("FAILOVER TIMEOUT 20 FORCE TO "+words(r.Addr)) == "+OK" })
 	r.Await("role", "master")
 	requireSame(t, r.Node, p.Node)
 }
 
-// TestBlockedPopFailsOnDemotion, be it a client or the program.
+// TestBlockedPopFailsOnDemotion checks that neither a client nor an in-process caller pops an element after the
+// store becomes a replica.
 func TestBlockedPopFailsOnDemotion(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
@@ -113,7 +115,8 @@ func TestBlockedPopFailsOnDemotion(t *testing.T) {
 	requireSame(t, p.Node, r.Node)
 }
 
-// TestWriteBeforeDemotionInOneTransaction is in no stream, so the store cannot go on from its offset.
+// TestWriteBeforeDemotionInOneTransaction checks that such a write forces a full sync, because it is not in any
+// replication stream.
 func TestWriteBeforeDemotionInOneTransaction(t *testing.T) {
 	t.Parallel()
 	p := inMemory(t)
@@ -140,7 +143,8 @@ func TestWritableReplica(t *testing.T) {
 	require.Equal(t, "2", r.Must("DBSIZE"))
 }
 
-// TestSwitchBetweenReplicateAndPsync: a follower of a store follows a server, and then the store again.
+// TestSwitchBetweenReplicateAndPsync checks that a follower can alternate between Store.Replicate and following a
+// server.
 func TestSwitchBetweenReplicateAndPsync(t *testing.T) {
 	t.Parallel()
 	near, far := inMemory(t), inMemory(t)

@@ -16,7 +16,8 @@ func startOther(t *testing.T, name string) *oracle.Node {
 	return oracle.NodeAt(t, oracle.StartOther(t, name, noSyncDelay...))
 }
 
-// TestCommandsOfNewerServers are applied without a further sync, by a replica and by a partial copy.
+// TestCommandsOfNewerServers checks that a replica and a partial replica apply the commands of Redis 8 and Valkey
+// without another sync.
 func TestCommandsOfNewerServers(t *testing.T) {
 	t.Parallel()
 	const (
@@ -77,7 +78,7 @@ func TestFollowsAClusterThatIsResharded(t *testing.T) {
 			c := oracle.StartCluster(t, name, 2, 1, noSyncDelay...)
 			from, to := oracle.NodeAt(t, c.Addrs[0]), oracle.NodeAt(t, c.Addrs[1])
 			source, target := replicaOf(t, from), replicaOf(t, to)
-			part, _ := partOf(t.Context(), t, newFollower(t), from) // which CLUSTER SETSLOT must not wait for
+			part, _ := partOf(t.Context(), t, newFollower(t), from) // CLUSTER SETSLOT must not wait for this replica
 			before := syncs(from) + syncs(to)
 			check := func(sourceKeys, targetKeys string) {
 				t.Helper()

@@ -29,7 +29,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// followRecording follows a server that says its text, and hangs up when hold is closed. It returns the first error of the link.
+// followRecording makes s follow a fake primary that sends text and then disconnects. If hold is not nil, the
+// primary disconnects only when hold is closed. It returns the first error of the link.
 func followRecording(t *testing.T, s *store.Store, text string, hold <-chan struct{}) (first error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -62,7 +63,7 @@ func (r recording) Read(b []byte) (int, error) {
 	return r.text.Read(b)
 }
 
-// fullSyncReply is the answer to PSYNC with a dump file of these keys.
+// fullSyncReply returns a reply to PSYNC with an RDB file that has the given header and encoded keys.
 func fullSyncReply(head, keys string) string {
 	mark := strings.Repeat("a", 40)
 	return "+FULLRESYNC " + mark + " 100\r\n\n$EOF:" + mark + "\r\n" + head + keys + "\xff" + strings.Repeat("\x00", 8) + mark
@@ -75,7 +76,8 @@ func commands(lines ...string) (text string) {
 	return text
 }
 
-// TestStreamTruncatedAtEveryByte leaves the store behind a whole transaction, at the offset of that.
+// TestStreamTruncatedAtEveryByte checks that the store's data and offset are always those of the last complete
+// transaction.
 func TestStreamTruncatedAtEveryByte(t *testing.T) {
 	t.Parallel()
 	steps := []string{fullSyncReply("REDIS0009", "\x00\x01k\x011"), commands("APPEND k 2"), commands("MULTI", "APPEND k 3", "APPEND k 4", "EXEC"), commands("PING")}
@@ -93,7 +95,8 @@ func TestStreamTruncatedAtEveryByte(t *testing.T) {
 	}
 }
 
-// TestUnsupportedStreamIsReported is named by the error and by INFO, and leaves the content as it was.
+// TestUnsupportedStreamIsReported checks that invalid or unsupported input is described by the error and by INFO,
+// and leaves the data unchanged.
 func TestUnsupportedStreamIsReported(t *testing.T) {
 	t.Parallel()
 	n, good := serve(t, newFollower(t), resp.Options{}), fullSyncReply("REDIS0009", "\x00\x01k\x011")
@@ -117,14 +120,15 @@ func TestUnsupportedStreamIsReported(t *testing.T) {
 		if c.is != nil {
 			require.ErrorIs(t, err, c.is)
 		}
-		if c.is == store.ErrDB || c.is == persist.ErrVersion || c.is == rdb.ErrUnsupported { // which end the link
+		if c.is == store.ErrDB || c.is == persist.ErrVersion || c.is == rdb.ErrUnsupported { // these errors are permanent
 			require.Contains(t, n.Info("master_link_error"), c.says)
 		}
 		require.Equal(t, "1", n.Must("GET k"))
 	}
 }
 
-// TestOldDataIsServedDuringFullSync the old content is served, and is nothing that sentinel would choose.
+// TestOldDataIsServedDuringFullSync also checks that the replica reports offset 0 meanwhile, so that Sentinel does
+// not choose it.
 func TestOldDataIsServedDuringFullSync(t *testing.T) {
 	t.Parallel()
 	n, hold, ended := serve(t, newFollower(t), resp.Options{}), make(chan struct{}), make(chan error)
@@ -138,7 +142,8 @@ func TestOldDataIsServedDuringFullSync(t *testing.T) {
 	require.Error(t, <-ended)
 }
 
-// TestFirstSyncTakesTwiceTheMemory at most, and tells how far it is. It runs alone, as it weighs the heap.
+// TestFirstSyncTakesTwiceTheMemory checks that a full sync at most doubles the memory in use and reports its
+// progress. It measures the heap, so it is not parallel.
 func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	p, s := redis(t, "--repl-diskless-sync", "no", "--repl-backlog-size", "16kb"), newFollower(t)
@@ -167,7 +172,8 @@ func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
 	runtime.KeepAlive(s)
 }
 
-// TestStalledLinkTimesOut, as a connection does whose other end is gone, is given up by both ends.
+// TestStalledLinkTimesOut checks that both ends close a link that stops delivering data, and then resume with a
+// partial sync.
 func TestStalledLinkTimesOut(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
@@ -236,7 +242,8 @@ func TestReplicationCycleIsRejected(t *testing.T) {
 	require.Equal(t, "v", a.Must("GET k"))
 }
 
-// TestFullDiskDuringAFirstSync: the replica acknowledges nothing, says why, and goes on when there is room.
+// TestFullDiskDuringAFirstSync checks that the replica acknowledges nothing, reports the cause, and recovers when
+// space is available.
 func TestFullDiskDuringAFirstSync(t *testing.T) {
 	t.Parallel()
 	p, disk := inMemory(t), vfs.NewFaults(vfs.NewMem())

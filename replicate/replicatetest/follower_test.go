@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestStoreConforms that follows, in memory and on disk, does what is asked.
+// TestStoreConforms runs the conformance suite on a follower store, in memory and on disk.
 func TestStoreConforms(t *testing.T) {
 	for name, open := range map[string]func(t *testing.T) (*store.Store, error){
 		"in memory": func(*testing.T) (*store.Store, error) { return store.New(store.Options{Follower: true}), nil },
@@ -34,7 +34,7 @@ func TestStoreConforms(t *testing.T) {
 	}
 }
 
-// TestMemFollowerConforms that keeps what it is told does what is asked.
+// TestMemFollowerConforms runs the conformance suite on a memFollower without faults.
 func TestMemFollowerConforms(t *testing.T) {
 	TestFollower(t, func(*testing.T) Subject {
 		s := new(memFollower)
@@ -42,8 +42,7 @@ func TestMemFollowerConforms(t *testing.T) {
 	})
 }
 
-// TestSuiteDetectsFaults: each way of not doing what is asked fails the cases that are
-// about it.
+// TestSuiteDetectsFaults checks that each injected fault fails the cases that cover it.
 func TestSuiteDetectsFaults(t *testing.T) {
 	m, err := newFixtures(t.Context())
 	require.NoError(t, err)
@@ -75,7 +74,8 @@ func TestSuiteDetectsFaults(t *testing.T) {
 	}
 }
 
-// memFollower is a follower that keeps chunks and records, with a fault or without.
+// memFollower is a follower that stores chunks and records in memory. Its fault field names a bug to simulate, if
+// any.
 type memFollower struct {
 	fault   string
 	mu      sync.Mutex

@@ -59,7 +59,7 @@ func TestKeyspace(t *testing.T) {
 	require.Equal(t, values{"up": 0}, read(source))
 }
 
-// fixedStats stands for the servers of package remote, which this module does not require.
+// fixedStats is a stub for the servers of package remote, on which this module does not depend.
 type fixedStats struct{ command.Remote }
 
 func (fixedStats) Close() {}
@@ -89,7 +89,7 @@ func TestDisk(t *testing.T) {
 		source := metrics.Store("s", s)
 		require.NoError(t, s.Save(t.Context()))
 		require.NoError(t, types.NewString[int](s, "k").Set(t.Context(), 1))
-		require.NoError(t, s.Update(t.Context(), func(context.Context, *store.Tx) error { // a scrape waits for no transaction
+		require.NoError(t, s.Update(t.Context(), func(context.Context, *store.Tx) error { // a scrape must not wait for a transaction
 			require.Subset(t, read(source), values{"snapshot.saves": 1, "snapshot.unsaved_changes": 1, "log.unsynced_changes": 1, "log.failed": 0,
 				"snapshot.last_success_timestamp": float64(time.Now().Unix())})
 			return nil

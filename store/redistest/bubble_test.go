@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// dialNoDeadline is a peer whose deadline is not in the way of virtual days.
+// dialNoDeadline returns a peer without a deadline, for tests that advance virtual time by days.
 func dialNoDeadline(t testing.TB, s *Server) *peer {
 	p := dial(t, s)
 	require.NoError(t, p.SetDeadline(time.Time{}))
@@ -48,7 +48,7 @@ func TestVirtualTimeouts(t *testing.T) {
 		p.do("PTTL k", ":1000\r\n")
 		time.Sleep(time.Second)
 		p.do("GET k", "$-1\r\n")
-		took(7*time.Second, func() { // the server ends it
+		took(7*time.Second, func() { // the server closes the idle connection
 			p.do("CONFIG SET timeout 7", "+OK\r\n")
 			_, _ = p.Read(make([]byte, 1))
 		})
@@ -59,7 +59,7 @@ func TestKeysExpireExactlyOnTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{}).Fork(t)
 		p := dialNoDeadline(t, s)
-		p.do("SET first v PX 990", "+OK\r\n") // after which the background work rests
+		p.do("SET first v PX 990", "+OK\r\n") // background expiration sleeps after deleting this key
 		p.do("SET k v EX 1", "+OK\r\n")
 		p.do("SET typed v EX 1", "+OK\r\n")
 		p.do("HSET h f v g w", ":2\r\n")
@@ -83,7 +83,8 @@ func TestAddrFailsInBubble(t *testing.T) {
 	})
 }
 
-// TestLocalhostInBubbles needs a process in which no other test has looked anything up.
+// TestLocalhostInBubbles checks that localhost can be resolved in successive synctest bubbles. It needs a new
+// process, in which no other test has used the resolver.
 func TestLocalhostInBubbles(t *testing.T) {
 	if os.Getenv("REDISTEST_ALONE") == "" {
 		for _, resolver := range []string{"go", "cgo"} {
@@ -102,16 +103,16 @@ func TestLocalhostInBubbles(t *testing.T) {
 	}
 }
 
-// TestVirtualDayIsFast lets a day pass with keys that expire, one each minute, and with
-// a client that is blocked and one that looks on. What ticks shows here.
+// TestVirtualDayIsFast runs a virtual day with a key that expires each minute, a blocked client and an idle client.
+// A periodic timer in the fake would make it slow.
 func TestVirtualDayIsFast(t *testing.T) {
 	const day = 24 * time.Hour
-	most := 120 * time.Millisecond // with something that ticks each second it takes 200
+	most := 120 * time.Millisecond // a one-second ticker would take 200 ms
 	if raceEnabled || invariants.Enabled {
 		most *= 20
 	}
 	took := time.Hour
-	for try := 0; try < 100 && took > most; try++ { // the machine may have other work
+	for try := 0; try < 100 && took > most; try++ { // retry, because the machine may be busy
 		began := time.Now()
 		synctest.Test(t, func(t *testing.T) { passDay(t, day) })
 		took = min(took, time.Since(began))

@@ -14,7 +14,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestCleanupClosesClientsAndListener leaves clients, waits and a port to the end of the test.
+// TestCleanupClosesClientsAndListener checks that the fake's cleanup ends open connections, blocked calls and the
+// listener without a failure.
 func TestCleanupClosesClientsAndListener(t *testing.T) {
 	rec := &recorder{TB: t}
 	var s *Server
@@ -37,9 +38,10 @@ func TestCleanupClosesClientsAndListener(t *testing.T) {
 	require.Empty(t, s.goroutines())
 }
 
-// TestLeakedGoroutineIsReported starts one as the fake's own.
+// TestLeakedGoroutineIsReported checks that cleanup reports a goroutine that has the fake's label, and attributes
+// it only to that fake.
 func TestLeakedGoroutineIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // its patience is virtual
+	synctest.Test(t, func(t *testing.T) { // the leak check's timeout passes in virtual time
 		rec, end := &recorder{TB: t}, make(chan struct{})
 		failed := rec.run(func() {
 			s, other := New(rec, Options{}), New(rec, Options{})
@@ -54,7 +56,7 @@ func TestLeakedGoroutineIsReported(t *testing.T) {
 
 func leftBehind(end chan struct{}) { <-end }
 
-// TestLeakedWaiterIsReported parks a caller that does not hear of the store's end.
+// TestLeakedWaiterIsReported checks that cleanup reports a waiter that is still parked after the store is closed.
 func TestLeakedWaiterIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := &recorder{TB: t}
@@ -67,7 +69,8 @@ func TestLeakedWaiterIsReported(t *testing.T) {
 	})
 }
 
-// TestMiscountIsReported changes a value behind the engine's back.
+// TestMiscountIsReported checks that cleanup detects a value whose size changed without updating the memory
+// accounting.
 func TestMiscountIsReported(t *testing.T) {
 	rec := &recorder{TB: t}
 	failed := rec.run(func() {
@@ -83,8 +86,7 @@ func TestMiscountIsReported(t *testing.T) {
 	require.Regexp(t, `^redistest: memory accounting mismatch: the keys use \d+ bytes, but the store counts \d+\n$`, failed)
 }
 
-// TestNewAllocatesLittle counts what a fake takes that nobody talks to: a program's tests may
-// make thousands.
+// TestNewAllocatesLittle checks the allocations of an unused fake. A test suite may create thousands.
 func TestNewAllocatesLittle(t *testing.T) {
 	if raceEnabled || invariants.Enabled {
 		t.Skip("what is shared is made anew with the race detector, and the checked build takes more")

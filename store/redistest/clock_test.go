@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// newWithClock makes a fake on a clock of its own.
+// newWithClock returns a new manual clock and a fake that uses it.
 func newWithClock(t *testing.T) (*Clock, *Server) {
 	c := NewClock(time.Time{})
 	return c, New(t, Options{Store: store.Options{Clock: c}})
@@ -23,10 +23,10 @@ func newWithClock(t *testing.T) (*Clock, *Server) {
 
 func (s *Server) keys(t *testing.T) int64 {
 	t.Helper()
-	return bridge.Engine(s.store).Len(0) // those that are there, visible or not
+	return bridge.Engine(s.store).Len(0) // includes expired keys that are not yet deleted
 }
 
-// awaitBlocked waits until so many clients are blocked.
+// awaitBlocked waits until n clients are blocked.
 func awaitBlocked(t *testing.T, s *Server, n int64) {
 	t.Helper()
 	require.True(t, eventually(func() bool { return s.Store().Stats().Waiting == n }))
@@ -61,7 +61,7 @@ func TestClockFiresTimersInOrder(t *testing.T) {
 	require.EqualValues(t, 9000, c.Now().Unix())
 }
 
-// TestKeysExpireUnread looks at what is there and reads nothing.
+// TestKeysExpireUnread checks that advancing the clock deletes expired keys without any read.
 func TestKeysExpireUnread(t *testing.T) {
 	clock, s := newWithClock(t)
 	p := dial(t, s)
@@ -72,7 +72,7 @@ func TestKeysExpireUnread(t *testing.T) {
 	require.EqualValues(t, 101, s.keys(t))
 	clock.Advance(999 * time.Millisecond)
 	require.EqualValues(t, 101, s.keys(t))
-	for i := range 100 { // one by one: none waits for others to be deleted with it
+	for i := range 100 { // each key is deleted on time, not in a batch
 		clock.Advance(time.Millisecond)
 		require.EqualValues(t, 100-i, s.keys(t))
 	}
@@ -82,7 +82,7 @@ func TestKeysExpireUnread(t *testing.T) {
 	require.EqualValues(t, 1, s.keys(t))
 }
 
-// TestExpiryEventsAreOrdered hears of keys and fields in the order of their deadlines.
+// TestExpiryEventsAreOrdered checks that the events for keys and hash fields arrive in order of expiration time.
 func TestExpiryEventsAreOrdered(t *testing.T) {
 	clock, s := newWithClock(t)
 	p := dial(t, s)
@@ -97,7 +97,7 @@ func TestExpiryEventsAreOrdered(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	var got []string
-	for range 3 { // they are there: nobody waits for them
+	for range 3 { // the events are already queued, so Next does not block
 		e, err := events.Next(ended)
 		require.NoError(t, err)
 		got = append(got, fmt.Sprint(e.Name, " ", e.Key))
@@ -117,7 +117,7 @@ func TestClientsSeeTheClock(t *testing.T) {
 	p.do("TIME", "*2\r\n$9\r\n946684830\r\n$1\r\n0\r\n")
 }
 
-// lockProbingClock looks whether a key is held when somebody asks to be called.
+// lockProbingClock records whether key is locked when AfterWait is called.
 type lockProbingClock struct {
 	*Clock
 	eng  *engine.Engine
@@ -140,8 +140,8 @@ func (c *lockProbingClock) AfterWait(d time.Duration, f func()) store.Timer {
 	return c.Clock.AfterWait(d, f)
 }
 
-// TestTimeoutBeginsBeforeTheWaitIsSeen: who sees that a client waits may move the clock
-// at once. So its time begins while nobody can look.
+// TestTimeoutBeginsBeforeTheWaitIsSeen checks that a blocking command starts its timer while its key is still
+// locked. A test may advance the clock as soon as it sees the waiter.
 func TestTimeoutBeginsBeforeTheWaitIsSeen(t *testing.T) {
 	clock := &lockProbingClock{Clock: NewClock(time.Time{}), key: engine.KeyOf([]byte("k"))}
 	s := New(t, Options{Store: store.Options{Clock: clock}})
@@ -174,7 +174,6 @@ func TestBlockedClientsTimeOut(t *testing.T) {
 	p.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n+PONG\r\n")
 }
 
-// TestServedWaiterStopsTimer leaves no call of the clock behind.
 func TestServedWaiterStopsTimer(t *testing.T) {
 	clock, s := newWithClock(t)
 	p, pusher := dial(t, s), dial(t, s)
@@ -212,7 +211,8 @@ func TestClockDrivesSeveralFakes(t *testing.T) {
 	require.Zero(t, b.keys(t))
 }
 
-// TestWaitsEndOnStoppedClock has clients wait for a clock that stands still.
+// TestWaitsEndOnStoppedClock checks that timeouts, pauses and delays end in real time if the test does not advance
+// the manual clock.
 func TestWaitsEndOnStoppedClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock, s := newWithClock(t)
@@ -246,7 +246,8 @@ func TestWaitsEndOnStoppedClock(t *testing.T) {
 	})
 }
 
-// TestDefaultClockRunsAndAdvances runs, and can be moved on.
+// TestDefaultClockRunsAndAdvances checks that a fake's default clock follows real time and can also be advanced and
+// set.
 func TestDefaultClockRunsAndAdvances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{})

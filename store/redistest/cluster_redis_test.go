@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// clusterRunner is a cluster on which testdata/cluster.txt is played.
+// clusterRunner runs the commands of testdata/cluster.txt on a cluster.
 type clusterRunner struct {
 	oracle.Mover
 	t       *testing.T
@@ -25,7 +25,7 @@ type clusterRunner struct {
 	proto   int
 	drop    func()
 	clients map[string]*oracle.Node
-	names   map[string]string // ids and ports, by what stands for them
+	names   map[string]string // node IDs and ports, by placeholder
 }
 
 func (s *clusterRunner) client(name string) *oracle.Node {
@@ -75,10 +75,10 @@ func (s *clusterRunner) play(name, line string) string {
 	return s.normalize(v, line == "CLUSTER SHARDS").String()
 }
 
-// incidental are the bus, epochs and times.
+// incidental matches bus ports, bus statistics, epochs and timestamps.
 var incidental = regexp.MustCompile(`@\d+|\b\d+ \d+ \d+ connected|cluster_stats_.*\n|epoch:\d+`)
 
-// normalize is a reply without what differs between two real clusters.
+// normalize returns v without the details that differ even between two real clusters.
 func (s *clusterRunner) normalize(v oracle.Value, anyOrder bool) oracle.Value {
 	v.Text = incidental.ReplaceAllString(v.Text, "")
 	for name, text := range s.names {

@@ -21,7 +21,8 @@ func dialNode(t *testing.T, c *Cluster, node int) *peer {
 	return newPeer(t, nc, err)
 }
 
-// answer is the reply to a line in the notation of scripts, or "gone".
+// answer sends line and returns the reply in the notation of the test scripts, or "gone" if the connection is
+// closed.
 func (p *peer) answer(line string) string {
 	_, _ = p.Write([]byte(line + "\r\n"))
 	v, err := oracle.ReadValue(p.r)

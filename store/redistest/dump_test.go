@@ -43,7 +43,7 @@ func TestDumpLoadRoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{})
 		lines := strings.Split(strings.Split(golden, "SELECT")[0], "\n")
-		for _, l := range lines { // a list has an order, the rest has none
+		for _, l := range lines { // load in a different order, except for the list, whose order matters
 			if strings.HasPrefix(l, "RPUSH") {
 				s.Load(t, l)
 			}
@@ -71,7 +71,7 @@ func TestDumpLoadRoundTrip(t *testing.T) {
 	})
 }
 
-// TestDumpOfStreams has groups, and stores whose groups differ are not equal.
+// TestDumpOfStreams checks that a dump includes consumer groups and their pending entries.
 func TestDumpOfStreams(t *testing.T) {
 	const streams = `XADD s 1-1 f a
 XADD s 1-2 f b
@@ -95,7 +95,7 @@ func TestDumpOfEmptyStore(t *testing.T) {
 	require.Empty(t, Dump(New(t, Options{}).Store()))
 }
 
-// TestDumpOfRandomBytes loads what it has dumped.
+// TestDumpOfRandomBytes checks that binary keys and values survive a round trip through Dump and Load.
 func TestDumpOfRandomBytes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	a, b := New(t, Options{}), New(t, Options{})

@@ -10,11 +10,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A test hands its own t to New, and fake.Dial to its Redis client. What the client writes
-// the test sees through typed handles, and it decides what time it is.
+// In a test, pass t to New and fake.Dial to the Redis client. The test can then read the client's writes through
+// typed handles and control the server's clock.
 func ExampleNew() {
 	fake, ctx := redistest.New(nil, redistest.Options{}), context.Background()
-	defer fake.Close() // the end of a test does that
+	defer fake.Close() // not needed if a test is passed to New
 
 	conn, err := fake.Dial(ctx, "", "")
 	if err != nil {

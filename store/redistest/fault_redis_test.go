@@ -9,12 +9,12 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// redisState is how a real redis-server gets into the state that an error tells of.
+// redisState describes how to put a real redis-server into the state in which it returns the error err.
 type redisState struct {
 	err   string
 	start []string
 	setUp []string
-	hang  string // a command that does not come back while the state lasts
+	hang  string // a command that blocks while the state lasts
 }
 
 func redisStates() map[string]redisState {
@@ -31,9 +31,8 @@ func redisStates() map[string]redisState {
 	}
 }
 
-// TestFaultErrorsMatchRedis brings a real redis-server into each state and
-// sends it what a fake with that fault gets: the texts are the same, and so is what
-// is refused.
+// TestFaultErrorsMatchRedis checks that a fake with an error fault rejects the same commands, with the same texts,
+// as a real redis-server in that state.
 func TestFaultErrorsMatchRedis(t *testing.T) {
 	lines := strings.Split("GET k|SET k v|DEL k|EXPIRE k 1|TOUCH k|PING|ECHO a|SELECT 0|INFO|CONFIG GET port|CLIENT ID|CLIENT SETNAME a|COMMAND COUNT|"+
 		"AUTH x|HELLO|WATCH k|UNWATCH|DBSIZE|KEYS *|SCAN 0|SORT k|TYPE k|OBJECT ENCODING k|RANDOMKEY|TIME|EXEC|DISCARD|"+
@@ -52,7 +51,7 @@ func TestFaultErrorsMatchRedis(t *testing.T) {
 	}
 }
 
-// enter brings the server into the state, and waits until it shows.
+// enter puts the server at addr into the state s and waits until it returns the error.
 func (s redisState) enter(t *testing.T, addr string) {
 	t.Helper()
 	c, err := oracle.Dial(addr, 2)
@@ -69,8 +68,8 @@ func (s redisState) enter(t *testing.T, addr string) {
 	require.True(t, eventually(func() bool { return strings.Contains(refusals(t, addr, s.err, "SET k v"), s.err) }), "%s: %s", s.err, refusals(t, addr, s.err, "SET k v"))
 }
 
-// refusals are the replies to lines that are about the error: it itself, and EXECABORT.
-// Of others nothing but that they are none remains.
+// refusals sends lines, which are separated by slashes, and returns the replies in the same form. Every reply other
+// than the error text or EXECABORT is replaced by "runs".
 func refusals(t *testing.T, addr, text, lines string) string {
 	t.Helper()
 	c, err := oracle.Dial(addr, 2)
@@ -89,7 +88,7 @@ func refusals(t *testing.T, addr, text, lines string) string {
 	return strings.Join(all, "/")
 }
 
-// splitWords takes a line apart at its spaces; an underscore is one within a word.
+// splitWords splits line at spaces. An underscore represents a space within a word.
 func splitWords(line string) (words []string) {
 	for w := range strings.SplitSeq(line, " ") {
 		words = append(words, strings.ReplaceAll(w, "_", " "))

@@ -15,14 +15,14 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// TestFaultMatching sends lines under a rule and holds which of them got its error.
+// TestFaultMatching checks which commands each kind of fault applies to.
 func TestFaultMatching(t *testing.T) {
 	const text = "ERR struck"
 	for _, c := range []struct {
 		name   string
 		fault  Fault
 		lines  string
-		struck string // a letter a line
+		struck string // y or n for each line: whether it gets the error
 	}{
 		{"any command", Fault{Error: text}, "PING|SET k v|CLIENT ID", "yyy"},
 		{"a command in any case", Fault{Command: "Get", Error: text}, "GET k|get k|MGET k|GETEX k", "yynn"},
@@ -65,7 +65,8 @@ func TestFaultMatching(t *testing.T) {
 	}
 }
 
-// TestFaultProbabilityIsDeterministic draws with the same seed twice and with another.
+// TestFaultProbabilityIsDeterministic checks that the seed determines which commands a probabilistic fault applies
+// to.
 func TestFaultProbabilityIsDeterministic(t *testing.T) {
 	draw := func(f Fault) (struck string, n int) {
 		s := New(t, Options{})
@@ -112,7 +113,7 @@ func TestFaultAbortsTransaction(t *testing.T) {
 	p.do("MULTI\r\nGET k\r\nSET k v\r\nEXEC", "+OK\r\n+QUEUED\r\n-"+ReadOnly+"\r\n-EXECABORT Transaction discarded because of previous errors.\r\n")
 	rule.Remove()
 	p.do("MULTI\r\nSET k v", "+OK\r\n+QUEUED\r\n")
-	s.Fault(Fault{Error: ReadOnly}) // a replica from now on
+	s.Fault(Fault{Error: ReadOnly}) // the server becomes a replica before EXEC
 	p.do("EXEC", "-EXECABORT Transaction discarded because of: "+ReadOnly+"\r\n")
 	p.do("GET k", "$-1\r\n")
 }
@@ -159,7 +160,8 @@ func TestFaultDelaysInVirtualTime(t *testing.T) {
 	})
 }
 
-// TestCommandRunsThoughItsClientGaveUp is what makes a timeout's outcome unknown.
+// TestCommandRunsThoughItsClientGaveUp checks that a delayed command runs after its client disconnects. This is why
+// the outcome of a timed-out call is unknown.
 func TestCommandRunsThoughItsClientGaveUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{})
@@ -192,7 +194,7 @@ func TestFaultRefusesConnections(t *testing.T) {
 	_, err := s.Dial(t.Context(), "tcp", "")
 	require.ErrorIs(t, err, syscall.ECONNREFUSED)
 	nc, err := net.Dial("tcp", s.Addr())
-	if err == nil { // before the fake has looked at it
+	if err == nil { // Dial may succeed before the fake rejects the connection
 		_, err = newPeer(t, nc, err).Read(make([]byte, 1))
 	}
 	require.ErrorIs(t, err, syscall.ECONNRESET)
@@ -221,7 +223,7 @@ func TestFaultsAddUp(t *testing.T) {
 	})
 }
 
-// hook is one that a test brings along.
+// hook is a user-supplied hook that records and rejects every command.
 type hook struct{ seen []string }
 
 func (h *hook) Connect(net.Addr) bool { return true }
@@ -263,13 +265,13 @@ func TestInvalidFaultsFailTheTest(t *testing.T) {
 	}
 }
 
-// TestErrorConstantsMatchServer holds texts to what the server says itself.
+// TestErrorConstantsMatchServer checks that NoAuth and OutOfMemory equal the server's own replies.
 func TestErrorConstantsMatchServer(t *testing.T) {
 	s := New(t, Options{Store: store.Options{MaxMemory: 1}, Server: resp.Options{Password: "p"}})
 	p := dial(t, s)
 	p.do("GET k", "-"+NoAuth+"\r\n")
 	p.do("AUTH p", "+OK\r\n")
-	p.do("SET k v", "+OK\r\n") // more than it may, from now on
+	p.do("SET k v", "+OK\r\n") // the store now exceeds MaxMemory
 	p.do("SET l v", "-"+OutOfMemory+"\r\n")
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// exercisePersistence has a client save, reload, and switch the log.
+// exercisePersistence checks the commands that save, reload, and enable or disable the log.
 func exercisePersistence(t *testing.T, s *Server) {
 	p := dial(t, s)
 	before := digest(t, s)
@@ -44,7 +44,7 @@ func digest(t *testing.T, s *Server) string {
 	return d
 }
 
-// debug has the command DEBUG.
+// debug holds options that enable the DEBUG command.
 var debug = Options{Server: resp.Options{Debug: true}}
 
 func TestFakePersistence(t *testing.T) {
@@ -63,7 +63,8 @@ func TestFakePersistence(t *testing.T) {
 	dial(t, s).do("GET new", "$1\r\nv\r\n")
 }
 
-// TestFakePersistenceInVirtualTime has LASTSAVE follow the time of a bubble.
+// TestFakePersistenceInVirtualTime checks that save rules and the time of the last save follow the clock of a
+// synctest bubble.
 func TestFakePersistenceInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, debug)
@@ -78,14 +79,14 @@ func TestFakePersistenceInVirtualTime(t *testing.T) {
 	})
 }
 
-// failingLog is a log that takes nothing.
+// failingLog is a log whose Append always fails.
 type failingLog struct{ persist.MemoryLog }
 
 var errDiskFull = errors.New("no space left on device")
 
 func (*failingLog) Append([]persist.Record) error { return errDiskFull }
 
-// TestFakeOnADiskThatFails has a place of the test's own.
+// TestFakeOnADiskThatFails checks that a fake uses a log that the test supplies, and reports its errors to clients.
 func TestFakeOnADiskThatFails(t *testing.T) {
 	o := Options{Store: store.Options{Durability: store.Durability{Log: new(failingLog), Sync: store.SyncAlways}}}
 	s := New(diskErrorFilter{t}, o)
@@ -93,7 +94,7 @@ func TestFakeOnADiskThatFails(t *testing.T) {
 	p.do("SET k v", "-ERR the command was run, but it is not known whether its changes will last: no space left on device\r\n")
 }
 
-// diskErrorFilter hears of a store that cannot be closed well.
+// diskErrorFilter is a test that ignores errDiskFull when the fake reports it on Close.
 type diskErrorFilter struct{ *testing.T }
 
 func (u diskErrorFilter) Errorf(format string, args ...any) {

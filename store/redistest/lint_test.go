@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// linted sends lines to a fake with rules, and returns what failed.
+// linted sends lines to a fake with the lint rules l, and returns the reported failures.
 func linted(t *testing.T, l Lint, fixture, lines string, allowed ...Exception) string {
 	t.Helper()
 	rec := &recorder{TB: t}
@@ -29,7 +29,7 @@ func linted(t *testing.T, l Lint, fixture, lines string, allowed ...Exception) s
 	})
 }
 
-// answered sends lines and waits until all are answered.
+// answered sends lines, which are separated by "|", and waits for all replies.
 func (p *peer) answered(lines string) {
 	p.t.Helper()
 	p.send(strings.ReplaceAll(lines, "|", "\r\n") + "\r\nQUIT\r\n")
@@ -37,7 +37,7 @@ func (p *peer) answered(lines string) {
 	require.NoError(p.t, err)
 }
 
-// collections are a fixture of collections with 20 elements each.
+// collections returns a fixture with collections of 20 elements each, and one small set.
 func collections() string {
 	var b strings.Builder
 	for i := range 20 {
@@ -46,7 +46,7 @@ func collections() string {
 	return b.String() + "SADD few a\n"
 }
 
-// TestLintFindsMistakes sends lines under one rule, and close to each some that are right.
+// TestLintFindsMistakes checks each lint rule with commands that violate it and similar commands that do not.
 func TestLintFindsMistakes(t *testing.T) {
 	declared, slots, slow := Lint{UndeclaredKeys: true}, Lint{CrossSlot: true}, Lint{Slow: true, Big: 10}
 	for _, c := range []struct {
@@ -112,7 +112,7 @@ func TestLintFindsMistakes(t *testing.T) {
 	}
 }
 
-// TestLintAllowsExceptions has a mistake each that an exception is about, and one that it is not.
+// TestLintAllowsExceptions checks that an exception suppresses the violations that it matches, and no others.
 func TestLintAllowsExceptions(t *testing.T) {
 	all := Lint{UndeclaredKeys: true, CrossSlot: true, Slow: true, Big: 10, TTL: []string{"session:*"}}
 	for _, c := range []struct {
@@ -145,7 +145,8 @@ func TestLintAllowsExceptions(t *testing.T) {
 	require.Contains(t, rec.run(func() { New(rec, Options{Lint: Lint{Big: -1}}) }), "Options.Lint.Big is negative")
 }
 
-// TestLintAsksForATimeToLive at the end of the test, so that SET and then EXPIRE is right.
+// TestLintAsksForATimeToLive checks that TTLs are verified at the end of the test, so that SET followed by EXPIRE
+// passes.
 func TestLintAsksForATimeToLive(t *testing.T) {
 	sessions := Lint{TTL: []string{"session:*", "cache:*"}}
 	require.Empty(t, linted(t, sessions, "", "SET session:1 x|EXPIRE session:1 10|SETEX cache:1 10 x|SET user:1 x|SET cache:2 x|DEL cache:2"))
@@ -178,7 +179,8 @@ func TestCheckTTLWhenAsked(t *testing.T) {
 	require.Contains(t, rec.failed.String(), "\n  and 10 more keys\n")
 }
 
-// TestLintReportsCallSite where a command was sent, and tells it once, whatever the loop.
+// TestLintReportsCallSite checks that a violation names the file and line that sent the command, and is reported
+// once even in a loop.
 func TestLintReportsCallSite(t *testing.T) {
 	rec := &recorder{TB: t}
 	failed := rec.run(func() {
@@ -198,7 +200,7 @@ redistest: KEYS is slow on a large server and blocks all other clients: use SCAN
 $`, failed)
 }
 
-// TestLintOnAPort knows no line.
+// TestLintOnAPort checks that violations on a TCP connection are reported without a call site.
 func TestLintOnAPort(t *testing.T) {
 	rec := &recorder{TB: t}
 	failed := rec.run(func() {
@@ -210,7 +212,7 @@ func TestLintOnAPort(t *testing.T) {
 	require.Equal(t, why+"KEYS a\n"+why+"KEYS b\n", failed)
 }
 
-// TestForksAreLinted as what they were forked from.
+// TestForksAreLinted checks that a fork inherits the lint rules and exceptions.
 func TestForksAreLinted(t *testing.T) {
 	s := New(t, Options{Lint: Lint{Slow: true, CrossSlot: true}})
 	s.Allow(Exception{Command: "KEYS"})
@@ -220,7 +222,7 @@ func TestForksAreLinted(t *testing.T) {
 	require.Contains(t, failed, "MGET has keys in different cluster slots")
 }
 
-// scriptHook is a hook of the test's own.
+// scriptHook is a user-supplied hook that records the commands that scripts call.
 type scriptHook struct{ called []string }
 
 func (h *scriptHook) Connect(net.Addr) bool          { return true }
@@ -229,7 +231,7 @@ func (h *scriptHook) Called(c resp.Call, _ [][]byte, line int) {
 	h.called = append(h.called, fmt.Sprint(c.Name, " in line ", line))
 }
 
-// TestHooksReceiveScriptCalls, with rules and without.
+// TestHooksReceiveScriptCalls checks a user's script hook with and without lint rules.
 func TestHooksReceiveScriptCalls(t *testing.T) {
 	for _, l := range []Lint{{}, {UndeclaredKeys: true}} {
 		h := new(scriptHook)
@@ -239,7 +241,7 @@ func TestHooksReceiveScriptCalls(t *testing.T) {
 	}
 }
 
-// TestLintInABubble names the line there, too.
+// TestLintInABubble checks that call sites are also reported in a synctest bubble.
 func TestLintInABubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := &recorder{TB: t}

@@ -90,8 +90,8 @@ func TestLoadNamesTheLineThatFails(t *testing.T) {
 	require.Empty(t, Dump(s.Store()))
 }
 
-// TestLoadDetectsEncodings that editors save a script in: the result is that of UTF-8, or an error
-// that names the other one.
+// TestLoadDetectsEncodings checks that a script in UTF-8 loads with or without a byte order mark, and that UTF-16
+// and UTF-32 give an error that names the encoding.
 func TestLoadDetectsEncodings(t *testing.T) {
 	const script = "SET city Zürich\nSET n 1\n"
 	in := func(order binary.AppendByteOrder, text string) (b []byte) {
@@ -129,7 +129,7 @@ func TestLoadDetectsEncodings(t *testing.T) {
 	require.Equal(t, `SET bytes "\xfc"`+"\n", Dump(s.Store()), "strings may have any bytes")
 }
 
-// TestLoadConfigures the server that clients meet.
+// TestLoadConfigures checks that CONFIG SET in a loaded script applies to the fake's clients.
 func TestLoadConfigures(t *testing.T) {
 	s := New(t, Options{})
 	p := dial(t, s)

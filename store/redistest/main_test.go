@@ -14,10 +14,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain checks for goroutine leaks.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// peer is a client that works with bytes.
+// peer is a client that sends and receives raw bytes.
 type peer struct {
 	net.Conn
 	t testing.TB
@@ -44,7 +44,7 @@ func (p *peer) send(s string) {
 	require.NoError(p.t, err)
 }
 
-// want reads exactly the given bytes.
+// want checks that the next bytes received equal reply.
 func (p *peer) want(reply string) {
 	b := make([]byte, len(reply))
 	n, err := io.ReadFull(p.r, b)
@@ -56,14 +56,14 @@ func (p *peer) want(reply string) {
 	require.Equal(p.t, reply, string(b))
 }
 
-// do sends a line and reads its reply.
+// do sends line and checks that the response equals reply.
 func (p *peer) do(line, reply string) {
 	p.t.Helper()
 	p.send(line + "\r\n")
 	p.want(reply)
 }
 
-// recorder is a test that fails without failing the one that looks at it.
+// recorder is a testing.TB that records failures and logs instead of failing the real test.
 type recorder struct {
 	testing.TB
 	cleanups []func()
@@ -82,7 +82,7 @@ func (r *recorder) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// run ends with the cleanups, as a test does, and returns what failed.
+// run calls f and then the cleanup functions, as package testing does, and returns the recorded failures.
 func (r *recorder) run(f func()) string {
 	done := make(chan struct{})
 	go func() {

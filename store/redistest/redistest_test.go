@@ -30,7 +30,8 @@ func TestClientAndHandlesShareData(t *testing.T) {
 	p.do("INCR n", ":42\r\n")
 }
 
-// TestAFakePrintsNoPassword, as in the message of a test that fails.
+// TestAFakePrintsNoPassword checks that formatting a Server, as a failure message might, does not reveal its
+// password.
 func TestAFakePrintsNoPassword(t *testing.T) {
 	s := New(t, Options{Server: resp.Options{Password: "secret"}})
 	for _, verb := range []string{"%v", "%+v", "%s"} {
@@ -58,7 +59,7 @@ func TestNoPortUntilAskedFor(t *testing.T) {
 	require.NotNil(t, s.listener)
 }
 
-// TestLongPipelineUnread sends 100,000 commands before it reads the first reply.
+// TestLongPipelineUnread checks that a client can send 100,000 commands before it reads the first reply.
 func TestLongPipelineUnread(t *testing.T) {
 	p := dial(t, New(t, Options{}))
 	const n = 100_000
@@ -67,20 +68,20 @@ func TestLongPipelineUnread(t *testing.T) {
 	for i := range n {
 		p.want(fmt.Sprintf(":%d\r\n", i+1))
 	}
-	p.send(strings.Repeat("LINDEX k -1\r\n", n)) // more replies than the server lets wait
+	p.send(strings.Repeat("LINDEX k -1\r\n", n)) // more replies than the server buffers
 	for range n {
 		p.want("$100\r\n" + value + "\r\n")
 	}
 }
 
-// TestReaderThatNeverReads is cut off by the limit that it would meet on a socket.
+// TestReaderThatNeverReads checks that the output limit disconnects an in-memory client, as it would on a socket.
 func TestReaderThatNeverReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(t, Options{Server: resp.Options{OutputHard: 1 << 20}})
 		p := dial(t, s)
 		p.do("SET big "+strings.Repeat("x", 50_000), "+OK\r\n")
 		p.send(strings.Repeat("GET big\r\n", 1000))
-		synctest.Wait() // until the server has done what it will
+		synctest.Wait() // until the server is idle
 		n, err := io.Copy(io.Discard, p.r)
 		require.NoError(t, err)
 		require.EqualValues(t, window, n, "what the connection had taken can be read")
@@ -141,7 +142,7 @@ func TestBadOptionsEndTheTest(t *testing.T) {
 	require.Equal(t, "redistest: resp: Options.MaxClients is negative: -1\n", failed)
 }
 
-// TestWithoutATest makes and closes a fake as TestMain does; what fails panics.
+// TestWithoutATest checks that a fake works with a nil testing.TB, as in TestMain, and that failures then panic.
 func TestWithoutATest(t *testing.T) {
 	s := New(nil, Options{})
 	s.Load(nil, "SET k v")

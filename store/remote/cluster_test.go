@@ -22,8 +22,8 @@ import (
 
 var kills = flag.Int("kills", 1, "how often TestFailover kills a primary")
 
-// load pushes numbers to lists in all shards until stop is called, which holds the lists to what was acknowledged:
-// each is there, none twice.
+// load pushes numbers to lists on all shards until stop is called. stop checks that the lists contain every
+// acknowledged number exactly once.
 func load(t *testing.T, s *store.Store) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var work sync.WaitGroup
@@ -155,7 +155,7 @@ func copyWhileWritten(t *testing.T, dst, src *store.Store) {
 	require.NoError(t, remote.Copy(ctx, dst, src, remote.CopyOptions{Replace: true, Cutover: func(context.Context) error {
 		stop()
 		writer.Wait()
-		_, err := message.Ack(ctx) // of which no tracker hears
+		_, err := message.Ack(ctx) // XACK sends no invalidation
 		return err
 	}}))
 	content := func(s *store.Store) string {

@@ -32,7 +32,7 @@ import (
 // A process is a real server that a test can kill and freeze.
 type process struct {
 	*oracle.Node        // a connection without TLS
-	port, bus    string // for clients, with TLS if the deployment has it; for the cluster
+	port, bus    string // client port (TLS if the deployment uses it) and cluster bus port
 	cmd          *exec.Cmd
 }
 
@@ -117,7 +117,7 @@ func (d *deployment) standalone(replicas int) *deployment {
 	return d
 }
 
-// sync waits until the replicas have all that the primary has, and count for WAIT.
+// sync waits until the replicas have caught up with the primary and count for WAIT.
 func (d *deployment) sync() {
 	for i, r := range d.replicas {
 		want := -1
@@ -133,7 +133,8 @@ func (d *deployment) sync() {
 	}
 }
 
-// replication returns the fields of INFO replication, or none. It connects anew, as sentinels disconnect clients.
+// replication returns the fields of INFO replication, or an empty map if the server is unreachable. It uses a new
+// connection, because sentinels disconnect clients.
 func (p *process) replication() map[string]string {
 	fields := map[string]string{}
 	if c, err := oracle.Dial(p.Addr, 2); err == nil {
@@ -147,7 +148,7 @@ func (p *process) replication() map[string]string {
 	return fields
 }
 
-// withSentinel adds a sentinel that fails over only when it is told to. The first replica is its choice.
+// withSentinel adds a sentinel that fails over only on request, and prefers the first replica.
 func (d *deployment) withSentinel() *deployment {
 	d.replicas[0].Must("CONFIG SET replica-priority 1")
 	d.sentinel = d.start(true, "sentinel monitor g 127.0.0.1 "+d.primary.port+" 1", "sentinel down-after-milliseconds g 600000")
@@ -161,7 +162,8 @@ const tag = "{b}"
 
 var tagSlot = strconv.Itoa(cluster.KeySlot([]byte(tag)))
 
-// cluster starts two shards. The primary has the first half of the slots and some replicas; the other has one.
+// cluster starts two shards. The primary owns the first half of the slots and has the given number of replicas. The
+// other shard has one replica.
 func (d *deployment) cluster(replicas int) *deployment {
 	var all []*process
 	for range 3 + replicas {

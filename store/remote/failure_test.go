@@ -24,14 +24,15 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// behindProxy is a real server, and a store that reaches it by a link which the test can cut.
+// behindProxy returns a real server, a proxy that the test controls, and a store that connects through the proxy.
 func behindProxy(t *testing.T, o remote.Options) (*oracle.Node, *oracle.Proxy, *store.Store) {
 	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	link := oracle.StartProxy(t, server.Addr)
 	return server, link, open(t, o, link.Addr)
 }
 
-// TestRetriesReadsAndUnsentWrites: reads, and writes that were not sent. One whose reply is lost says so, and is not repeated.
+// TestRetriesReadsAndUnsentWrites also checks that a write whose reply is lost returns ErrUnknown and is not
+// repeated.
 func TestRetriesReadsAndUnsentWrites(t *testing.T) {
 	t.Parallel()
 	server, link, s := behindProxy(t, remote.Options{})
@@ -67,7 +68,7 @@ func TestUnresponsiveServerTimesOut(t *testing.T) {
 	require.NotErrorIs(t, err, remote.ErrUnknown)
 }
 
-// TestCanceledWaitsLoseNoElement, though elements come at the moment at which contexts end.
+// TestCanceledWaitsLoseNoElement checks blocking pops whose context is canceled just as an element arrives.
 func TestCanceledWaitsLoseNoElement(t *testing.T) {
 	t.Parallel()
 	jobs := types.NewList[int](open(t, remote.Options{}, oracle.StartRedis(t)), "jobs")
@@ -105,7 +106,8 @@ func TestSubscriberLearnsOfAGap(t *testing.T) {
 	until(t, func() bool { return server.Ask("PUBSUB NUMSUB news") == `["news" :0]` })
 }
 
-// TestWatchUnderContention loses no increment, also of changes while its function runs.
+// TestWatchUnderContention checks that concurrent watch transactions lose no increment, even if the key changes
+// while their functions run.
 func TestWatchUnderContention(t *testing.T) {
 	t.Parallel()
 	s := open(t, remote.Options{}, oracle.StartRedis(t))

@@ -37,7 +37,8 @@ func served(t testing.TB) (addr string) {
 	return l.Addr().String()
 }
 
-// valkeyOrRedis is the name of the server for clusters.
+// valkeyOrRedis returns the name of the server for cluster tests: Valkey if it is installed, or "" for the default
+// Redis.
 func valkeyOrRedis(t testing.TB) string {
 	if oracle.OtherPath(t, "valkey-8.1") == "" {
 		return ""
@@ -59,7 +60,7 @@ func until(t testing.TB, so func() bool) {
 	require.Eventually(t, so, time.Minute, 2*time.Millisecond)
 }
 
-// pause waits a moment between the steps of a loop in the background, and reports whether the loop goes on.
+// pause sleeps briefly between the iterations of a background loop, and reports whether the loop should continue.
 func pause(ctx context.Context) bool {
 	select {
 	case <-time.After(20 * time.Millisecond):

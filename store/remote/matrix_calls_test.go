@@ -24,7 +24,8 @@ type callKind struct {
 	wait   int      // Options.Wait
 	near   []string // Options.Near.Patterns
 	blocks int      // the number of clients that prepare leaves blocked on the server
-	// prepare runs before the trouble, and uses the store so that it has connections. Its result runs in the trouble.
+	// prepare runs before the disruption, and uses the store so that it has connections. The function that it
+	// returns runs during the disruption.
 	prepare func(c *cell) func(t *testing.T)
 }
 
@@ -60,7 +61,8 @@ func prepareRead(c *cell) func(*testing.T) {
 	}
 }
 
-// increments is the row of a call that adds one to the cell's key. No increment is lost, and none runs twice.
+// increments returns the prepare function for a call that adds one to the cell's key. It checks that no increment
+// is lost or runs twice.
 func increments(add func(c *cell) error) func(*cell) func(*testing.T) {
 	return func(c *cell) func(*testing.T) {
 		require.NoError(c.t, add(c))
@@ -134,7 +136,8 @@ func prepareView(c *cell) func(*testing.T) {
 	}
 }
 
-// prepareAck acknowledges a message and adds an entry in one transaction. However often that is repeated, it adds one.
+// prepareAck acknowledges a message and adds an entry in one transaction. It checks that repeating the transaction
+// adds only one entry.
 func prepareAck(c *cell) func(*testing.T) {
 	stream := types.NewStream[int](c.store, c.key)
 	must(stream.Add(c.ctx, 0))
@@ -156,7 +159,8 @@ func prepareAck(c *cell) func(*testing.T) {
 	}
 }
 
-// prepareOpenWatch begins a watch before the trouble. Its Update commits once, or reports that it has not.
+// prepareOpenWatch begins a watch before the disruption. It checks that the Update commits at most once,
+// consistently with its error.
 func prepareOpenWatch(c *cell) func(*testing.T) {
 	require.NoError(c.t, incr(c))
 	w := must(c.store.Watch(c.ctx, c.key))
@@ -181,7 +185,8 @@ type result struct {
 	err error
 }
 
-// background runs a loop in a goroutine until the cell's context ends, and returns a function for its next result.
+// background runs loop in a goroutine until the cell's context is done, and returns a function that waits for its
+// next result.
 func (c *cell) background(loop iter.Seq2[int, error]) (next func(*testing.T) result) {
 	results := make(chan result, 1000)
 	go func() {
@@ -228,7 +233,8 @@ func preparePop(c *cell) func(*testing.T) {
 	}
 }
 
-// consumes is the row of a loop over a stream. It yields each entry once, and only NOPERM may end it.
+// consumes returns the prepare function for a loop over a stream. It checks that the loop yields each entry once,
+// and that only NOPERM ends it.
 func consumes(loop func(c *cell, after types.EntryID) iter.Seq2[types.Entry[int], error]) func(*cell) func(*testing.T) {
 	return func(c *cell) func(*testing.T) {
 		stream := types.NewStream[int](c.direct, c.key)
@@ -304,7 +310,8 @@ func prepareSubscription(c *cell) func(*testing.T) {
 
 const scanned = 1000
 
-// scans is the row of an iterator that is halfway when the trouble begins. It yields everything, or NOPERM.
+// scans returns the prepare function for an iterator that is half done when the disruption begins. It checks that
+// the iterator yields every element or fails with NOPERM.
 func scans(begin func(c *cell, names []string) iter.Seq2[string, error]) func(*cell) func(*testing.T) {
 	return func(c *cell) func(*testing.T) {
 		var names []string

@@ -21,7 +21,7 @@ import (
 	"github.com/residedb/reside/store/remote"
 )
 
-// TestMatrix puts every kind of call (callKinds) through every kind of trouble (troubles), on real servers.
+// TestMatrix checks every kind of call (callKinds) under every kind of disruption (disruptions), on real servers.
 func TestMatrix(t *testing.T) {
 	testenv.SkipShort(t, "starts dozens of servers")
 	t.Parallel()
@@ -45,16 +45,17 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// A disruption is something that happens to a deployment. All kinds of call meet it at once, each with its own store.
+// A disruption is a failure or reconfiguration of a deployment. All kinds of call run through it concurrently, each
+// with its own store.
 type disruption struct {
 	*deployment
 	adjust func(*cell, *remote.Options) // changes the options of a cell's store; optional
-	begin  func()                       // returns before the calls go on
-	end    func()                       // runs while they do; optional
+	begin  func()                       // starts the disruption, before the calls continue
+	end    func()                       // ends the disruption, while the calls run; optional
 
-	unknown     bool // a write that was on its way may fail with ErrUnknown
-	losesReply  bool // also after it has run
-	denied      bool // calls fail with NOPERM until the end
+	unknown     bool // a write in flight may fail with ErrUnknown
+	losesReply  bool // the write may fail even though it has run
+	denied      bool // calls fail with NOPERM until the disruption ends
 	readOnly    bool // a script that ran on the demoted server fails with ErrReplica
 	noNearCache bool
 
@@ -77,7 +78,7 @@ var disruptions = map[string]func(d *deployment) *disruption{
 	},
 
 	"READONLY": func(d *deployment) *disruption {
-		var endpoint atomic.Pointer[process] // stands for a name in DNS that follows the primary
+		var endpoint atomic.Pointer[process] // simulates a DNS name that follows the primary
 		endpoint.Store(d.standalone(1).primary)
 		d.options.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, endpoint.Load().addr())
@@ -144,7 +145,7 @@ func (tr *disruption) each(f func(*cell)) func() {
 	}
 }
 
-// run prepares a cell for each kind of call, and lets all go on when the trouble has begun.
+// run prepares a cell for each kind of call, begins the disruption, and then runs the cells concurrently.
 func (tr *disruption) run() {
 	t := tr.t
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -179,7 +180,7 @@ func (tr *disruption) run() {
 	running.Wait()
 }
 
-// A cell is one kind of call in one kind of trouble.
+// A cell is one kind of call under one kind of disruption.
 type cell struct {
 	*disruption
 	ctx    context.Context
@@ -187,17 +188,17 @@ type cell struct {
 	store  *store.Store // under test
 	direct *store.Store // without proxy and ACL rules, for other clients' writes and for checks
 	proxy  *oracle.Proxy
-	met    atomic.Bool // the call has met the trouble, or need not
+	met    atomic.Bool // the call has encountered the disruption, or does not need to
 }
 
-// tolerates reports whether the trouble explains an error.
+// tolerates reports whether err is expected under the disruption.
 func (c *cell) tolerates(err error) bool {
 	c.met.Store(true)
 	return c.unknown && errors.Is(err, remote.ErrUnknown) || c.denied && strings.Contains(err.Error(), "no permissions")
 }
 
-// repeat calls f until it succeeds, and returns how often its outcome was unknown. Any error that the trouble does
-// not explain fails the test.
+// repeat calls f until it succeeds, and returns how often its outcome was unknown. An unexpected error fails the
+// test.
 func (c *cell) repeat(t *testing.T, f func() error) (unknown int64) {
 	for err := f(); err != nil; err = f() {
 		require.True(t, c.tolerates(err), "%v", err)
@@ -209,7 +210,7 @@ func (c *cell) repeat(t *testing.T, f func() error) (unknown int64) {
 	return unknown
 }
 
-// awaitEnd waits until the trouble has ended, and the direct store has found the primary.
+// awaitEnd waits until the disruption has ended and the direct store has found the primary.
 func (c *cell) awaitEnd(t *testing.T) {
 	select {
 	case <-c.over:

@@ -21,7 +21,8 @@ func nearOptions(stale time.Duration) remote.Options {
 	return remote.Options{Near: remote.Near{Patterns: []string{"near:*"}, MaxStale: stale, MaxMemory: 100 << 10}}
 }
 
-// TestNearCache answers without its server, for what it was asked to keep, and hears of changes and of a lost link.
+// TestNearCache checks that keys that match the patterns are read without the server, that changes and
+// reconnections invalidate them, and that memory is bounded.
 func TestNearCache(t *testing.T) {
 	t.Parallel()
 	server, link, s := behindProxy(t, nearOptions(time.Hour))
@@ -60,7 +61,8 @@ func answers(t *testing.T, s *store.Store, key string) bool {
 	return err == nil
 }
 
-// TestNearCacheHonorsMaxStale is not read for longer than was said, however busy its readers are with other keys.
+// TestNearCacheHonorsMaxStale checks that the cache is dropped within MaxStale when the server is unresponsive,
+// even if readers keep requesting other keys.
 func TestNearCacheHonorsMaxStale(t *testing.T) {
 	t.Parallel()
 	const stale = 6 * time.Second
@@ -75,7 +77,8 @@ func TestNearCacheHonorsMaxStale(t *testing.T) {
 	require.False(t, answers(t, s, "near:k"))
 }
 
-// TestNearCacheUnderChanges: a writer reads what he has written, and no value stays whose invalidation has overtaken it.
+// TestNearCacheUnderChanges checks that a writer reads its own writes, and that a value whose invalidation arrived
+// first is not cached.
 func TestNearCacheUnderChanges(t *testing.T) {
 	t.Parallel()
 	server := oracle.NodeAt(t, oracle.StartRedis(t))

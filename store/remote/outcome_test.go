@@ -19,7 +19,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestScriptErrorIsNeverRetried runs scripts that write, and then fail with the text of a server's refusal.
+// TestScriptErrorIsNeverRetried runs scripts that write and then fail with the text of a retryable server error.
 func TestScriptErrorIsNeverRetried(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(t *testing.T) string{
@@ -53,7 +53,7 @@ func TestScriptErrorIsNeverRetried(t *testing.T) {
 	}
 }
 
-// removal is a call that takes the value "v" out of a key, which fill has put there.
+// removal is a call that removes the value "v" from a key. fill is the command that stores the value.
 type removal struct {
 	fill string
 	take func(ctx context.Context, s *store.Store, key string) (got []string, err error)
@@ -141,7 +141,8 @@ func removals() map[string]removal {
 	return all
 }
 
-// TestUnconfirmedPopReturnsItsValue has Wait on a server without replicas.
+// TestUnconfirmedPopReturnsItsValue checks that a pop returns its value together with ErrUnknown when Options.Wait
+// cannot be satisfied.
 func TestUnconfirmedPopReturnsItsValue(t *testing.T) {
 	t.Parallel()
 	server := servers.NodeAt(t, servers.StartOther(t, "redis-8.0"))
@@ -165,7 +166,7 @@ func TestUnconfirmedPopReturnsItsValue(t *testing.T) {
 	server.Must("XADD stream * value v")
 	check("Messages", func() (got []string, last error) {
 		for m, err := range types.NewStream[string](s, "stream").Group("g").Messages(ctx, "worker") {
-			if last != nil { // the loop has gone on
+			if last != nil { // the loop has continued after the first error
 				return []string{m.V}, err
 			}
 			last = err
@@ -174,7 +175,7 @@ func TestUnconfirmedPopReturnsItsValue(t *testing.T) {
 	})
 }
 
-// TestCanceledPopReturnsItsValue ends the context after the command was sent.
+// TestCanceledPopReturnsItsValue checks pops whose context is canceled after the command was sent.
 func TestCanceledPopReturnsItsValue(t *testing.T) {
 	t.Parallel()
 	server := servers.NodeAt(t, servers.StartOther(t, "redis-8.0"))
@@ -199,7 +200,8 @@ func TestCanceledPopReturnsItsValue(t *testing.T) {
 	}
 }
 
-// TestCancelWithoutUnblockLosesNothing has a user who may not end a wait on the server.
+// TestCancelWithoutUnblockLosesNothing checks a canceled blocking pop when the ACL user may not call CLIENT
+// UNBLOCK.
 func TestCancelWithoutUnblockLosesNothing(t *testing.T) {
 	t.Parallel()
 	server := servers.NodeAt(t, servers.StartRedis(t))
@@ -218,7 +220,7 @@ func TestCancelWithoutUnblockLosesNothing(t *testing.T) {
 	server.Must("RPUSH jobs job")
 }
 
-// halfOpen is a connection whose end the server does not notice, as behind some proxies.
+// halfOpen is a connection whose Close is not visible to the server, as with some proxies.
 type halfOpen struct{ net.Conn }
 
 func (c halfOpen) Close() error { return c.SetDeadline(time.Now()) }
@@ -235,7 +237,7 @@ func TestLostWaitTakesNoElement(t *testing.T) {
 		conns <- halfOpen{c}
 		return halfOpen{c}, nil
 	}}, server.Addr)
-	<-conns // the shared one
+	<-conns // skip the shared connection
 	var worker sync.WaitGroup
 	worker.Go(func() {
 		_, err := types.NewList[string](s, "jobs").WaitPopFront(t.Context())
@@ -248,7 +250,7 @@ func TestLostWaitTakesNoElement(t *testing.T) {
 	require.Equal(t, "1", server.Must("LLEN jobs"))
 }
 
-// TestMessageInALostReplyIsYielded cuts the connection while the server delivers a message.
+// TestMessageInALostReplyIsYielded drops the connection while the server delivers a message.
 func TestMessageInALostReplyIsYielded(t *testing.T) {
 	t.Parallel()
 	server, link, s := behindProxy(t, remote.Options{Timeout: 10 * time.Minute})
@@ -275,7 +277,7 @@ func TestMessageInALostReplyIsYielded(t *testing.T) {
 	require.Equal(t, []string{"first<nil>", "second<nil>"}, got)
 }
 
-// TestLoopsOutlastPatience keeps the server away until a plain call has given up.
+// TestLoopsOutlastPatience checks that Follow and Messages survive an outage that is longer than Options.Patience.
 func TestLoopsOutlastPatience(t *testing.T) {
 	t.Parallel()
 	server, link, s := behindProxy(t, remote.Options{Patience: 50 * time.Millisecond})
@@ -301,7 +303,8 @@ func TestLoopsOutlastPatience(t *testing.T) {
 	link.Route(server.Addr)
 }
 
-// TestDeniedMultiIsNotRetried has a user whose transaction runs command by command.
+// TestDeniedMultiIsNotRetried checks an ACL user who is denied MULTI, so that the server runs the queued commands
+// individually.
 func TestDeniedMultiIsNotRetried(t *testing.T) {
 	t.Parallel()
 	server := servers.NodeAt(t, servers.StartRedis(t))

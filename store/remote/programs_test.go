@@ -19,7 +19,8 @@ import (
 	"github.com/residedb/reside/store/remote"
 )
 
-// TestExamplesRunWithRemoteConstructor runs the first program of the README and two examples on a cluster.
+// TestExamplesRunWithRemoteConstructor checks that the README's first program and two examples run on a cluster
+// when only their constructor is changed.
 func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	t.Parallel()
@@ -53,7 +54,8 @@ func TestExamplesRunWithRemoteConstructor(t *testing.T) {
 	require.Subset(t, must(s.Keys(t.Context(), "*")), []string{"visits", "busiest"})
 }
 
-// remoteOverlay is the flag of go build by which a file has the other constructor, and imports it.
+// remoteOverlay returns a go build -overlay flag that makes file import package remote and call remote.New instead
+// of store.New.
 func remoteOverlay(t *testing.T, file, addr string) (flag string) {
 	text := strings.Replace(string(must(os.ReadFile(file))), `reside/store"`, `reside/store/remote"`, 1)
 	text = regexp.MustCompile(`store\.New\(.*`).ReplaceAllString(text, fmt.Sprintf("remote.New(remote.Options{Addresses: []string{%q}})", addr))

@@ -15,16 +15,17 @@ import (
 
 var later = time.Now().Add(5 * time.Hour)
 
-// generator makes up handles and arguments for a store. The same seed gives the same ones for another store.
+// generator generates random handles and arguments for a store. The same seed gives the same sequence for every
+// store.
 type generator struct {
 	*rand.Rand
 	s    store.DB
-	last string // key
+	last string // the last key generated
 }
 
 func oneOf[T any](d *generator, all ...T) T { return all[d.IntN(len(all))] }
 
-// key is one of few for a type, and now and then that of another type.
+// key returns one of a few keys of the given type, or occasionally a key of another type.
 func (d *generator) key(kind string) string {
 	if d.IntN(25) == 0 {
 		kind = oneOf(d, "string", "list", "set")
@@ -77,10 +78,12 @@ var functions = []struct {
 	{"PopFirstScored", types.PopFirstScored[string]}, {"WaitPopFirstScored", types.WaitPopFirstScored[string]},
 }
 
-// builders are called more often, so that there is something to work on.
+// builders maps each type to a method that adds data. These methods are chosen more often, so that keys are not
+// empty.
 var builders = map[string]string{"List": "PushBack", "Set": "Add", "ZSet": "AddMany", "Hash": "SetMany", "Geo": "Add", "Stream": "AddAs", "Group": "Create", "Bitmap": "SetBit"}
 
-// newCall has no function if the method takes no context.
+// newCall returns a random call on s, determined by seed. It returns the zero call if the method takes no context
+// or is excluded.
 func newCall(s store.DB, seed uint64) (c call) {
 	return newCallOf(s, seed, strings.Fields("String Counter Bitmap BitField HyperLogLog List List Set Set ZSet ZSet ZSet Hash Hash Geo Stream Group Store types"))
 }
@@ -117,7 +120,7 @@ func newCallOf(s store.DB, seed uint64, kinds []string) (c call) {
 	return c
 }
 
-// value is one of a type, whose strings are keys or values.
+// value returns a random value of type t. If keys is true, strings are key names.
 func (d *generator) value(t reflect.Type, keys bool) reflect.Value {
 	name, _, _ := strings.Cut(t.Name(), "[")
 	if h := d.handle(name); h != nil {
@@ -156,7 +159,7 @@ func (d *generator) named(name string, keys bool) any {
 	case "Condition", "ScoreRule":
 		return d.IntN(3)
 	case "When":
-		return d.IntN(3) // which of two deadlines is later may be a matter of milliseconds
+		return d.IntN(3) // excludes comparisons of TTLs, which may differ by milliseconds
 	case "Duration":
 		return oneOf(d, time.Hour, 2*time.Hour, 3*time.Hour, 0, -time.Hour)
 	case "Time":

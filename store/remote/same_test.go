@@ -26,8 +26,8 @@ import (
 
 var calls = flag.Int("calls", 12000, "that TestSameAsLocal makes on each kind of server")
 
-// TestSameAsLocal makes the same calls on a store in the process and on one far away: random ones of every method of
-// every handle, and some stories. Results and errors are equal.
+// TestSameAsLocal checks that a local and a remote store return the same results and errors, for random calls of
+// every method of every handle and for fixed scenarios.
 func TestSameAsLocal(t *testing.T) {
 	at := func(t *testing.T, addrs ...string) *store.Store { return open(t, remote.Options{}, addrs...) }
 	for name, start := range map[string]func(t *testing.T) *store.Store{
@@ -61,13 +61,13 @@ func TestSameAsLocal(t *testing.T) {
 	}
 }
 
-// Methods, as Type.Method, that are compared otherwise than by all that they return.
+// These patterns match the methods, as Type.Method, whose results cannot be compared exactly.
 var (
 	inScenarios      = regexp.MustCompile(`\.(Follow|Messages)$|^Store\.(Update|View|Watch|Move|CopyTo|SwapDB|DumpKey|RestoreKey|Flush|FlushAll)$`)
 	localOnly        = regexp.MustCompile(`^Store\.(Save|Sync|WaitDurable|Digest|Backup|Restore|Events|EventsWith|Export|Import|ImportAOF|Replicate|Promote)$`)
 	noOrder          = regexp.MustCompile(`^(Set|Hash)\.(All|Members|Inter|Union|Diff|Entries|Fields|Values)$|\.(Scan|ScanFields|Keys)$`)
 	nondeterministic = regexp.MustCompile(`\.(Random|RandomKey|Sample|SampleRepeating|MemoryUsage|Encoding|IdleTime)$|` + diverging.String())
-	diverging        = regexp.MustCompile(`^Set\.PopN?$|^Stream\.(Add|AddCapped)$`) // the key is deleted behind them
+	diverging        = regexp.MustCompile(`^Set\.PopN?$|^Stream\.(Add|AddCapped)$`) // the stores diverge, so the key is deleted afterwards
 	needsRedis8      = regexp.MustCompile(`^Hash\.(SetWith|GetRemove|GetExpire|(Expire|Persist)Fields|Field[TE])`)
 )
 
@@ -83,7 +83,7 @@ func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 			continue
 		}
 		if !redis8 && needsRedis8.MatchString(a.name) {
-			if _, err := b.run(t.Context()); err != nil && !errors.Is(err, store.ErrWrongType) { // a near cache answers itself
+			if _, err := b.run(t.Context()); err != nil && !errors.Is(err, store.ErrWrongType) { // a near cache answers without the server
 				require.ErrorIs(t, err, errors.ErrUnsupported, a.name)
 			}
 			continue
@@ -110,17 +110,17 @@ func randomCalls(t *testing.T, here, far *store.Store, redis8 bool) {
 	require.Empty(t, neverSucceeded(called), "have never succeeded")
 }
 
-// neverSucceeded lists the methods of which all calls have failed.
+// neverSucceeded returns the methods whose calls have all failed.
 func neverSucceeded(called map[string]bool) (names []string) {
 	for name, well := range called {
-		if !well && name != "Store.Frequency" { // that needs another policy
+		if !well && name != "Store.Frequency" { // needs an LFU eviction policy
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// kindOf says which of the store's errors one is.
+// kindOf describes err by the sentinel errors that it matches.
 func kindOf(err error) string {
 	kinds := fmt.Sprint(err != nil)
 	for _, e := range []error{
@@ -135,7 +135,7 @@ func kindOf(err error) string {
 	return kinds
 }
 
-// call is one of a method, or of a function of package types.
+// call is a call of a method, or of a function of package types, with its arguments.
 type call struct {
 	name, key string
 	f         reflect.Value
@@ -149,7 +149,8 @@ func (c call) runWithoutBlocking(ctx context.Context) (string, error) {
 	return c.run(&expireOnWaitContext{Context: ctx})
 }
 
-// expireOnWaitContext is a context whose time is over as soon as somebody waits, however busy the machine is.
+// expireOnWaitContext is a context that expires as soon as Done is called. Unlike a timeout, it does not depend on
+// the machine's load.
 type expireOnWaitContext struct {
 	context.Context
 	over atomic.Bool

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// scenario makes calls that belong together, and notes their results.
+// A scenario makes a sequence of related calls and records their results with note.
 type scenario func(ctx context.Context, s *store.Store, note func(...any))
 
 func runScenario(t *testing.T, f scenario, s *store.Store) (notes []string) {
@@ -63,7 +63,7 @@ var scenarios = map[string]scenario{
 		note(types.GetMany[int](ctx, s, keys...))
 		note(keys, must(s.Len(ctx)), len(must(s.Keys(ctx, "*"))), len(collect(h.ScanFields(ctx, ""))), len(collect(z.Scan(ctx, ""))))
 		note(collect(z.All(ctx)), collect(z.Backward(ctx)), collect(l.Backward(ctx)))
-		for m, err := range z.All(ctx) { // from a member that has gone
+		for m, err := range z.All(ctx) { // the iteration continues from a removed member
 			note(z.Remove(ctx, must(m, err).Member))
 		}
 		note(z.AddMany(ctx, types.Scored[string]{Member: "a"}, types.Scored[string]{Member: "b"}))
@@ -109,7 +109,7 @@ var scenarios = map[string]scenario{
 		note(left.Keep(ctx))
 		<-time.After(5 * time.Millisecond)
 		taken := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob")))
-		next := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob"))) // the first has had its tries
+		next := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob"))) // the first message has reached its delivery limit
 		note(left.Entry, taken.Entry, next.Entry, must(left.Keep(ctx)), must(left.Ack(ctx)), must(next.Ack(ctx)))
 		for _, p := range must(g.Pending(ctx, types.EntryID{}, types.LastID, 0)) {
 			note(p.ID, p.Consumer, p.Tries)
@@ -142,7 +142,7 @@ var scenarios = map[string]scenario{
 		heard := topic.Subscribe(ctx)
 		sell := func(ctx context.Context, tx *store.Tx) error {
 			left, _ := stock.In(tx).Decr(ctx)
-			_, _, _ = log.In(tx).InsertAfter(ctx, 8, left) // which is not watched
+			_, _, _ = log.In(tx).InsertAfter(ctx, 8, left) // this key is not watched
 			if _, _ = topic.In(tx).Publish(ctx, left); left < 0 {
 				return store.ErrCount
 			}

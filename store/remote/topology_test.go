@@ -88,13 +88,14 @@ func TestReadFromReplicas(t *testing.T) {
 
 	d.replicas[0].kill()
 	require.EqualValues(t, 1, value(n.Get(ctx)), "the primary stands in")
-	d.sentinel.Must("SENTINEL RESET g") // it knows no replica now
+	d.sentinel.Must("SENTINEL RESET g") // the sentinel now knows no replica
 	late := types.NewCounter(d.open(fromReplicas), "n")
 	require.EqualValues(t, 2, must(late.Incr(ctx)))
 	require.EqualValues(t, 2, value(late.Get(ctx)))
 }
 
-// TestSentinelFailoverOfALivePrimary has no error to go by: the old primary still accepts writes.
+// TestSentinelFailoverOfALivePrimary checks that the store switches primaries although it gets no error: the old
+// primary still accepts writes.
 func TestSentinelFailoverOfALivePrimary(t *testing.T) {
 	t.Parallel()
 	d, logs := deploy(t, "redis-7.0").standalone(1).withSentinel(), new(logBuffer)

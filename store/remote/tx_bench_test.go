@@ -13,7 +13,8 @@ import (
 	"github.com/residedb/reside/store/remote"
 )
 
-// BenchmarkUpdate reads a counter and sets it, beside a hand-written WATCH and MULTI of two round trips on rueidis.
+// BenchmarkUpdate measures a read-modify-write of a counter, compared with WATCH and MULTI in two round trips on
+// rueidis.
 func BenchmarkUpdate(b *testing.B) {
 	addr, ctx := oracle.StartRedis(b), b.Context()
 	s := open(b, remote.Options{}, addr)

@@ -66,7 +66,7 @@ func (l large) fill(t testing.TB, n int) {
 // touch makes one random call that concerns a few elements, and returns its results.
 func (l large) touch(ctx context.Context, r *rand.Rand, n int) string {
 	i, few := r.Int64N(int64(n+5)), 1+r.Int64N(4)
-	if r.IntN(2) == 0 { // most calls should meet the elements that others have changed
+	if r.IntN(2) == 0 { // most calls should hit elements that earlier calls changed
 		i %= 12
 	}
 	name, id, score := fmt.Sprint(i, "-element"), types.EntryID{Ms: uint64(i)}, float64(i/3+few-2)

@@ -23,7 +23,8 @@ import (
 
 var transactions = flag.Int("transactions", 600, "number of transactions that TestUpdateSameAsLocal runs on each kind of server")
 
-// notInRemoteTx matches the methods that are about all keys, or about several databases.
+// notInRemoteTx matches the methods that a remote transaction does not support, such as those that apply to all
+// keys.
 var notInRemoteTx = regexp.MustCompile(`^Store\.(Scan|Keys|Len|RandomKey|Frequency)$`)
 
 // TestUpdateSameAsLocal runs the same random transactions on a local and on a remote store. Each call must return the
@@ -143,7 +144,8 @@ func valueOf(ctx context.Context, s *store.Store, key string) string {
 		for i := range pending {
 			pending[i].Idle = 0
 		}
-		// A search for idle messages drops deleted entries: at once in a local store, and once they are idle on a server.
+		// A scan for idle messages drops deleted entries: immediately in a local store, but only when they are idle
+		// on a server.
 		entries := must(stream.Range(ctx, types.EntryID{}, types.LastID, 0))
 		pending = slices.DeleteFunc(pending, func(p types.Pending) bool {
 			return !slices.ContainsFunc(entries, func(e types.Entry[string]) bool { return e.ID == p.ID })

@@ -270,7 +270,7 @@ func TestUpdateOnCluster(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, apart.Keys)
 	require.Zero(t, must(s.Len(t.Context())))
 
-	// While the slot moves, the new owner must not take the key that it lacks for a missing one.
+	// While the slot migrates, a key that the new owner has not received yet must not be treated as missing.
 	require.NoError(t, s.Update(t.Context(), both("{b}moved", "{b}left")))
 	mover, slot := c.From(0), cluster.KeySlot([]byte("b"))
 	mover.BeginMove(slot, 1)

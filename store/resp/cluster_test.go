@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// threeNodes are two primaries, with the keys b and a, and a replica of the first.
+// threeNodes returns two primaries, which own the keys b and a respectively, and a replica of the first.
 func threeNodes() []ClusterNode {
 	return []ClusterNode{
 		{ID: "one", Addr: "127.0.0.1:1", Slots: []SlotRange{{First: 0, Last: 8191}}},

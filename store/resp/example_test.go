@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A Redis client reads what the program has written. A program that knows its port calls
-// ListenAndServe.
+// This example serves a store to a Redis client, which increments a counter that the program has set. To serve on a
+// fixed port, use ListenAndServe.
 func ExampleServer_Serve() {
 	ctx, s := context.Background(), store.New(store.Options{})
 	defer func() { _ = s.Close() }()

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// greedy are commands that would take gigabytes without a limit, with a part of the error that they get instead.
+// greedy returns commands that would use gigabytes without a limit, each with a substring of its expected error.
 func greedy() map[string]struct{ command, want string } {
 	eval := func(source string) string { return fmt.Sprintf("EVAL %q 0", source) }
 	const memory = "not enough memory"
@@ -66,7 +66,7 @@ func requireRefused(t *testing.T, command, want string) {
 	p.do(`EVAL "return redis.call('sadd', 'set', redis.call('get', 'big'))" 0`, ":1\r\n")
 	p.send(command + "\r\n")
 	reply := "+"
-	for strings.HasPrefix(reply, "+") { // of MULTI and the queued commands
+	for strings.HasPrefix(reply, "+") { // skip the replies to MULTI and the queued commands
 		var err error
 		reply, err = p.r.ReadString('\n')
 		require.NoError(t, err)

@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestAFollowerIsServed: clients read from it, and are told that they cannot write, until
-// it is promoted.
+// TestAFollowerIsServed checks that clients can read from a follower, and get READONLY for writes until it is
+// promoted.
 func TestAFollowerIsServed(t *testing.T) {
 	primary, s := store.New(store.Options{}), store.New(store.Options{Follower: true})
 	require.NoError(t, types.NewString[string](primary, "k").Set(t.Context(), "v"))
@@ -49,8 +49,7 @@ func TestAFollowerIsServed(t *testing.T) {
 	require.NoError(t, primary.Close())
 }
 
-// TestPrimaryAndFollowerReportRoles: clients find out which of them takes writes by HELLO,
-// ROLE or INFO.
+// TestPrimaryAndFollowerReportRoles checks the roles in HELLO, ROLE and INFO.
 func TestPrimaryAndFollowerReportRoles(t *testing.T) {
 	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})
 	a, b := ask(t, primary), ask(t, follower)
@@ -74,7 +73,7 @@ func TestPrimaryAndFollowerReportRoles(t *testing.T) {
 	require.Contains(t, b("HELLO", "3"), `"role" "master"`)
 }
 
-// ask serves a store until the test ends, and returns a client's question.
+// ask serves s until the test ends, and returns a function that sends a command and returns the formatted reply.
 func ask(t *testing.T, s *store.Store) func(words ...string) string {
 	srv := NewServer(s, Options{})
 	l, err := Listen(":0")

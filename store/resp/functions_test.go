@@ -10,14 +10,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// loadFunction keeps a function that replies with a word.
+// loadFunction loads a library with one function, called name, that returns word.
 func loadFunction(t *testing.T, ask func(...string) string, name, word string) {
 	t.Helper()
 	source := "#!lua name=" + name + "\nredis.register_function{function_name='" + name + "', callback=function() return '" + word + "' end, flags={'no-writes'}}"
 	require.Equal(t, `"`+name+`"`, ask("FUNCTION", "LOAD", "REPLACE", source))
 }
 
-// TestFunctionsArePersisted in snapshots and the log of a store.
+// TestFunctionsArePersisted checks that libraries are recovered from both snapshots and the log.
 func TestFunctionsArePersisted(t *testing.T) {
 	dir := t.TempDir()
 	in := func(use func(ask func(...string) string)) {
@@ -41,8 +41,9 @@ func TestFunctionsArePersisted(t *testing.T) {
 	in(func(ask func(...string) string) { require.Equal(t, `"new"`, ask("FCALL", "a", "0")) })
 }
 
-// TestSetReplDoesNotOmitWrites is a deviation. Redis would leave RPUSH out of its file, and pass over the LSET that then
-// fails. Here a record that does not fit is damage, so the store would not open.
+// TestSetReplDoesNotOmitWrites checks a deviation from Redis, which would omit the RPUSH from its AOF and ignore
+// the failing LSET on load. Reside treats a record that cannot be applied as corruption, so the store would not
+// open.
 func TestSetReplDoesNotOmitWrites(t *testing.T) {
 	dir := t.TempDir()
 	for _, source := range []string{
@@ -58,7 +59,8 @@ func TestSetReplDoesNotOmitWrites(t *testing.T) {
 	}
 }
 
-// TestFunctionsOfAFollower are those of its primary, whose changes it takes over at once.
+// TestFunctionsOfAFollower checks that a follower runs its primary's functions, applies changes to them
+// immediately, and cannot modify them.
 func TestFunctionsOfAFollower(t *testing.T) {
 	primary, follower := store.New(store.Options{}), store.New(store.Options{Follower: true})
 	a, b := ask(t, primary), ask(t, follower)

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain checks for goroutine leaks.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // start serves an empty store on a free port until the test ends.
@@ -26,7 +26,7 @@ func start(t testing.TB, o Options) (srv *Server, addr string) {
 	return serve(t, store.New(store.Options{}), o)
 }
 
-// serve serves a store until the end of the test, and closes it then.
+// serve serves s on a free port, and closes it when the test ends.
 func serve(t testing.TB, s *store.Store, o Options) (srv *Server, addr string) {
 	t.Helper()
 	srv = NewServer(s, o)
@@ -42,7 +42,7 @@ func serve(t testing.TB, s *store.Store, o Options) (srv *Server, addr string) {
 	return srv, l.Addr().String()
 }
 
-// peer is a client that works with bytes.
+// peer is a client that sends and receives raw bytes.
 type peer struct {
 	net.Conn
 	t testing.TB
@@ -72,7 +72,7 @@ func (p *peer) send(s string) {
 	require.NoError(p.t, err)
 }
 
-// want reads exactly the given bytes.
+// want checks that the next bytes received equal reply.
 func (p *peer) want(reply string) {
 	p.t.Helper()
 	b := make([]byte, len(reply))
@@ -81,15 +81,15 @@ func (p *peer) want(reply string) {
 	require.Equal(p.t, reply, string(b))
 }
 
-// do sends a line and reads its reply.
+// do sends line and checks that the response equals reply.
 func (p *peer) do(line, reply string) {
 	p.t.Helper()
 	p.send(line + "\r\n")
 	p.want(reply)
 }
 
-// readUntilClosed reads until the server has closed the connection and returns what came.
-// The server may cut it off with bytes of ours unread, which resets it.
+// readUntilClosed returns everything that the server sends until it closes the connection. It tolerates a reset,
+// which occurs if the server closes with unread input.
 func (p *peer) readUntilClosed() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.r)
@@ -97,7 +97,7 @@ func (p *peer) readUntilClosed() string {
 	return string(b)
 }
 
-// info is a field of the reply to INFO, "" if it is not there.
+// info returns the value of an INFO field, or "" if the field does not exist.
 func (p *peer) info(field string) string {
 	p.t.Helper()
 	p.send("INFO everything\r\n")
@@ -113,7 +113,7 @@ func (p *peer) info(field string) string {
 	return value
 }
 
-// until polls a condition.
+// until polls cond until it is true, and fails the test after testTimeout.
 func until(t testing.TB, cond func() bool) {
 	t.Helper()
 	end := time.After(testTimeout)

@@ -18,7 +18,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// pair is a reply of CONFIG GET.
+// pair returns the encoded CONFIG GET reply for one setting.
 func pair(name, value string) string {
 	return fmt.Sprintf("*2\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(name), name, len(value), value)
 }
@@ -52,7 +52,8 @@ func TestOptionsShowInConfig(t *testing.T) {
 	p.do("CONFIG GET client-output-buffer-limit", pair("client-output-buffer-limit", "normal 300 200 5 slave 268435456 67108864 60 pubsub 33554432 8388608 60"))
 }
 
-// TestDirectoryShowsInConfig opens a store by a relative name of its directory.
+// TestDirectoryShowsInConfig checks that CONFIG GET dir is absolute even if the store was opened with a relative
+// path.
 func TestDirectoryShowsInConfig(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
@@ -128,7 +129,7 @@ func TestOutputHard(t *testing.T) {
 	dial(t, addr).do("PING", "+PONG\r\n")
 }
 
-// requestLargeReplies makes the server have many more bytes for the client than it takes.
+// requestLargeReplies requests a 50 kB value the given number of times and reads none of the replies.
 func requestLargeReplies(p *peer, times int) {
 	p.do("SET big "+strings.Repeat("x", 50000), "+OK\r\n")
 	p.send(strings.Repeat("GET big\r\n", times))
@@ -190,8 +191,8 @@ func TestBadOptionsRejectConnections(t *testing.T) {
 	require.Equal(t, io.EOF, err)
 }
 
-// TestLoopbackByDefault: clients may take localhost for either of its addresses, and
-// nobody else can connect.
+// TestLoopbackByDefault checks that an empty host and "localhost" both listen on the IPv4 and IPv6 loopback
+// addresses, and on no others.
 func TestLoopbackByDefault(t *testing.T) {
 	for _, host := range []string{"", "localhost"} {
 		s := store.New(store.Options{})
@@ -218,7 +219,7 @@ func TestLoopbackByDefault(t *testing.T) {
 	}
 }
 
-// localHosts are the loopback addresses that the machine has.
+// localHosts returns the loopback addresses that are available on this machine.
 func localHosts(t *testing.T) (hosts []string) {
 	t.Helper()
 	for _, h := range []string{"127.0.0.1", "::1"} {
@@ -231,7 +232,8 @@ func localHosts(t *testing.T) (hosts []string) {
 	return hosts
 }
 
-// TestLocalPortInUse: clients of one of the addresses would reach somebody else.
+// TestLocalPortInUse checks that Listen fails if the port is in use on either loopback address. Otherwise some
+// clients would reach another program.
 func TestLocalPortInUse(t *testing.T) {
 	for _, h := range localHosts(t) {
 		taken, err := net.Listen("tcp", net.JoinHostPort(h, "0"))
@@ -254,7 +256,7 @@ func TestParseMemory(t *testing.T) {
 	}
 }
 
-// TestOptionsHideThePassword prints and logs options as people do.
+// TestOptionsHideThePassword checks the output of fmt and slog.
 func TestOptionsHideThePassword(t *testing.T) {
 	o := Options{Password: "swordfish", MaxClients: 77}
 	var log strings.Builder

@@ -50,7 +50,7 @@ func TestShutdownEndsPause(t *testing.T) {
 func TestShutdownGivesUp(t *testing.T) {
 	srv, addr := start(t, Options{})
 	p := dial(t, addr)
-	requestLargeReplies(p, 1000) // 50 MB, more than any socket takes
+	requestLargeReplies(p, 1000) // 50 MB, more than any socket buffers
 	other := dial(t, addr)
 	until(t, func() bool { return other.info("cmdstat_get") != "" })
 	ctx, cancel := context.WithCancel(context.Background())
@@ -97,7 +97,7 @@ func TestServeConn(t *testing.T) {
 	srv.ServeConn(b)
 	p := newPeer(t, a)
 	const times = 1000
-	p.send(strings.Repeat("PING\r\n", times)) // a pipe holds nothing: the server has to take all before it is read
+	p.send(strings.Repeat("PING\r\n", times)) // a pipe has no buffer, so the server must read everything first
 	p.want(strings.Repeat("+PONG\r\n", times))
 	p.do("QUIT", "+OK\r\n")
 	require.Empty(t, p.readUntilClosed())

@@ -21,7 +21,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// atomicMax is the largest number that was seen.
+// atomicMax records the maximum of the values passed to see.
 type atomicMax struct{ atomic.Int64 }
 
 func (h *atomicMax) see(n int64) {
@@ -29,17 +29,15 @@ func (h *atomicMax) see(n int64) {
 	}
 }
 
-// resident is what the Go runtime has from the system and has not given back.
+// resident returns the bytes that the Go runtime has obtained from the operating system and not released.
 func resident() int64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(sample)
 	return int64(sample[0].Value.Uint64() - sample[1].Value.Uint64())
 }
 
-// storm lets eight goroutines write through handles and eight clients over the wire
-// values of up to so many bytes, until together they have written some times what
-// fits. It returns the most that the keys were accounted for and that the process
-// had from the system.
+// storm writes values of up to size bytes, from eight goroutines with typed handles and eight RESP clients, until
+// they have written several times limit. It returns the peak accounted memory and the peak resident memory.
 func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted, process int64) {
 	s := store.New(store.Options{MaxMemory: limit, Eviction: policy})
 	srv := NewServer(s, Options{})
@@ -56,7 +54,7 @@ func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted,
 		}
 	}
 	var all sync.WaitGroup
-	each := int(limit) / 2 / (size + 200) // commands of each writer; keys take some 200 bytes too
+	each := int(limit) / 2 / (size + 200) // commands per writer; each key adds about 200 bytes
 	for w := range workers {
 		r := rand.New(rand.NewPCG(1, uint64(w)))
 		all.Go(func() {
@@ -83,7 +81,7 @@ func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted,
 	return memory.Load(), heap.Load()
 }
 
-// writeTyped changes one key: values of all types that grow, and strings that come and go.
+// writeTyped makes one random write: it adds to a collection of some type, or sets a string.
 func writeTyped(t *testing.T, s *store.Store, r *rand.Rand, size int) {
 	ctx, n := context.Background(), r.IntN(1<<20)
 	text := strings.Repeat("x", r.IntN(size))
@@ -114,15 +112,15 @@ func writeWire(t *testing.T, nc net.Conn, replies *bufio.Reader, r *rand.Rand, s
 	}
 }
 
-// TestWriteStormStaysWithinMaxMemory holds what store.Options.MaxMemory promises of
-// the keys and of the process.
+// TestWriteStormStaysWithinMaxMemory checks the bounds that store.Options.MaxMemory documents for accounted memory
+// and for the process.
 func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
 	const limit = 32 << 20
 	type stormCase struct {
 		policy store.Policy
 		size   int
 		soft   int64 // the garbage collector's limit, 0 for none
-		most   int64 // of the process, in tenths of MaxMemory
+		most   int64 // bound on resident memory, in tenths of MaxMemory
 	}
 	cases := []stormCase{
 		{store.AllKeysLRU, 1600, 0, 30},

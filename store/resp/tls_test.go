@@ -16,13 +16,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a certificate is for.
+// The extended key usages of the test certificates.
 const (
 	serverAuth = x509.ExtKeyUsageServerAuth
 	clientAuth = x509.ExtKeyUsageClientAuth
 )
 
-// certificate makes one for 127.0.0.1 and the pool that trusts it.
+// certificate returns a self-signed certificate for 127.0.0.1 and a pool that trusts it.
 func certificate(t *testing.T, usage x509.ExtKeyUsage) (tls.Certificate, *x509.CertPool) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -58,7 +58,7 @@ func TestTLS(t *testing.T) {
 	plain.send("PING\r\n")
 	require.NotContains(t, plain.readUntilClosed(), "PONG", "it speaks no TLS")
 
-	// More than the sockets hold, before the first reply is read.
+	// Request more than the sockets buffer before reading the first reply.
 	big := strings.Repeat("x", 50000)
 	p.do("SET big "+big, "+OK\r\n")
 	p.send(strings.Repeat("GET big\r\n", 400))
@@ -73,7 +73,8 @@ func TestTLS(t *testing.T) {
 	require.Equal(t, io.EOF, err, "the end is told, not a cut")
 }
 
-// TestClientCertificates lets in who has a certificate that the server trusts.
+// TestClientCertificates checks required and optional client authentication with a trusted certificate, an
+// untrusted certificate and none.
 func TestClientCertificates(t *testing.T) {
 	cert, pool := certificate(t, serverAuth)
 	good, trusted := certificate(t, clientAuth)
@@ -97,12 +98,12 @@ func TestClientCertificates(t *testing.T) {
 			_, addr := start(t, Options{TLS: config})
 			client := tlsConfig()
 			client.RootCAs = pool
-			// As redis-cli does, it sends what it has, whoever the server trusts.
+			// Like redis-cli, send the certificate regardless of which CAs the server accepts.
 			client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 				return &append(c.own, tls.Certificate{})[0], nil
 			}
 			nc, err := tls.Dial("tcp", addr, client)
-			require.NoError(t, err) // with TLS 1.3 the client is told later
+			require.NoError(t, err) // in TLS 1.3 a rejection arrives after the handshake
 			p := newPeer(t, nc)
 			if c.in {
 				p.do("PING", "+PONG\r\n")
@@ -115,7 +116,7 @@ func TestClientCertificates(t *testing.T) {
 	}
 }
 
-// countKeys counts the keys that are there, seen by a client with a certificate.
+// countKeys connects with the client certificate own and returns DBSIZE, which must be less than 10.
 func countKeys(t *testing.T, addr string, c *tls.Config, own tls.Certificate) int {
 	t.Helper()
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil }
@@ -128,7 +129,8 @@ func countKeys(t *testing.T, addr string, c *tls.Config, own tls.Certificate) in
 	return int(line[1] - '0')
 }
 
-// TestPushesOverTLS: what others bring is written between the client's own records.
+// TestPushesOverTLS checks that invalidations caused by another connection are written correctly between the
+// client's own TLS records.
 func TestPushesOverTLS(t *testing.T) {
 	cert, pool := certificate(t, serverAuth)
 	_, addr := start(t, Options{TLS: tlsConfig(cert)})
@@ -139,7 +141,7 @@ func TestPushesOverTLS(t *testing.T) {
 	}
 	c, w := open(), open()
 	c.send("HELLO 3\r\n")
-	for line := ""; line != "*0\r\n"; { // the list of modules is the last
+	for line := ""; line != "*0\r\n"; { // the module list ends the HELLO reply
 		var err error
 		line, err = c.r.ReadString('\n')
 		require.NoError(t, err)

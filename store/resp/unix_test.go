@@ -61,7 +61,7 @@ func TestUnixSocket(t *testing.T) {
 	other.do("CLIENT KILL ADDR "+path+":0 SKIPME yes", ":1\r\n")
 	require.Empty(t, p.readUntilClosed())
 
-	// More than the socket holds, before the first reply is read.
+	// Request more than the socket buffers before reading the first reply.
 	big := strings.Repeat("x", 50000)
 	other.do("SET big "+big, "+OK\r\n")
 	other.send(strings.Repeat("GET big\r\n", 100))
@@ -96,7 +96,8 @@ func permissions(t *testing.T, path string) fs.FileMode {
 	return info.Mode().Perm()
 }
 
-// TestStaleSocket leaves a socket file behind, as a process does that is killed.
+// TestStaleSocket checks that Listen replaces the socket file of a killed process, but not that of a running
+// server.
 func TestStaleSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := ListenUnix(path, SocketPerm)

@@ -13,11 +13,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// gatedFollower is a follower that takes records only while nobody holds it.
+// gatedFollower is a follower whose Create and Append block between hold and release.
 type gatedFollower struct {
 	replicate.Follower
-	gate  atomic.Pointer[chan struct{}] // nil for open
-	asked atomic.Int64                  // how often it was told something
+	gate  atomic.Pointer[chan struct{}] // nil when the gate is open
+	asked atomic.Int64                  // number of calls of Create and Append
 }
 
 func (h *gatedFollower) hold() (release func()) {
@@ -40,7 +40,7 @@ func (h *gatedFollower) pass(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Create waits.
+// Create waits until the gate is open and then calls the underlying follower.
 func (h *gatedFollower) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	if err := h.pass(ctx); err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (h *gatedFollower) Create(ctx context.Context, about persist.Snapshot) (per
 	return h.Follower.Create(ctx, about)
 }
 
-// Append waits.
+// Append waits until the gate is open and then calls the underlying follower.
 func (h *gatedFollower) Append(ctx context.Context, records []persist.Record) error {
 	if err := h.pass(ctx); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (h *gatedFollower) Append(ctx context.Context, records []persist.Record) er
 	return h.Follower.Append(ctx, records)
 }
 
-// join makes a new store follow the primary; cut ends that.
+// join replicates primary to a new store until cut is called.
 func join(t *testing.T, primary *store.Store) (h *gatedFollower, cut func()) {
 	h = newGatedFollower(t)
 	return h, rejoin(t, primary, h)
@@ -84,13 +84,13 @@ func rejoin(t *testing.T, primary *store.Store, h *gatedFollower) (cut func()) {
 	return cut
 }
 
-// awaitBlocked waits until so many clients wait.
+// awaitBlocked waits until INFO reports n blocked clients.
 func (p *peer) awaitBlocked(n string) {
 	p.t.Helper()
 	until(p.t, func() bool { return p.info("blocked_clients") == n })
 }
 
-// requireNoReply finds that no reply has come.
+// requireNoReply fails the test if the client has received anything.
 func (p *peer) requireNoReply() {
 	p.t.Helper()
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(2*time.Millisecond)))
@@ -99,7 +99,7 @@ func (p *peer) requireNoReply() {
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(testTimeout)))
 }
 
-// TestWaitCountsFollowers that come while a client waits, and those that are there.
+// TestWaitCountsFollowers checks that WAIT counts both existing followers and those that join while it blocks.
 func TestWaitCountsFollowers(t *testing.T) {
 	primary := store.New(store.Options{})
 	_, addr := serve(t, primary, Options{})
@@ -124,12 +124,12 @@ func TestWaitCountsFollowers(t *testing.T) {
 	c.send("WAIT 2 0\r\n")
 	other.awaitBlocked("1")
 	c.requireNoReply()
-	rejoin(t, primary, back) // which has everything
+	rejoin(t, primary, back) // this follower is already up to date
 	c.want(":2\r\n")
 }
 
-// TestWaitForASlowFollower ends when that has the client's last write, with whoever has it
-// when the time is over, and without one that is lost meanwhile.
+// TestWaitForASlowFollower checks that WAIT returns when the follower has the client's last write, returns the
+// current count at its timeout, and does not count a follower that disconnects.
 func TestWaitForASlowFollower(t *testing.T) {
 	primary := store.New(store.Options{})
 	_, addr := serve(t, primary, Options{})
@@ -141,7 +141,7 @@ func TestWaitForASlowFollower(t *testing.T) {
 
 	release := slow.hold()
 	c.do("SET k w", "+OK\r\n")
-	reader.do("WAIT 2 0", ":2\r\n") // which has written nothing
+	reader.do("WAIT 2 0", ":2\r\n") // this client has written nothing
 	c.do("WAIT 1 0", ":1\r\n")
 	c.do("WAIT 2 5", ":1\r\n")
 	c.send("WAIT 2 0\r\n")
@@ -161,7 +161,8 @@ func TestWaitForASlowFollower(t *testing.T) {
 	c.want(":2\r\n")
 }
 
-// TestWaitIgnoresFollowerInFullSync until that is there, even if nothing was written.
+// TestWaitIgnoresFollowerInFullSync checks that a follower counts only after it has the snapshot, even if nothing
+// was written.
 func TestWaitIgnoresFollowerInFullSync(t *testing.T) {
 	primary := store.New(store.Options{})
 	_, addr := serve(t, primary, Options{})
@@ -178,7 +179,7 @@ func TestWaitIgnoresFollowerInFullSync(t *testing.T) {
 	require.Contains(t, c.info("slave0"), "state=online,offset=0,")
 }
 
-// TestWaitEndsByClientUnblock, or when its client leaves.
+// TestWaitEndsByClientUnblock checks that CLIENT UNBLOCK and a disconnection both end WAIT.
 func TestWaitEndsByClientUnblock(t *testing.T) {
 	_, addr := start(t, Options{})
 	c, other := dial(t, addr), dial(t, addr)
@@ -198,8 +199,8 @@ func TestWaitEndsByClientUnblock(t *testing.T) {
 	other.awaitBlocked("0")
 }
 
-// TestWaitaofIgnoresFollowers: WAITAOF counts replicas that say what they have on
-// disk. A replicate.Follower says only what it has, so none counts, as a replica without a log.
+// TestWaitaofIgnoresFollowers checks that WAITAOF treats a replicate.Follower like a replica without a log, because
+// it does not report what is on disk.
 func TestWaitaofIgnoresFollowers(t *testing.T) {
 	primary := store.New(store.Options{})
 	_, addr := serve(t, primary, Options{})
@@ -210,7 +211,7 @@ func TestWaitaofIgnoresFollowers(t *testing.T) {
 	c.do("WAITAOF 0 1 5", "*2\r\n:0\r\n:0\r\n")
 }
 
-// TestFollowersClientsCannotWait, as they write nothing.
+// TestFollowersClientsCannotWait checks that a follower rejects WAIT and WAITAOF.
 func TestFollowersClientsCannotWait(t *testing.T) {
 	_, addr := serve(t, store.New(store.Options{Follower: true}), Options{})
 	c := dial(t, addr)

@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// TestAllocations: a run allocates little more than Update does: names, arguments, and the strings that the script sees.
+// TestAllocations checks that a script allocates at most twice more than the equivalent Update, for names,
+// arguments and the strings that the script reads.
 func TestAllocations(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("the checked build allocates")

@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// shop sells what is in stock, by a script and by a function that do the same.
+// shop sells items from a stock counter, either with a script or with an equivalent Update.
 type shop struct {
 	store *store.Store
 	stock types.Counter
@@ -44,7 +44,7 @@ func (s *shop) byUpdate(ctx context.Context, n int64) (left int64, err error) {
 	return left, err
 }
 
-// implementation is one of the two.
+// implementation is one of the shop's two ways to sell.
 type implementation struct {
 	name string
 	sell func(ctx context.Context, n int64) (int64, error)

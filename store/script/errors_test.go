@@ -13,7 +13,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestErrorsOfTheStore are found whether a command raises them, or the script returns what it got.
+// TestErrorsOfTheStore checks that errors.Is matches the store's errors, whether redis.call raises them or the
+// script returns the result of redis.pcall.
 func TestErrorsOfTheStore(t *testing.T) {
 	s := newStore(t, store.Options{})
 	_, err := types.NewList[string](s, "list").PushBack(t.Context(), "a")
@@ -69,14 +70,14 @@ func TestErrorsOfTheScript(t *testing.T) {
 	require.Equal(t, "by ada", e.Text)
 }
 
-// TestRunReportsStoreState, for their own reasons.
+// TestRunReportsStoreState checks the errors for a follower, a store over MaxMemory and a closed store.
 func TestRunReportsStoreState(t *testing.T) {
 	set, get := script.New[string]("return redis.call('SET', KEYS[1], 1)"), script.New[string]("return redis.call('GET', KEYS[1])")
 	refuses := func(s *store.Store, want error) {
 		t.Helper()
 		_, err := set.Run(t.Context(), s, []string{"k"})
 		require.ErrorIs(t, err, want)
-		_, err = script.New[int]("#!lua\nreturn 1").Run(t.Context(), s, nil) // it may write
+		_, err = script.New[int]("#!lua\nreturn 1").Run(t.Context(), s, nil) // the shebang allows writes
 		require.ErrorIs(t, err, want)
 		got, err := get.Run(t.Context(), s, []string{"k"})
 		require.NoError(t, err)
@@ -93,7 +94,8 @@ func TestRunReportsStoreState(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrClosed)
 }
 
-// TestAFailedScriptHasChangedNothing, whatever it did before.
+// TestAFailedScriptHasChangedNothing checks that an error rolls back the script's writes to declared and undeclared
+// keys.
 func TestAFailedScriptHasChangedNothing(t *testing.T) {
 	s := newStore(t, store.Options{})
 	require.NoError(t, types.NewString[string](s, "k").Set(t.Context(), "old"))
@@ -106,7 +108,8 @@ func TestAFailedScriptHasChangedNothing(t *testing.T) {
 	require.Equal(t, before, after)
 }
 
-// TestContextsEndLoops, with what the loop has changed, and others go on.
+// TestContextsEndLoops checks that a done context stops an endless script, rolls back its writes and releases its
+// keys.
 func TestContextsEndLoops(t *testing.T) {
 	s := newStore(t, store.Options{})
 	loop := script.New[int]("redis.call('SET', KEYS[1], 1) while true do pcall(redis.call, 'INCR', KEYS[1]) end")
@@ -130,7 +133,7 @@ func TestContextsEndLoops(t *testing.T) {
 	}), context.Canceled)
 }
 
-// pollCounter is a context that counts how often it was asked whether it has ended.
+// pollCounter is a context that counts the calls of Err.
 type pollCounter struct {
 	context.Context
 	times atomic.Int64
@@ -141,7 +144,7 @@ func (a *pollCounter) Err() error {
 	return a.Context.Err()
 }
 
-// TestCloseEndsLoops, which would keep it waiting.
+// TestCloseEndsLoops checks that Close stops an endless script instead of waiting for it.
 func TestCloseEndsLoops(t *testing.T) {
 	s := store.New(store.Options{})
 	ctx, done := &pollCounter{Context: context.Background()}, make(chan error)

@@ -15,7 +15,7 @@ var release = script.New[bool](`
 	end
 	return 0`)
 
-// releaseInGo does the same as the script, and is the better way where no client of Redis needs it.
+// releaseInGo is equivalent to the release script. Prefer Go unless Redis clients need to run the same logic.
 func releaseInGo(ctx context.Context, s *store.Store, lock types.String[string], token string) (released bool, err error) {
 	err = s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
 		holder, _, err := lock.In(tx).Get(ctx)

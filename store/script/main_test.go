@@ -6,5 +6,5 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain holds every test to leave no goroutine behind.
+// TestMain checks for goroutine leaks.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

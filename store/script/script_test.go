@@ -20,7 +20,7 @@ func newStore(t testing.TB, o store.Options) *store.Store {
 	return s
 }
 
-// requireResult runs a script on an empty store, and holds its result to what is wanted.
+// requireResult runs source on an empty store and checks that its result equals want.
 func requireResult[T any](t *testing.T, want T, source string, args ...any) {
 	t.Helper()
 	got, err := script.New[T](source).Run(t.Context(), newStore(t, store.Options{}), nil, args...)
@@ -92,7 +92,8 @@ func TestResultsOfAnotherType(t *testing.T) {
 	require.EqualValues(t, 1, n, "the script has done its work")
 }
 
-// TestArgumentsUseHandleEncoding, so that a script can compare the two, and handles read what it stores.
+// TestArgumentsUseHandleEncoding checks that a script can compare an argument with a value that a handle stored,
+// and that a handle can read an argument that the script stored.
 func TestArgumentsUseHandleEncoding(t *testing.T) {
 	s := newStore(t, store.Options{})
 	requireRoundTrip(t, s, "text")
@@ -125,7 +126,7 @@ func requireRoundTrip[T any](t *testing.T, s *store.Store, v T) {
 	require.Equal(t, v, got)
 }
 
-// TestDatabases: a script works in the database that it is run on.
+// TestDatabases checks that a script starts in the database of the store or transaction that it is run on.
 func TestDatabases(t *testing.T) {
 	s := newStore(t, store.Options{})
 	set := script.New[string]("return redis.call('SET', KEYS[1], ARGV[1])")

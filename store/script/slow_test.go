@@ -29,7 +29,8 @@ func keyInStripe(stripe uint64) string {
 	}
 }
 
-// In this test a call that waits for the script never returns.
+// TestCallsBesideEndlessScript checks that calls on other stripes proceed while a script loops. A call that wrongly
+// waits for the script hangs the test.
 func TestCallsBesideEndlessScript(t *testing.T) {
 	slowKey, otherKey := keyInStripe(63), keyInStripe(0)
 	alone := func(ctx context.Context, s *store.Store, code *script.Script[any]) error {
@@ -59,7 +60,7 @@ func TestCallsBesideEndlessScript(t *testing.T) {
 			stop()
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 
-			// A backup needs all stripes, but must not keep the others while it waits.
+			// A backup needs all stripes, but must not hold the others while it waits.
 			go func() { _, err := s.Backup(t.Context(), io.Discard); ended <- err }()
 			for began := time.Now(); time.Since(began) < 50*time.Millisecond; {
 				if _, failed := types.NewCounter(s, otherKey).Incr(t.Context()); failed != nil {

@@ -16,7 +16,7 @@ import (
 
 var incr = script.New[int64]("return redis.call('INCRBY', KEYS[1], ARGV[1])")
 
-// TestWithinUpdate a script sees what the transaction has done, and is undone with it.
+// TestWithinUpdate checks that a script sees the transaction's writes and is rolled back with it.
 func TestWithinUpdate(t *testing.T) {
 	s := newStore(t, store.Options{})
 	n := types.NewCounter(s, "n")
@@ -41,7 +41,8 @@ func TestWithinUpdate(t *testing.T) {
 	}
 }
 
-// TestRunRejectsTransactionMisuse a script, as they do a handle.
+// TestRunRejectsTransactionMisuse checks that Run returns the same errors as a handle for a read-only, bypassed or
+// finished transaction.
 func TestRunRejectsTransactionMisuse(t *testing.T) {
 	s := newStore(t, store.Options{})
 	var kept *store.Tx
@@ -59,7 +60,7 @@ func TestRunRejectsTransactionMisuse(t *testing.T) {
 	require.ErrorIs(t, err, store.ErrTxDone)
 }
 
-// TestConcurrentRuns many run one script, on keys of their own and on common ones, which it declares or not.
+// TestConcurrentRuns checks scripts that run concurrently on private and shared keys, both declared and undeclared.
 func TestConcurrentRuns(t *testing.T) {
 	s := newStore(t, store.Options{})
 	move := script.New[int64]("redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[2])")
@@ -93,7 +94,7 @@ func TestConcurrentRuns(t *testing.T) {
 	}
 }
 
-// syncedLog knows up to where it was made durable.
+// syncedLog records the last appended and the last synced position.
 type syncedLog struct {
 	persist.MemoryLog
 	appended, synced int64
@@ -110,7 +111,7 @@ func (l *syncedLog) Sync() error {
 	return err
 }
 
-// TestDurableWhenRunReturns, and so is what a script that only reads has seen.
+// TestDurableWhenRunReturns checks that, with SyncAlways, a script's writes are synced before Run returns.
 func TestDurableWhenRunReturns(t *testing.T) {
 	log := new(syncedLog)
 	s, err := store.OpenBackend(t.Context(), store.Options{Durability: store.Durability{Log: log, Sync: store.SyncAlways}})
@@ -125,7 +126,7 @@ func TestDurableWhenRunReturns(t *testing.T) {
 	require.EqualValues(t, 20, log.synced)
 }
 
-// TestMessagesOfScripts reach who subscribes, unless the script fails.
+// TestMessagesOfScripts checks that subscribers receive a script's messages only if the script succeeds.
 func TestMessagesOfScripts(t *testing.T) {
 	s := newStore(t, store.Options{})
 	news := types.NewTopic[string](s, "news")

@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// TestCompare holds Reside against Redis, with more keys and elements than one command reads.
+// TestCompare checks the compare command on Redis and Reside, with more keys and elements than fit in one batch.
 func TestCompare(t *testing.T) {
 	sh := newShell(t)
 	a, b := sh.dial(oracle.StartRedis(t)), sh.serve("--save --databases 20 --hash-max-listpack-entries 0").peer
@@ -80,7 +80,7 @@ func TestComparePasswords(t *testing.T) {
 	sh.requireOutput(exitFailure, "compare unix:s unix:s", "NOAUTH")
 }
 
-// laggingHook is a server's hook that lets a write arrive when a key is read for the second time.
+// laggingHook simulates replication lag by calling arrive when a key is read for the second time.
 type laggingHook struct {
 	reads  atomic.Int64
 	arrive func()

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hostile has ESC, DEL, CSI, a bidirectional override and an isolate between printable characters.
+// hostile is a string with ESC, DEL, CSI, a bidirectional override and an isolate between printable characters.
 const hostile = "é\x1b[2J\x7f\u009b31m\u202ea\u2066😀"
 
 const controls = "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\u009f\u202a-\u202e\u2066-\u2069]"

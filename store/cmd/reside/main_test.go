@@ -27,7 +27,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// program is the one that the tests run.
+// program is the path of the reside binary that TestMain builds.
 var program string
 
 func TestMain(m *testing.M) {
@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// shell runs the program in a directory of its own.
+// shell runs the program in a temporary directory.
 type shell struct {
 	*testing.T
 	dir   string
@@ -72,7 +72,8 @@ func (sh *shell) command(line string) *exec.Cmd {
 	return cmd
 }
 
-// exits runs a command that is to end with a code, and to show no progress.
+// exits runs line and returns its output. It checks that the exit code is code and that no progress bar or panic
+// was printed.
 func (sh *shell) exits(code int, line string) (stdout, stderr string) {
 	sh.Helper()
 	var out, log strings.Builder
@@ -90,7 +91,8 @@ func (sh *shell) ok(line string) string {
 	return out
 }
 
-// requireOutput runs a command that is to say something, and nothing that is secret.
+// requireOutput runs line and checks the exit code, that the output contains what, and that it contains no
+// password.
 func (sh *shell) requireOutput(code int, line, what string) {
 	sh.Helper()
 	out, log := sh.exits(code, line)
@@ -112,7 +114,7 @@ func (sh *shell) read(name string) string {
 	return string(b)
 }
 
-// find is the last file of a pattern.
+// find returns the lexically last file name that matches pattern.
 func (sh *shell) find(pattern string) string {
 	sh.Helper()
 	names, _ := fs.Glob(os.DirFS(sh.dir), pattern)
@@ -120,7 +122,7 @@ func (sh *shell) find(pattern string) string {
 	return slices.Max(names)
 }
 
-// files are all in a directory, with their times and contents.
+// files returns the modification time and content hash of every file under dir, by name.
 func (sh *shell) files(dir string) map[string]string {
 	all := map[string]string{}
 	require.NoError(sh, fs.WalkDir(os.DirFS(sh.dir), dir, func(name string, e fs.DirEntry, err error) error {
@@ -147,7 +149,7 @@ func (sh *shell) dial(addr string) peer {
 	return peer{sh.T, c, addr}
 }
 
-// do runs commands, which are to succeed, and returns the last reply.
+// do sends lines, checks that none fails, and returns the last reply.
 func (p peer) do(lines ...string) (reply string) {
 	p.Helper()
 	for _, line := range lines {
@@ -166,7 +168,7 @@ func (p peer) do(lines ...string) (reply string) {
 type served struct {
 	peer
 	cmd      *exec.Cmd
-	out, log strings.Builder // to be read after stop
+	out, log strings.Builder // read only after stop
 	ended    chan struct{}
 }
 
@@ -201,7 +203,7 @@ func answers(addr string) bool {
 	return err == nil
 }
 
-// stop returns the server's remarks.
+// stop sends the signal by, waits for the server to exit, and returns its standard error.
 func (s *served) stop(by syscall.Signal) string {
 	require.NoError(s, s.cmd.Process.Signal(by))
 	<-s.ended
@@ -209,13 +211,13 @@ func (s *served) stop(by syscall.Signal) string {
 	return s.log.String()
 }
 
-// seedCommands makes keys of all types, in a transaction each.
+// seedCommands create keys of every type, with one transaction per write.
 var seedCommands = []string{
 	"SET s hello", `SET "\xff\n" "\x00\xfe"`, "RPUSH l a b", "SADD set 2 1", "HSET h f v", "ZADD z 0.1 a inf b", "XADD x 1-1 f v",
 	"XGROUP CREATE x g 0", "XREADGROUP GROUP g ada STREAMS x >", "PEXPIREAT l 4102444800000", "SELECT 3", "SET help three", "SELECT 0",
 }
 
-// serveFilled is a server of the directory "data" that has everything.
+// serveFilled starts a server in the directory "data" and runs seedCommands on it.
 func (sh *shell) serveFilled() *served {
 	s := sh.serve(`--dir data --appendonly yes --save ""`)
 	s.do(seedCommands...)

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// terminal opens the two ends of one.
+// terminal opens a pseudo-terminal and returns both ends.
 func terminal(t *testing.T) (screen, tty *os.File) {
 	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	require.NoError(t, err)
@@ -29,14 +29,14 @@ func terminal(t *testing.T) (screen, tty *os.File) {
 	return screen, tty
 }
 
-// TestProgress makes commands slow by taking their output late. That there is none without a
-// terminal is checked at every other run.
+// TestProgress checks the progress bar on a terminal. It slows the commands by delaying the reads of their output.
+// shell.exits checks that no bar is printed without a terminal.
 func TestProgress(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serve("--dir data --appendonly yes")
 	for i := range 100 {
 		var value []byte
-		for j := range 1500 { // that cannot be packed
+		for j := range 1500 { // incompressible data
 			value = fmt.Appendf(value, "%x", sha256.Sum256(fmt.Append(nil, i, j)))
 		}
 		s.do(fmt.Sprintf("SET k%d %s", i, value))

@@ -38,7 +38,7 @@ func TestServeKeepsData(t *testing.T) {
 	s := sh.serve("")
 	s.do("SET a 1")
 	s.stop(syscall.SIGTERM)
-	for _, args := range []string{"--appendonly yes", ""} { // which goes on with the log
+	for _, args := range []string{"--appendonly yes", ""} { // the second run continues to use the log
 		s = sh.serve(args)
 		s.do("INCR a")
 		s.stop(syscall.SIGKILL)
@@ -74,7 +74,7 @@ func TestSignalWaitsForALaggingReplica(t *testing.T) {
 	require.Equal(t, "1", replica.Must("GET after"))
 }
 
-// TestServeReadsAsRedis gives both the same files and flags.
+// TestServeReadsAsRedis checks that serve and redis-server derive the same settings from the same files and flags.
 func TestServeReadsAsRedis(t *testing.T) {
 	sh := newShell(t)
 	sh.write("conf.d/1.conf", "save 300 10\nmaxmemory 1g\n")
@@ -92,7 +92,7 @@ func TestServeReadsAsRedis(t *testing.T) {
 	require.Regexp(t, "^ignored, as [^:]*: hz\n$", s.stop(syscall.SIGTERM))
 }
 
-// TestServeKnowsEveryDirective takes all that a Redis has, with the values that it has.
+// TestServeKnowsEveryDirective checks that serve accepts every setting that CONFIG GET * returns on Redis.
 func TestServeKnowsEveryDirective(t *testing.T) {
 	sh := newShell(t)
 	all, err := sh.dial(oracle.StartRedis(t)).Do("CONFIG", "GET", "*")
@@ -179,10 +179,11 @@ func TestConfigRewrite(t *testing.T) {
 	require.Equal(t, "0, 60 1", s.config("maxmemory")+", "+s.config("save"))
 }
 
-// TestServeAReplicaOverTLS has a primary with both kinds of port.
+// TestServeAReplicaOverTLS checks replication and compare over TLS, with a primary that has both a plain port and a
+// TLS port.
 func TestServeAReplicaOverTLS(t *testing.T) {
 	sh := newShell(t)
-	lender := httptest.NewTLSServer(nil) // of a certificate for 127.0.0.1
+	lender := httptest.NewTLSServer(nil) // provides a certificate for 127.0.0.1
 	lender.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(lender.TLS.Certificates[0].PrivateKey)
 	require.NoError(t, err)
@@ -230,7 +231,8 @@ func TestScriptsLogOnlyIfAsked(t *testing.T) {
 	}
 }
 
-// TestServeFromADumpInMemory: a server that keeps nothing takes a dump over, and has its options.
+// TestServeFromADumpInMemory checks that a server without persistence loads dump.rdb, applies its options, and
+// creates no store files.
 func TestServeFromADumpInMemory(t *testing.T) {
 	sh := newShell(t)
 	sh.writeRedisData(".")

@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// TestReadOnly reads what a store would mend if it were opened.
+// TestReadOnly checks that the reading commands modify no file, even if opening the store would repair its log.
 func TestReadOnly(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serveFilled()
@@ -46,7 +46,8 @@ func TestReadOnly(t *testing.T) {
 	require.Equal(t, before, sh.files("data"))
 }
 
-// TestReadWhileStoreIsRunning sees each acknowledged write, while files come and go.
+// TestReadWhileStoreIsRunning checks that get sees every acknowledged write while the server creates and deletes
+// files.
 func TestReadWhileStoreIsRunning(t *testing.T) {
 	sh := newShell(t)
 	s := sh.serveFilled()
@@ -150,7 +151,7 @@ func TestFixOwnLog(t *testing.T) {
 	require.Equal(t, before, sh.files("torn"))
 }
 
-// commands are lines as append-only data.
+// commands encodes lines in the AOF format.
 func commands(lines ...string) string {
 	var w wire.Writer
 	for _, line := range lines {
@@ -162,7 +163,7 @@ func commands(lines ...string) string {
 	return string(w.Buf)
 }
 
-// redisCheckAOF runs redis-check-aof, and reports whether that succeeds.
+// redisCheckAOF runs redis-check-aof with the arguments in line and reports whether it succeeded.
 func (sh *shell) redisCheckAOF(line string) bool {
 	cmd := exec.Command(oracle.LookPath(sh, "redis-check-aof"), words(line)...)
 	cmd.Dir, cmd.Stdin = sh.dir, strings.NewReader("y\n")
@@ -204,7 +205,8 @@ func TestCheckAndFixAsRedis(t *testing.T) {
 	require.Equal(t, "milk\n", sh.read("notes.txt"))
 }
 
-// writeRedisData makes a directory with a dump of everything, and append-only data with one key more.
+// writeRedisData copies the files of a real Redis into each of dirs: a dump with the keys of seedCommands, and an
+// AOF with one more key.
 func (sh *shell) writeRedisData(dirs ...string) {
 	own := sh.TempDir()
 	r := sh.dial(oracle.StartRedis(sh, "--dir", own, "--appendonly", "yes", "--appendfsync", "always"))

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// collect is a line for each point.
+// collect reads the metrics from r and returns one line for each data point.
 func collect(t *testing.T, r sdk.Reader) (lines []string) {
 	var all metricdata.ResourceMetrics
 	require.NoError(t, r.Collect(t.Context(), &all))
