@@ -11,8 +11,7 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 )
 
-// TestAllocations checks that a script allocates at most twice more than the equivalent Update, for names,
-// arguments and the strings that the script reads.
+// TestAllocations checks that a script makes at most two more allocations than the equivalent Update.
 func TestAllocations(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("the checked build allocates")
