@@ -86,6 +86,6 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 
 // hasArgErr reports whether the arguments of c contain a deferred error for the op to return.
 func hasArgErr(c command.Call) bool {
-	bad := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByNameFunc(func(name string) bool { return name == "argErr" || name == "bad" })
-	return bad.IsValid() && !bad.IsNil()
+	argErr := reflect.ValueOf(c).Elem().FieldByName("args").Elem().Elem().FieldByName("argErr")
+	return argErr.IsValid() && !argErr.IsNil()
 }
