@@ -121,14 +121,14 @@ func TestCacheRejectsInvalidInput(t *testing.T) {
 func TestCacheKeepsItsLimits(t *testing.T) {
 	for limit, o := range map[int64]intOptions{1: {MaxEntries: 1}, 3: {MaxEntries: 3}, 1000: {MaxEntries: 1000},
 		100: {MaxWeight: 100, Weigh: weighValue}, 20_000: {MaxWeight: 20_000, Weigh: weighValue}} {
-		c, maxLen := cacheOn(t, newStore(t), o), int64(0)
+		c, peak := cacheOn(t, newStore(t), o), int64(0)
 		for range 10_000 {
 			k := rand.IntN(2000)
 			require.NoError(t, c.Set(t.Context(), k, rand.IntN(101), 0))
 			require.True(t, cacheHas(t, c, k), "what was just set is there")
-			maxLen = max(maxLen, c.Stats().Weight)
+			peak = max(peak, c.Stats().Weight)
 		}
-		require.Equal(t, limit, maxLen)
+		require.Equal(t, limit, peak)
 	}
 }
 
@@ -152,7 +152,7 @@ func TestCacheIsScanResistant(t *testing.T) {
 // writer reads a value older than its last write.
 func TestCacheUnderLoad(t *testing.T) {
 	withCache(t, intOptions{MaxEntries: 600, MaxWeight: 3000, Weigh: func(_, v int) int64 { return int64(v%9 + 1) }}, func(t *testing.T, c *intCache) {
-		events, replies := c.Events(t.Context()), map[int]int{}
+		events, seen := c.Events(t.Context()), map[int]int{}
 		var all sync.WaitGroup
 		for g := range 4 {
 			all.Go(func() { writeAndRead(t, c, g) })
@@ -166,15 +166,15 @@ func TestCacheUnderLoad(t *testing.T) {
 			case err != nil:
 				require.ErrorIs(t, err, store.ErrClosed)
 			case e.Kind == types.CacheSet:
-				require.Zero(t, replies[e.Key])
-				replies[e.Key], weight = e.V, weight+e.V%9+1
+				require.Zero(t, seen[e.Key])
+				seen[e.Key], weight = e.V, weight+e.V%9+1
 			default:
-				require.Equal(t, replies[e.Key], e.V)
-				delete(replies, e.Key)
+				require.Equal(t, seen[e.Key], e.V)
+				delete(seen, e.Key)
 				weight -= e.V%9 + 1
 			}
 		}
-		require.Equal(t, there, replies)
+		require.Equal(t, there, seen)
 		require.EqualValues(t, weight, stats.Weight)
 		require.LessOrEqual(t, weight, 3000)
 	})
@@ -215,13 +215,13 @@ func TestCacheEventsAndStats(t *testing.T) {
 
 		require.NoError(t, c.Clear(ctx))
 		require.NoError(t, c.Close())
-		var replies []string
+		var got []string
 		for e, err := range events {
 			if err == nil {
-				replies = append(replies, fmt.Sprint(e.Kind, e.Key, e.V))
+				got = append(got, fmt.Sprint(e.Kind, e.Key, e.V))
 			}
 		}
-		require.Equal(t, []string{"replaced 1 0", "evicted 1 1", "expired 2 2", "deleted 3 3"}, replies)
+		require.Equal(t, []string{"replaced 1 0", "evicted 1 1", "expired 2 2", "deleted 3 3"}, got)
 	})
 }
 

@@ -175,11 +175,11 @@ func isNothing(v any) bool {
 
 // requireAllMethodsCalled checks that have contains every method of the handle type srcs that takes a context,
 // except those of the embedded handle.
-func requireAllMethodsCalled(t *testing.T, srcs reflect.Type, have map[string]bool) {
+func requireAllMethodsCalled(t *testing.T, typ reflect.Type, have map[string]bool) {
 	t.Helper()
-	handle := srcs.Field(0).Type
-	for i := range srcs.NumMethod() {
-		m := srcs.Method(i)
+	handle := typ.Field(0).Type
+	for i := range typ.NumMethod() {
+		m := typ.Method(i)
 		_, ofKey := handle.MethodByName(m.Name)
 		if ofKey || m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() {
 			continue

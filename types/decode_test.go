@@ -11,7 +11,7 @@ import (
 )
 
 // requireReadAllocs checks that reading v from a string or a hash makes at most maxLen allocations.
-func requireReadAllocs[T any](t *testing.T, maxLen float64, v T) {
+func requireReadAllocs[T any](t *testing.T, limit float64, v T) {
 	t.Helper()
 	s, ctx := newStore(t), t.Context()
 	str, hash := types.NewString[T](s, "string"), types.NewHash[string, T](s, "hash")
@@ -24,7 +24,7 @@ func requireReadAllocs[T any](t *testing.T, maxLen float64, v T) {
 	} {
 		have, _, err := get()
 		require.NoError(t, err)
-		requireMaxAllocs(t, maxLen, func() { _, _, _ = get() })
+		requireMaxAllocs(t, limit, func() { _, _, _ = get() })
 		require.Equal(t, v, have)
 	}
 }

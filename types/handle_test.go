@@ -11,18 +11,18 @@ import (
 
 // TestHandlesFitRegisters checks that handles are at most four words. Larger values are passed through memory.
 func TestHandlesFitRegisters(t *testing.T) {
-	const maxLen = 4 * unsafe.Sizeof(uintptr(0))
+	const maxSize = 4 * unsafe.Sizeof(uintptr(0))
 	if unsafe.Sizeof(uintptr(0)) < 8 {
 		t.Skip("a hash has two words here")
 	}
-	require.LessOrEqual(t, unsafe.Sizeof(types.String[string]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Counter{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Bitmap{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.HyperLogLog[int]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Geo[int]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Stream[int]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.List[int]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Set[int]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.ZSet[int]{}), maxLen)
-	require.LessOrEqual(t, unsafe.Sizeof(types.Hash[string, []byte]{}), maxLen)
+	require.LessOrEqual(t, unsafe.Sizeof(types.String[string]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Counter{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Bitmap{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.HyperLogLog[int]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Geo[int]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Stream[int]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.List[int]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Set[int]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.ZSet[int]{}), maxSize)
+	require.LessOrEqual(t, unsafe.Sizeof(types.Hash[string, []byte]{}), maxSize)
 }

@@ -82,9 +82,9 @@ func (a reentrantCodec) Decode(b []byte) (string, error) {
 
 // requireMaxAllocs checks that call makes at most maxLen allocations. It does nothing in race and invariants
 // builds, which allocate more.
-func requireMaxAllocs(t *testing.T, maxLen float64, call func()) {
+func requireMaxAllocs(t *testing.T, limit float64, call func()) {
 	t.Helper()
 	if !raceEnabled && !invariants.Enabled {
-		require.LessOrEqual(t, testing.AllocsPerRun(100, call), maxLen)
+		require.LessOrEqual(t, testing.AllocsPerRun(100, call), limit)
 	}
 }

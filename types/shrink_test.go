@@ -87,7 +87,7 @@ func heap() int64 {
 // the Go heap.
 func TestShrunkCollectionsFreeMemory(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
-	const keys, maxLen = 20, 10 << 10
+	const keys, maxBytes = 20, 10 << 10
 	elements := make([]string, 10_000)
 	for i := range elements {
 		elements[i] = fmt.Sprintf("element:%08d", i)
@@ -107,8 +107,8 @@ func TestShrunkCollectionsFreeMemory(t *testing.T) {
 			said, _, err := s.MemoryUsage(ctx, "k0")
 			require.NoError(t, err)
 			t.Logf("%d bytes, then %d, accounted %d", full, left, said)
-			require.Less(t, said, int64(maxLen))
-			require.Less(t, left, int64(maxLen))
+			require.Less(t, said, int64(maxBytes))
+			require.Less(t, left, int64(maxBytes))
 			runtime.KeepAlive(s)
 		})
 	}

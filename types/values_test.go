@@ -132,27 +132,27 @@ func FuzzGet(f *testing.F) {
 	raw := types.NewString[[]byte](s, "k")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		require.NoError(t, raw.Set(t.Context(), b))
-		maxLen := uint64(40<<20 + 200*len(b)) // see package msgpack: large types can have short encodings
-		reads[any](t, s, maxLen)
-		reads[order](t, s, maxLen)
-		reads[[]storedPairs](t, s, maxLen)
-		reads[storedNode](t, s, maxLen)
-		reads[storedMarshalers](t, s, maxLen)
-		reads[map[storedText]*storedOuter](t, s, maxLen)
-		reads[[][4096]int64](t, s, maxLen)
-		reads[time.Time](t, s, maxLen)
-		reads[float32](t, s, maxLen)
+		limit := uint64(40<<20 + 200*len(b)) // see package msgpack: large types can have short encodings
+		reads[any](t, s, limit)
+		reads[order](t, s, limit)
+		reads[[]storedPairs](t, s, limit)
+		reads[storedNode](t, s, limit)
+		reads[storedMarshalers](t, s, limit)
+		reads[map[storedText]*storedOuter](t, s, limit)
+		reads[[][4096]int64](t, s, limit)
+		reads[time.Time](t, s, limit)
+		reads[float32](t, s, limit)
 	})
 }
 
 // reads decodes the key "k" as T and checks that it allocates less than maxLen bytes. A decoded value must either
 // fail to encode or have a stable encoding.
-func reads[T any](t *testing.T, s *store.Store, maxLen uint64) {
+func reads[T any](t *testing.T, s *store.Store, limit uint64) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	v, ok, err := types.NewString[T](s, "k").Get(t.Context())
 	runtime.ReadMemStats(&after)
-	require.Less(t, after.TotalAlloc-before.TotalAlloc, maxLen, "%T: %v", v, err)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, limit, "%T: %v", v, err)
 	require.Equal(t, ok, err == nil)
 	h, raw := types.NewString[T](s, "again"), types.NewString[string](s, "again")
 	if !ok || h.Set(t.Context(), v) != nil {
