@@ -173,7 +173,7 @@ func isNothing(v any) bool {
 	return r.IsZero() || r.Kind() == reflect.Slice && r.Len() == 0
 }
 
-// requireAllMethodsCalled checks that have contains every method of the handle type srcs that takes a context,
+// requireAllMethodsCalled checks that have contains every method of the handle type typ that takes a context,
 // except those of the embedded handle.
 func requireAllMethodsCalled(t *testing.T, typ reflect.Type, have map[string]bool) {
 	t.Helper()

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// requireReadAllocs checks that reading v from a string or a hash makes at most maxLen allocations.
+// requireReadAllocs checks that reading v from a string or a hash makes at most limit allocations.
 func requireReadAllocs[T any](t *testing.T, limit float64, v T) {
 	t.Helper()
 	s, ctx := newStore(t), t.Context()

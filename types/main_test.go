@@ -80,7 +80,7 @@ func (a reentrantCodec) Decode(b []byte) (string, error) {
 	return string(b[1:]), nil
 }
 
-// requireMaxAllocs checks that call makes at most maxLen allocations. It does nothing in race and invariants
+// requireMaxAllocs checks that call makes at most limit allocations. It does nothing in race and invariants
 // builds, which allocate more.
 func requireMaxAllocs(t *testing.T, limit float64, call func()) {
 	t.Helper()

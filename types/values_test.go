@@ -145,7 +145,7 @@ func FuzzGet(f *testing.F) {
 	})
 }
 
-// reads decodes the key "k" as T and checks that it allocates less than maxLen bytes. A decoded value must either
+// reads decodes the key "k" as T and checks that it allocates less than limit bytes. A decoded value must either
 // fail to encode or have a stable encoding.
 func reads[T any](t *testing.T, s *store.Store, limit uint64) {
 	var before, after runtime.MemStats
