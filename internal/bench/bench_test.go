@@ -21,30 +21,30 @@ var (
 	peersFlag = flag.String("peers", "", "a regular expression: which peers to measure beside handles")
 )
 
-// smoke is a size at which everything takes part and nothing can be measured.
-const smoke = 2000
+// smokeSize is a size at which everything takes part and nothing can be measured.
+const smokeSize = 2000
 
-// TestContests plays every contest once, so that the benchmarks are known to run;
+// TestWorkloads plays every contest once, so that the benchmarks are known to run;
 // the operations check their own results.
-func TestContests(t *testing.T) {
-	for _, c := range contests() {
+func TestWorkloads(t *testing.T) {
+	for _, c := range workloads() {
 		t.Run(c.name, func(t *testing.T) {
 			for _, workers := range []int{1, 4} {
-				m := measure(c, terms{newData(smoke), workers, wallClock()}, 1)
-				require.Equal(t, reside, c.entrants[0].name, "the others are compared with the first")
-				for i, e := range c.entrants {
+				m := measure(c, runConfig{newData(smokeSize), workers, wallClock()}, 1)
+				require.Equal(t, reside, c.impls[0].name, "the others are compared with the first")
+				for i, e := range c.impls {
 					require.Contains(t, columns(), e.name)
-					require.Len(t, m.turns[i][0].ns, len(m.steps))
+					require.Len(t, m.runs[i][0].ns, len(m.steps))
 					for step := range m.steps {
 						require.False(t, m.ns(i, step) <= 0)
 						require.True(t, i > 0 || m.ns(i, step) > 0, "the others are compared with the first")
 					}
 				}
-				require.Equal(t, len(m.steps)+2, strings.Count(table([]measured{m}), "\n"))
-				r := throughText(t, m.samples(smoke))
-				again := measuredOf(r)
+				require.Equal(t, len(m.steps)+2, strings.Count(table([]measurement{m}), "\n"))
+				r := roundTrip(t, m.samples(smokeSize))
+				again := measurementsOf(r)
 				require.Len(t, again, 1)
-				require.Equal(t, r.samples, throughText(t, again[0].samples(smoke)).samples)
+				require.Equal(t, r.samples, roundTrip(t, again[0].samples(smokeSize)).samples)
 			}
 		})
 	}
@@ -61,12 +61,12 @@ func TestTable(t *testing.T) {
 	if *cpuFlag {
 		clock = processorTime
 	}
-	var all []measured
-	for _, c := range contests() {
-		c.entrants = slices.DeleteFunc(c.entrants, func(e entrant) bool { return e.name != reside && !peers.MatchString(e.name) })
+	var all []measurement
+	for _, c := range workloads() {
+		c.impls = slices.DeleteFunc(c.impls, func(e impl) bool { return e.name != reside && !peers.MatchString(e.name) })
 		for _, workers := range []int{1, 4} {
 			if only.MatchString(c.name) {
-				all = append(all, measure(c, terms{d, workers, clock}, *turnsFlag))
+				all = append(all, measure(c, runConfig{d, workers, clock}, *turnsFlag))
 			}
 		}
 	}
@@ -83,29 +83,29 @@ func TestTable(t *testing.T) {
 // TestFloors holds the floors themselves to made-up figures.
 func TestFloors(t *testing.T) {
 	turn := func(ns ...float64) []result { return []result{{ns: ns}} }
-	m := measured{contest: stringContest(), workers: 1, steps: []string{"set new", "get, hit"},
-		turns: [][]result{turn(100, 100), turn(1, 1), turn(90, 81), turn(1, 1), turn(1, 1), turn(101, 101)}}
-	require.Empty(t, floors([]measured{m}))
-	m.turns[5] = turn(99, 101)
-	require.Len(t, floors([]measured{m}), 1, "slower than buntdb")
-	m.turns[2] = turn(30, 79)
-	require.Len(t, floors([]measured{m}), 2, "and Get slower than maps with locks allow")
-	m.turns[0] = turn(50, 50)
-	require.Empty(t, floors([]measured{m}))
+	m := measurement{workload: stringWorkload(), workers: 1, steps: []string{"set new", "get, hit"},
+		runs: [][]result{turn(100, 100), turn(1, 1), turn(90, 81), turn(1, 1), turn(1, 1), turn(101, 101)}}
+	require.Empty(t, floors([]measurement{m}))
+	m.runs[5] = turn(99, 101)
+	require.Len(t, floors([]measurement{m}), 1, "slower than buntdb")
+	m.runs[2] = turn(30, 79)
+	require.Len(t, floors([]measurement{m}), 2, "and Get slower than maps with locks allow")
+	m.runs[0] = turn(50, 50)
+	require.Empty(t, floors([]measurement{m}))
 
-	z := measured{contest: bigZSetContest(), workers: 1, steps: []string{"add new", "rank"},
-		turns: [][]result{turn(100, 100), turn(101, 201), turn(101, math.NaN())}}
-	require.Empty(t, floors([]measured{z}))
-	z.turns[2] = turn(64, math.NaN())
-	require.Len(t, floors([]measured{z}), 1, "adds to google/btree have to take longer")
-	z.turns[1] = turn(64, 199)
-	require.Len(t, floors([]measured{z}), 3, "and adds and ranks of tidwall/btree")
+	z := measurement{workload: bigZSetWorkload(), workers: 1, steps: []string{"add new", "rank"},
+		runs: [][]result{turn(100, 100), turn(101, 201), turn(101, math.NaN())}}
+	require.Empty(t, floors([]measurement{z}))
+	z.runs[2] = turn(64, math.NaN())
+	require.Len(t, floors([]measurement{z}), 1, "adds to google/btree have to take longer")
+	z.runs[1] = turn(64, 199)
+	require.Len(t, floors([]measurement{z}), 3, "and adds and ranks of tidwall/btree")
 
-	l := measured{contest: oneListContest(), workers: 1, steps: []string{"push back", "range of 100, copied"},
-		turns: [][]result{turn(100, 100), turn(66, 171)}}
-	require.Empty(t, floors([]measured{l}))
-	l.turns[1] = turn(64, 169)
-	require.Len(t, floors([]measured{l}), 2, "pushes and ranges of a slice have to take longer")
+	l := measurement{workload: oneListWorkload(), workers: 1, steps: []string{"push back", "range of 100, copied"},
+		runs: [][]result{turn(100, 100), turn(66, 171)}}
+	require.Empty(t, floors([]measurement{l}))
+	l.runs[1] = turn(64, 169)
+	require.Len(t, floors([]measurement{l}), 2, "pushes and ranges of a slice have to take longer")
 }
 
 // BenchmarkHandles measures each step of each contest for each entrant, which is the
@@ -116,11 +116,11 @@ func BenchmarkHandles(b *testing.B) {
 		size = 1 << 14
 	}
 	d := newData(size)
-	for _, c := range contests() {
+	for _, c := range workloads() {
 		names := c.steps()
 		for _, workers := range []int{1, 4} {
-			for _, e := range c.entrants {
-				on := &course{terms: terms{d, workers, wallClock()}, entrant: e}
+			for _, e := range c.impls {
+				on := &stepRunner{runConfig: runConfig{d, workers, wallClock()}, impl: e}
 				for i, name := range names {
 					b.Run(path(handleKeys(c.name, name, workers, e.name)...), func(b *testing.B) { benchmark(b, on, i) })
 				}
@@ -131,7 +131,7 @@ func BenchmarkHandles(b *testing.B) {
 }
 
 // benchmark takes the time of a step, by the clock and by the processor.
-func benchmark(b *testing.B, on *course, step int) {
+func benchmark(b *testing.B, on *stepRunner, step int) {
 	b.StopTimer()
 	if !on.has(step) {
 		b.Skip("the peer has no such operation")
@@ -142,23 +142,23 @@ func benchmark(b *testing.B, on *course, step int) {
 		part := on.take(step, left)
 		began := processorTime()
 		b.StartTimer()
-		on.race(part, on.steps[step].do)
+		on.runParallel(part, on.steps[step].do)
 		b.StopTimer()
 		spent += processorTime() - began
 		left -= len(part)
 	}
-	elements := float64(b.N * on.each(step))
+	elements := float64(b.N * on.elementsPerOp(step))
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/elements, "ns/op")
 	b.ReportMetric(float64(spent.Nanoseconds())/elements, "cpu-ns/op")
 }
 
-// TestCourse holds benchmarks to the steps' own checks: whatever is asked for in
+// TestStepRunner holds benchmarks to the steps' own checks: whatever is asked for in
 // whatever order, each step finds the elements as it needs them.
-func TestCourse(t *testing.T) {
+func TestStepRunner(t *testing.T) {
 	const n = 200
-	for _, c := range contests() {
-		for _, e := range c.entrants {
-			on := &course{terms: terms{newData(n), 2, wallClock()}, entrant: e}
+	for _, c := range workloads() {
+		for _, e := range c.impls {
+			on := &stepRunner{runConfig: runConfig{newData(n), 2, wallClock()}, impl: e}
 			last := len(c.steps()) - 1
 			for _, step := range []int{last, 0, 1, 1, last, last - 1} {
 				if !on.has(step) {
@@ -167,7 +167,7 @@ func TestCourse(t *testing.T) {
 				for left := 3 * n / 2; left > 0; {
 					part := on.take(step, left)
 					require.NotEmpty(t, part)
-					on.race(part, on.steps[step].do)
+					on.runParallel(part, on.steps[step].do)
 					left -= len(part)
 				}
 			}

@@ -10,26 +10,26 @@ import (
 	"time"
 )
 
-// contest is what entrants are compared in.
-type contest struct {
-	name     string
-	entrants []entrant
+// workload is what entrants are compared in.
+type workload struct {
+	name  string
+	impls []impl
 }
 
-// entrant is one implementation. open makes an empty one and returns the steps,
+// impl is one implementation. open makes an empty one and returns the steps,
 // which are the same for all entrants of a contest.
-type entrant struct {
+type impl struct {
 	name string
 	open func(d data) (steps []step, end func())
 }
 
-// enter makes an entrant of an implementation of what a contest asks for.
-func enter[M any](name string, open func() M, steps func(M, data) []step) entrant {
-	return entrant{name, func(d data) ([]step, func()) {
+// newImpl makes an entrant of an implementation of what a contest asks for.
+func newImpl[M any](name string, open func() M, steps func(M, data) []step) impl {
+	return impl{name, func(d data) ([]step, func()) {
 		m := open()
 		return steps(m, d), func() {
 			if c, ok := any(m).(io.Closer); ok {
-				done(c.Close())
+				check(c.Close())
 			}
 		}
 	}}
@@ -57,16 +57,16 @@ const (
 	redisPeer = "redis-server"
 )
 
-// contests are all there are.
-func contests() []contest {
-	return append([]contest{stringContest(), readsContest(), cacheContest(), counterContest(), hashContest(), smallHashContest(), oneHashContest(),
-		listContest(), oneListContest(), setContest(), oneSetContest(), setPairContest(),
-		zsetContest(), smallZSetContest(), largeZSetContest(), bigZSetContest(), databaseContest()}, slices.Concat(getContests(), liveContests())...)
+// workloads are all there are.
+func workloads() []workload {
+	return append([]workload{stringWorkload(), readsWorkload(), cacheWorkload(), counterWorkload(), hashWorkload(), smallHashWorkload(), oneHashWorkload(),
+		listWorkload(), oneListWorkload(), setWorkload(), oneSetWorkload(), setPairWorkload(),
+		zsetWorkload(), smallZSetWorkload(), largeZSetWorkload(), bigZSetWorkload(), databaseWorkload()}, slices.Concat(getWorkloads(), liveWorkloads())...)
 }
 
 // steps are the names of the contest's steps.
-func (c contest) steps() (names []string) {
-	steps, end := c.entrants[0].open(newData(1))
+func (c workload) steps() (names []string) {
+	steps, end := c.impls[0].open(newData(1))
 	defer end()
 	for _, s := range steps {
 		names = append(names, s.name)
@@ -78,8 +78,8 @@ func (c contest) steps() (names []string) {
 // it has no such step.
 type result struct{ ns []float64 }
 
-// terms are what the entrants of a contest have in common.
-type terms struct {
+// runConfig are what the entrants of a contest have in common.
+type runConfig struct {
 	data
 	workers int
 	clock   func() time.Duration
@@ -91,8 +91,8 @@ func wallClock() func() time.Duration {
 	return func() time.Duration { return time.Since(began) }
 }
 
-// play runs an entrant through its steps.
-func play(e entrant, t terms) (r result) {
+// runSteps runs an entrant through its steps.
+func runSteps(e impl, t runConfig) (r result) {
 	steps, end := e.open(t.data)
 	defer end()
 	for i, s := range steps {
@@ -105,14 +105,14 @@ func play(e entrant, t terms) (r result) {
 			order = order[:1]
 		}
 		runtime.GC()
-		r.ns = append(r.ns, float64(t.race(order, s.do).Nanoseconds())/float64(t.n))
+		r.ns = append(r.ns, float64(t.runParallel(order, s.do).Nanoseconds())/float64(t.n))
 	}
 	return r
 }
 
-// race divides the order among workers that start together, and takes the time
+// runParallel divides the order among workers that start together, and takes the time
 // until the last one is done.
-func (t terms) race(order []int32, do func(i int)) time.Duration {
+func (t runConfig) runParallel(order []int32, do func(i int)) time.Duration {
 	start := make(chan struct{})
 	var done sync.WaitGroup
 	for part := range slices.Chunk(order, (len(order)+t.workers-1)/t.workers) {
@@ -136,8 +136,8 @@ func must(ok bool) {
 	}
 }
 
-// done is must for errors.
-func done(err error) {
+// check is must for errors.
+func check(err error) {
 	if err != nil {
 		panic(err)
 	}

@@ -18,14 +18,14 @@ type counterMap interface {
 	incr(key string) int64
 }
 
-func counterContest() contest {
-	return contest{"counter", []entrant{
-		enter(reside, func() counterMap { return resideCounters{store.New(store.Options{})} }, counterSteps),
-		enter(oneMap, func() counterMap { return mapCounters{newMaps[int64](1)} }, counterSteps),
-		enter(manyMap, func() counterMap { return mapCounters{newMaps[int64](shardCount)} }, counterSteps),
-		enter(syncMap, func() counterMap { return new(syncCounters) }, counterSteps),
-		enter(xsyncV4, func() counterMap { return xsyncCounters{xsync.NewMap[string, int64]()} }, counterSteps),
-		enter(bunt, func() counterMap { return buntCounters{openBunt()} }, counterSteps),
+func counterWorkload() workload {
+	return workload{"counter", []impl{
+		newImpl(reside, func() counterMap { return resideCounters{store.New(store.Options{})} }, counterSteps),
+		newImpl(oneMap, func() counterMap { return mapCounters{newMaps[int64](1)} }, counterSteps),
+		newImpl(manyMap, func() counterMap { return mapCounters{newMaps[int64](shardCount)} }, counterSteps),
+		newImpl(syncMap, func() counterMap { return new(syncCounters) }, counterSteps),
+		newImpl(xsyncV4, func() counterMap { return xsyncCounters{xsync.NewMap[string, int64]()} }, counterSteps),
+		newImpl(bunt, func() counterMap { return buntCounters{openBunt()} }, counterSteps),
 	}}
 }
 
@@ -40,14 +40,14 @@ type resideCounters struct{ *store.Store }
 
 func (r resideCounters) incr(key string) int64 {
 	n, err := types.NewCounter(r, key).Incr(background)
-	done(err)
+	check(err)
 	return n
 }
 
 type mapCounters struct{ *maps[int64] }
 
 func (m mapCounters) incr(key string) int64 {
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.Lock()
 	n := s.m[key] + 1
 	if n == 1 {
@@ -78,11 +78,11 @@ func (m xsyncCounters) incr(key string) int64 {
 type buntCounters struct{ *buntdb.DB }
 
 func (b buntCounters) incr(key string) (n int64) {
-	done(b.Update(func(tx *buntdb.Tx) error {
+	check(b.Update(func(tx *buntdb.Tx) error {
 		v, err := tx.Get(key)
 		if found(err) {
 			n, err = strconv.ParseInt(v, 10, 64)
-			done(err)
+			check(err)
 		}
 		n++
 		_, _, err = tx.Set(strings.Clone(key), strconv.FormatInt(n, 10), nil)

@@ -2,20 +2,20 @@ package bench
 
 import "runtime"
 
-// course is an entrant on its way through a contest's steps, as far as benchmarks
+// stepRunner is an entrant on its way through a contest's steps, as far as benchmarks
 // ask for it. Steps follow one another, so that a benchmark of a late one has the
 // earlier ones done first, unmeasured.
-type course struct {
-	terms
-	entrant entrant
-	steps   []step
-	end     func()
-	at      int     // the step that is under way
-	left    []int32 // its elements that are still to be done
+type stepRunner struct {
+	runConfig
+	impl  impl
+	steps []step
+	end   func()
+	at    int     // the step that is under way
+	left  []int32 // its elements that are still to be done
 }
 
 // close ends the entrant.
-func (c *course) close() {
+func (c *stepRunner) close() {
 	if c.end != nil {
 		c.end()
 	}
@@ -23,13 +23,13 @@ func (c *course) close() {
 }
 
 // open begins anew.
-func (c *course) open() {
+func (c *stepRunner) open() {
 	c.close()
-	c.steps, c.end = c.entrant.open(c.data)
-	c.enter(0)
+	c.steps, c.end = c.impl.open(c.data)
+	c.startStep(0)
 }
 
-func (c *course) enter(step int) {
+func (c *stepRunner) startStep(step int) {
 	c.at, c.left = step, c.order(uint64(step))
 	if c.steps[step].all {
 		c.left = c.left[:1]
@@ -37,7 +37,7 @@ func (c *course) enter(step int) {
 }
 
 // seek brings the entrant to a step that has elements left.
-func (c *course) seek(step int) {
+func (c *stepRunner) seek(step int) {
 	if c.end != nil && c.at == step && len(c.left) > 0 {
 		return
 	}
@@ -46,15 +46,15 @@ func (c *course) seek(step int) {
 	}
 	for c.at < step {
 		if do := c.steps[c.at].do; do != nil && len(c.left) > 0 {
-			c.race(c.left, do)
+			c.runParallel(c.left, do)
 		}
-		c.enter(c.at + 1)
+		c.startStep(c.at + 1)
 	}
 	runtime.GC()
 }
 
 // has reports whether the entrant has the step.
-func (c *course) has(step int) bool {
+func (c *stepRunner) has(step int) bool {
 	if c.end == nil {
 		c.open()
 	}
@@ -63,7 +63,7 @@ func (c *course) has(step int) bool {
 
 // take hands out elements of a step that are still to be done: as many as asked for,
 // or fewer if they are used up. Then it begins anew.
-func (c *course) take(step, n int) []int32 {
+func (c *stepRunner) take(step, n int) []int32 {
 	c.seek(step)
 	part := c.left[:min(n, len(c.left))]
 	if !c.steps[step].all { // such a step reads only, and can be done again
@@ -72,8 +72,8 @@ func (c *course) take(step, n int) []int32 {
 	return part
 }
 
-// each is how many elements one operation of a step is for.
-func (c *course) each(step int) int {
+// elementsPerOp is how many elements one operation of a step is for.
+func (c *stepRunner) elementsPerOp(step int) int {
 	if c.steps[step].all {
 		return c.n
 	}

@@ -10,6 +10,6 @@ import (
 // processorTime is what all threads of the process have computed so far.
 func processorTime() time.Duration {
 	var u syscall.Rusage
-	done(syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+	check(syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

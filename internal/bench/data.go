@@ -45,6 +45,6 @@ func (d data) order(seed uint64) []int32 {
 	return order
 }
 
-// spread divides elements among collections of the given size: it is the key of
+// collectionKey divides elements among collections of the given size: it is the key of
 // the one that element i belongs to.
-func (d data) spread(i, size int) string { return d.keys.at(i / size) }
+func (d data) collectionKey(i, size int) string { return d.keys.at(i / size) }

@@ -19,10 +19,10 @@ type database interface {
 	keys() int                 // lists all keys and counts them
 }
 
-func databaseContest() contest {
-	return contest{"database", []entrant{
-		enter(reside, func() database { return resideDatabase{store.New(store.Options{})} }, databaseSteps),
-		enter(bunt, func() database { return buntDatabase{openBunt()} }, databaseSteps),
+func databaseWorkload() workload {
+	return workload{"database", []impl{
+		newImpl(reside, func() database { return resideDatabase{store.New(store.Options{})} }, databaseSteps),
+		newImpl(bunt, func() database { return buntDatabase{openBunt()} }, databaseSteps),
 	}}
 }
 
@@ -41,11 +41,11 @@ type resideDatabase struct{ *store.Store }
 
 func (r resideDatabase) setFor(key, value string, d time.Duration) {
 	_, err := types.NewString[string](r, key).SetWith(background, value, types.SetOptions{Expiry: types.After(d)})
-	done(err)
+	check(err)
 }
 
 func (r resideDatabase) update(a, b, value string) {
-	done(r.Update(background, func(ctx context.Context, tx *store.Tx) error {
+	check(r.Update(background, func(ctx context.Context, tx *store.Tx) error {
 		x, y := types.NewString[string](tx, a), types.NewString[string](tx, b)
 		for _, s := range []types.String[string]{x, y} {
 			if _, ok, err := s.Get(ctx); err != nil || !ok {
@@ -60,7 +60,7 @@ func (r resideDatabase) update(a, b, value string) {
 }
 
 func (r resideDatabase) view(a, b string) (n int) {
-	done(r.View(background, func(ctx context.Context, tx *store.Tx) error {
+	check(r.View(background, func(ctx context.Context, tx *store.Tx) error {
 		for _, key := range []string{a, b} {
 			v, _, err := types.NewString[string](tx, key).Get(ctx)
 			if err != nil {
@@ -75,21 +75,21 @@ func (r resideDatabase) view(a, b string) (n int) {
 
 func (r resideDatabase) keys() int {
 	all, err := r.Keys(background, "*")
-	done(err)
+	check(err)
 	return len(all)
 }
 
 type buntDatabase struct{ *buntdb.DB }
 
 func (b buntDatabase) setFor(key, value string, d time.Duration) {
-	done(b.Update(func(tx *buntdb.Tx) error {
+	check(b.Update(func(tx *buntdb.Tx) error {
 		_, _, err := tx.Set(strings.Clone(key), strings.Clone(value), &buntdb.SetOptions{Expires: true, TTL: d})
 		return err
 	}))
 }
 
 func (b buntDatabase) update(x, y, value string) {
-	done(b.Update(func(tx *buntdb.Tx) error {
+	check(b.Update(func(tx *buntdb.Tx) error {
 		for _, key := range []string{x, y} {
 			if _, err := tx.Get(key); err != nil {
 				return err
@@ -105,7 +105,7 @@ func (b buntDatabase) update(x, y, value string) {
 }
 
 func (b buntDatabase) view(x, y string) (n int) {
-	done(b.View(func(tx *buntdb.Tx) error {
+	check(b.View(func(tx *buntdb.Tx) error {
 		for _, key := range []string{x, y} {
 			v, err := tx.Get(key)
 			if err != nil {
@@ -120,7 +120,7 @@ func (b buntDatabase) view(x, y string) (n int) {
 
 func (b buntDatabase) keys() int {
 	var all []string
-	done(b.View(func(tx *buntdb.Tx) error {
+	check(b.View(func(tx *buntdb.Tx) error {
 		return tx.AscendKeys("*", func(key, _ string) bool {
 			all = append(all, key)
 			return true

@@ -11,18 +11,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFiguresStandOnce: a generated row stands in one place of all documents, and the
+// TestFiguresAreNotDuplicated: a generated row stands in one place of all documents, and the
 // figures that the README quotes are written by hand in none.
-func TestFiguresStandOnce(t *testing.T) {
+func TestFiguresAreNotDuplicated(t *testing.T) {
 	p, err := readStored(storedDir)
 	require.NoError(t, err)
 	all := documents(t)
-	require.Contains(t, all, front)
-	require.Empty(t, p.doubled(all))
+	require.Contains(t, all, projectReadme)
+	require.Empty(t, p.duplicates(all))
 
 	row := tableRows(p.parts(ownPage)[ofMemory])[1]
 	all["copy.md"] = row + "\nA collection takes " + p.headlines()[2].figures[0] + ".\n"
-	require.Len(t, p.doubled(all), 2)
+	require.Len(t, p.duplicates(all), 2)
 }
 
 // documents reads every Markdown file of the repository.
@@ -46,8 +46,8 @@ func documents(t *testing.T) map[string]string {
 	return all
 }
 
-// doubled lists generated figures that stand in more than one place.
-func (p page) doubled(documents map[string]string) (found []string) {
+// duplicates lists generated figures that stand in more than one place.
+func (p page) duplicates(documents map[string]string) (found []string) {
 	for _, of := range generatedDocuments() {
 		for _, part := range p.parts(of) {
 			for _, row := range tableRows(part) {

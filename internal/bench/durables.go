@@ -24,44 +24,44 @@ import (
 // so nobody can compress them.
 const valueLen = 64
 
-// kept is what is kept on disk: n keys of 16 bytes with a value.
-type kept struct {
+// durableData is what is kept on disk: n keys of 16 bytes with a value.
+type durableData struct {
 	n      int
 	keys   texts
 	values []byte
 }
 
-func newKept(n int) kept {
-	k := kept{n, textsOf("key", n), make([]byte, n*valueLen)}
+func newDurableData(n int) durableData {
+	k := durableData{n, textsOf("key", n), make([]byte, n*valueLen)}
 	random := rand.NewChaCha8([32]byte{1})
 	_, _ = random.Read(k.values)
 	return k
 }
 
-func (k kept) value(i int) string { return unsafe.String(&k.values[i*valueLen], valueLen) }
+func (k durableData) value(i int) string { return unsafe.String(&k.values[i*valueLen], valueLen) }
 
-// keeper is what keeps keys in a directory.
-type keeper struct {
+// durableImpl is what keeps keys in a directory.
+type durableImpl struct {
 	name string
 	// open opens the directory, which may be empty; logged says whether there is a log,
 	// and synced when it is.
-	open func(dir string, logged bool, synced string) keeping
+	open func(dir string, logged bool, synced string) durableDB
 }
 
-// keeping is a keeper at work.
-type keeping interface {
+// durableDB is a keeper at work.
+type durableDB interface {
 	set(key, value string)
 	save(dir string) // takes a snapshot, from which open opens
 	rewrite()        // shortens the log
 	close()
 }
 
-func keepers() []keeper {
-	return []keeper{{reside, openReside}, {bunt, openBuntFile}}
+func durableImpls() []durableImpl {
+	return []durableImpl{{reside, openReside}, {bunt, openBuntFile}}
 }
 
 // fillKeys sets all keys by so many goroutines.
-func (k kept) fillKeys(to keeping, goroutines int) {
+func (k durableData) fillKeys(to durableDB, goroutines int) {
 	var all sync.WaitGroup
 	for g := range goroutines {
 		all.Go(func() {
@@ -80,107 +80,107 @@ func ms(f func()) float64 {
 	return float64(time.Since(began).Microseconds()) / 1000
 }
 
-// residePlace is a store of a directory.
-type residePlace struct{ *store.Store }
+// resideDB is a store of a directory.
+type resideDB struct{ *store.Store }
 
 func syncOf(synced string) store.Sync {
 	return map[string]store.Sync{"no": store.SyncNever, "everysec": store.SyncEverySecond, "always": store.SyncAlways}[synced]
 }
 
-func openReside(dir string, logged bool, synced string) keeping {
+func openReside(dir string, logged bool, synced string) durableDB {
 	s, err := store.Open(dir, store.Options{Durability: store.Durability{
 		NoLog: !logged, Sync: syncOf(synced), Save: []store.SaveRule{}, GrowthPercent: -1,
 	}})
-	done(err)
-	return residePlace{s}
+	check(err)
+	return resideDB{s}
 }
 
-func (r residePlace) set(key, value string) {
-	done(types.NewString[string](r.Store, key).Set(context.Background(), value))
+func (r resideDB) set(key, value string) {
+	check(types.NewString[string](r.Store, key).Set(context.Background(), value))
 }
 
-func (r residePlace) save(string) { done(r.Save(context.Background())) }
+func (r resideDB) save(string) { check(r.Save(context.Background())) }
 
-// exchange writes an RDB file and reads it.
-func (r residePlace) exchange(dir string) (wrote, read float64) {
+// timeRDB writes an RDB file and reads it.
+func (r resideDB) timeRDB(dir string) (wrote, read float64) {
 	path := filepath.Join(dir, "dump.rdb")
 	wrote = ms(func() {
 		f, err := os.Create(path)
-		done(err)
+		check(err)
 		_, err = r.Export(context.Background(), f, store.ExportOptions{})
-		done(err)
-		done(f.Sync())
-		done(f.Close())
+		check(err)
+		check(f.Sync())
+		check(f.Close())
 	})
 	debug.FreeOSMemory()
 	read = ms(func() {
 		f, err := os.Open(path)
-		done(err)
+		check(err)
 		s := store.New(store.Options{})
 		_, err = s.Import(context.Background(), f, store.ImportOptions{})
-		done(err)
-		done(f.Close())
-		done(s.Close())
+		check(err)
+		check(f.Close())
+		check(s.Close())
 	})
 	return wrote, read
 }
 
-func (r residePlace) rewrite() {
-	done(r.RewriteLog())
+func (r resideDB) rewrite() {
+	check(r.RewriteLog())
 	for r.PersistenceStatus().Rewriting {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-func (r residePlace) close() { done(r.Close()) }
+func (r resideDB) close() { check(r.Close()) }
 
-// buntPlace is a buntdb of a directory: its log is its snapshot.
-type buntPlace struct{ *buntdb.DB }
+// buntFileDB is a buntdb of a directory: its log is its snapshot.
+type buntFileDB struct{ *buntdb.DB }
 
 const buntFile = "data.db"
 
-func openBuntFile(dir string, logged bool, synced string) keeping {
+func openBuntFile(dir string, logged bool, synced string) durableDB {
 	db, err := buntdb.Open(filepath.Join(dir, buntFile))
-	done(err)
+	check(err)
 	policy := map[string]buntdb.SyncPolicy{"": buntdb.Never, "no": buntdb.Never, "everysec": buntdb.EverySecond, "always": buntdb.Always}[synced]
-	done(db.SetConfig(buntdb.Config{SyncPolicy: policy, AutoShrinkDisabled: true}))
-	return buntPlace{db}
+	check(db.SetConfig(buntdb.Config{SyncPolicy: policy, AutoShrinkDisabled: true}))
+	return buntFileDB{db}
 }
 
-func (b buntPlace) set(key, value string) {
-	done(b.Update(func(tx *buntdb.Tx) error {
+func (b buntFileDB) set(key, value string) {
+	check(b.Update(func(tx *buntdb.Tx) error {
 		_, _, err := tx.Set(strings.Clone(key), strings.Clone(value), nil)
 		return err
 	}))
 }
 
-func (b buntPlace) save(dir string) {
+func (b buntFileDB) save(dir string) {
 	f, err := os.Create(filepath.Join(dir, "saved"))
-	done(err)
-	done(b.Save(f))
-	done(f.Sync())
-	done(f.Close())
+	check(err)
+	check(b.Save(f))
+	check(f.Sync())
+	check(f.Close())
 }
 
-func (b buntPlace) rewrite() { done(b.Shrink()) }
-func (b buntPlace) close()   { done(b.Close()) }
+func (b buntFileDB) rewrite() { check(b.Shrink()) }
+func (b buntFileDB) close()   { check(b.Close()) }
 
 // rawWrite writes as many bytes as the keys and values have, which is what a disk takes.
-func (k kept) rawWrite(dir string) {
+func (k durableData) rawWrite(dir string) {
 	f, err := os.Create(filepath.Join(dir, "raw"))
-	done(err)
+	check(err)
 	for i := 0; i < k.n*(textLen+valueLen); i += len(k.values) {
 		_, err := io.Copy(f, strings.NewReader(unsafe.String(&k.values[0], min(len(k.values), k.n*(textLen+valueLen)-i))))
-		done(err)
+		check(err)
 	}
-	done(f.Sync())
-	done(f.Close())
+	check(f.Sync())
+	check(f.Close())
 }
 
 // sizeOf is how many bytes the files of a directory have whose names begin so.
 func sizeOf(dir, prefix string) (n int64) {
 	files, err := os.ReadDir(dir)
-	done(err)
+	check(err)
 	for _, f := range files {
 		if info, err := f.Info(); err == nil && strings.HasPrefix(f.Name(), prefix) {
 			n += info.Size()

@@ -12,27 +12,27 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// redisPlace is a redis-server of a directory.
-type redisPlace struct {
+// redisProcess is a redis-server of a directory.
+type redisProcess struct {
 	dir  string
 	port int
 	cmd  *exec.Cmd
 }
 
 // startRedisIn starts a redis-server and waits until it has loaded what there is.
-func startRedisIn(dir string, port int, logged bool) *redisPlace {
+func startRedisIn(dir string, port int, logged bool) *redisProcess {
 	return startRedisSynced(dir, port, logged, "no")
 }
 
-func startRedisSynced(dir string, port int, logged bool, synced string) *redisPlace {
+func startRedisSynced(dir string, port int, logged bool, synced string) *redisProcess {
 	log, err := os.OpenFile(filepath.Join(dir, "server.log"), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
-	done(err)
+	check(err)
 	cmd := exec.Command("redis-server", "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--save", "", "--dir", dir,
 		"--appendonly", map[bool]string{true: "yes", false: "no"}[logged], "--appendfsync", synced, "--auto-aof-rewrite-percentage", "0")
 	cmd.Stdout = log
-	done(cmd.Start())
-	done(log.Close())
-	r := &redisPlace{dir, port, cmd}
+	check(cmd.Start())
+	check(log.Close())
+	r := &redisProcess{dir, port, cmd}
 	for r.do("PING").Text != "PONG" {
 		time.Sleep(time.Millisecond)
 	}
@@ -40,7 +40,7 @@ func startRedisSynced(dir string, port int, logged bool, synced string) *redisPl
 }
 
 // do runs one command; the zero value comes while nobody listens.
-func (r *redisPlace) do(words ...string) (v oracle.Value) {
+func (r *redisProcess) do(words ...string) (v oracle.Value) {
 	c, err := oracle.Dial(fmt.Sprint("127.0.0.1:", r.port), 2)
 	if err != nil {
 		return v
@@ -50,15 +50,15 @@ func (r *redisPlace) do(words ...string) (v oracle.Value) {
 	return v
 }
 
-func (r *redisPlace) stop() {
+func (r *redisProcess) stop() {
 	_ = r.cmd.Process.Kill()
 	_ = r.cmd.Wait()
 }
 
 // loadTime is how long redis-server says that loading took, in milliseconds.
-func (r *redisPlace) loadTime() float64 {
+func (r *redisProcess) loadTime() float64 {
 	log, err := os.ReadFile(filepath.Join(r.dir, "server.log"))
-	done(err)
+	check(err)
 	all := loadedLine.FindAllSubmatch(log, -1)
 	if all == nil {
 		panic("bench: redis-server does not say how long loading took")
@@ -66,7 +66,7 @@ func (r *redisPlace) loadTime() float64 {
 	total := 0.0
 	for _, m := range all { // the files of a log are told of one by one
 		seconds, err := strconv.ParseFloat(string(m[1]), 64)
-		done(err)
+		check(err)
 		total += seconds
 	}
 	return total * 1000
@@ -75,22 +75,22 @@ func (r *redisPlace) loadTime() float64 {
 var loadedLine = regexp.MustCompile(`DB loaded from .*: ([0-9.]+) seconds`)
 
 // fill sets all keys.
-func (r *redisPlace) fill(k kept) {
+func (r *redisProcess) fill(k durableData) {
 	c, err := dialRedis(fmt.Sprint("127.0.0.1:", r.port))
-	done(err)
+	check(err)
 	for i := range k.n {
 		c.send("SET", k.keys.at(i), k.value(i))
 	}
 	c.memory() // waits
-	done(c.Close())
+	check(c.Close())
 }
 
 // measureRedis measures a redis-server, once.
-func (k kept) measureRedis(dir string, port int) (all []sample) {
+func (k durableData) measureRedis(dir string, port int) (all []sample) {
 	add := func(work string, v float64, unit string) {
 		all = append(all, durableSample(work, k.n, redisPeer, v, unit))
 	}
-	dir = fresh(dir, redisPeer)
+	dir = emptyDir(dir, redisPeer)
 	r := startRedisIn(dir, port, false)
 	r.fill(k)
 	save := ms(func() { r.do("SAVE") })
@@ -103,7 +103,7 @@ func (k kept) measureRedis(dir string, port int) (all []sample) {
 	add("read an RDB file", r.loadTime(), "ms")
 	r.stop()
 
-	dir = fresh(dir, "log")
+	dir = emptyDir(dir, "log")
 	r = startRedisIn(dir, port, true)
 	r.fill(k)
 	time.Sleep(100 * time.Millisecond) // its cron writes what is left
@@ -122,6 +122,6 @@ func (k kept) measureRedis(dir string, port int) (all []sample) {
 
 var rewritingLine = regexp.MustCompile(`aof_rewrite_(in_progress|scheduled):1`)
 
-func (r *redisPlace) rewriting() bool {
+func (r *redisProcess) rewriting() bool {
 	return rewritingLine.MatchString(r.do("INFO", "persistence").Text)
 }

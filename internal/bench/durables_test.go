@@ -12,31 +12,31 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// aim is a figure to be reached, and what a peer had on the machine where it was set. On
+// perfTarget is a figure to be reached, and what a peer had on the machine where it was set. On
 // another machine it is reached if it is, or if it is by as much beside the peer there: a
 // machine may be faster for one than for the other.
-type aim struct{ own, peer float64 }
+type perfTarget struct{ own, peer float64 }
 
-// durableMost is how many milliseconds may pass, and did in redis-server.
-func durableMost() map[string]aim {
-	return map[string]aim{
+// maxDurableMillis is how many milliseconds may pass, and did in redis-server.
+func maxDurableMillis() map[string]perfTarget {
+	return map[string]perfTarget{
 		"save": {250, 2100}, "save while written to": {4 * 250, 2100}, "load": {450, 1240},
 		"recover from the log": {700, 2000}, "rewrite the log": {500, 1200},
 	}
 }
 
-// durableLeast is how many operations there must be in a second, and were in buntdb.
-func durableLeast() map[string]aim {
-	return map[string]aim{"set, log no": {800e3, 127e3}, "set, log everysec": {800e3, 125e3}, "set, log always": {60e3, 7.9e3}}
+// minDurableRates is how many operations there must be in a second, and were in buntdb.
+func minDurableRates() map[string]perfTarget {
+	return map[string]perfTarget{"set, log no": {800e3, 127e3}, "set, log everysec": {800e3, 125e3}, "set, log always": {60e3, 7.9e3}}
 }
 
 func measureDurables(t *testing.T, n, turns int) results {
 	t.Helper()
 	oracle.LookPath(t, "redis-server")
 	var r results
-	k := newKept(n)
+	k := newDurableData(n)
 	for range turns {
-		r.samples = append(r.samples, k.measureKeepers(t.TempDir())...)
+		r.samples = append(r.samples, k.measureEmbedded(t.TempDir())...)
 		r.samples = append(r.samples, k.measureRedis(t.TempDir(), oracle.FreePort(t))...)
 	}
 	return r
@@ -74,19 +74,19 @@ func measureServed(t *testing.T, n int) (all []sample) {
 	return all
 }
 
-// writersLeast is how fast writers must be during a snapshot, in percent of their speed.
-const writersLeast = 60
+// minWritePercent is how fast writers must be during a snapshot, in percent of their speed.
+const minWritePercent = 60
 
-// rdbLeast is how many times as fast as redis-server RDB files are written and read. What
+// minRDBSpeedups is how many times as fast as redis-server RDB files are written and read. What
 // each reads is its own file, in the order of its own table; of the same file it is more
 // (TestSpeed of package rdb).
-func rdbLeast() map[string]float64 {
+func minRDBSpeedups() map[string]float64 {
 	return map[string]float64{"write an RDB file": 4, "read an RDB file": 2}
 }
 
-// servedLeast is how many sets there must be in a second, in those of redis-server: four
+// minServedRatios is how many sets there must be in a second, in those of redis-server: four
 // fifths of what is aimed at, as turns differ by so much.
-func servedLeast() map[string]float64 {
+func minServedRatios() map[string]float64 {
 	return map[string]float64{
 		"SET of 50 clients, everysec": 0.8, "SET of 50 clients, always": 0.8,
 		"SET of 50 clients, pipelines of 16, everysec": 1.04, "SET of 50 clients, pipelines of 16, always": 1.04,
@@ -96,15 +96,15 @@ func servedLeast() map[string]float64 {
 // TestServed measures servers that log, with few requests.
 func TestServed(t *testing.T) {
 	oracle.LookPath(t, "redis-benchmark")
-	r := throughText(t, measureServed(t, 2000))
-	for work := range servedLeast() {
+	r := roundTrip(t, measureServed(t, 2000))
+	for work := range minServedRatios() {
 		require.Len(t, r.pick("op/s", durableKeys(work, 2000, reside)...), 1, work)
 	}
 }
 
 // TestDurables measures everything with few keys.
 func TestDurables(t *testing.T) {
-	r := throughText(t, measureDurables(t, 10_000, 1).samples)
+	r := roundTrip(t, measureDurables(t, 10_000, 1).samples)
 	for _, w := range durableWorks() {
 		if !strings.HasPrefix(w.work, "SET") {
 			require.Len(t, r.pick(w.unit, durableKeys(w.work, 10_000, reside)...), 1, w.work)
@@ -125,28 +125,28 @@ func TestDurableTable(t *testing.T) {
 	}
 	r.samples = append(r.samples, measureDurables(t, 5_000_000, 1).samples...)
 	report(t, ofDurables, r)
-	for work, most := range durableMost() {
+	for work, most := range maxDurableMillis() {
 		own, redis := median(r.pick("ms", durableKeys(work, 1_000_000, reside)...)), median(r.pick("ms", durableKeys(strings.TrimSuffix(work, " while written to"), 1_000_000, redisPeer)...))
 		if own > most.own && own > most.own/most.peer*redis {
 			t.Errorf("%s: %.0f ms, and redis-server %.0f ms", work, own, redis)
 		}
 	}
-	for work, least := range durableLeast() {
+	for work, least := range minDurableRates() {
 		own, other := median(r.pick("op/s", durableKeys(work, 1_000_000, reside)...)), median(r.pick("op/s", durableKeys(work, 1_000_000, bunt)...))
 		if own < least.own && own < least.own/least.peer*other {
 			t.Errorf("%s: %.0f a second, and buntdb %.0f", work, own, other)
 		}
 	}
-	if speed := median(r.pick("%", durableKeys("writers during it", 1_000_000, reside)...)); speed < writersLeast {
+	if speed := median(r.pick("%", durableKeys("writers during it", 1_000_000, reside)...)); speed < minWritePercent {
 		t.Errorf("writers keep %.0f %% of their speed during a snapshot", speed)
 	}
-	for work, least := range rdbLeast() {
+	for work, least := range minRDBSpeedups() {
 		own, redis := median(r.pick("ms", durableKeys(work, 1_000_000, reside)...)), median(r.pick("ms", durableKeys(work, 1_000_000, redisPeer)...))
 		if own*least > redis {
 			t.Errorf("%s: %.0f ms, and redis-server %.0f ms", work, own, redis)
 		}
 	}
-	for work, least := range servedLeast() {
+	for work, least := range minServedRatios() {
 		own, redis := median(r.pick("op/s", durableKeys(work, 200_000, reside)...)), median(r.pick("op/s", durableKeys(work, 200_000, redisPeer)...))
 		if own < least*redis {
 			t.Errorf("%s: %.0f a second, and redis-server %.0f", work, own, redis)

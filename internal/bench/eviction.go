@@ -50,9 +50,9 @@ func zipfTrace(n, keys int) trace {
 	return t
 }
 
-// scanned is the trace with scans between: after every so many of its keys a scan
+// withScans is the trace with scans between: after every so many of its keys a scan
 // asks for as many other keys, each for the first and only time.
-func (t trace) scanned(every int) trace {
+func (t trace) withScans(every int) trace {
 	s := trace{name: t.name + " with scans"}
 	for i, k := range t.keys {
 		if i%every == 0 && i > 0 {
@@ -121,29 +121,29 @@ func each(keys []string, ask func(key string) (hit bool)) (hits []bool) {
 	return hits
 }
 
-// pace is a clock that a trace moves on. Policies that look at the time see the same
+// traceClock is a clock that a trace moves on. Policies that look at the time see the same
 // seconds and minutes pass between the same keys as on redis-server.
-type pace struct {
+type traceClock struct {
 	now  time.Time
 	step time.Duration // for a key
 }
 
-func (p *pace) Now() time.Time { return p.now }
+func (p *traceClock) Now() time.Time { return p.now }
 
 // AfterFunc calls nothing: no deadline comes while a trace is played.
-func (p *pace) AfterFunc(time.Duration, func()) store.Timer { return never{} }
+func (p *traceClock) AfterFunc(time.Duration, func()) store.Timer { return noopTimer{} }
 
-type never struct{}
+type noopTimer struct{}
 
-func (never) Stop() bool { return true }
+func (noopTimer) Stop() bool { return true }
 
 // resideCache has a memory limit into which just n keys fit.
 type resideCache struct {
 	*store.Store
-	clock *pace
+	clock *traceClock
 }
 
-func newResideCache(p store.Policy, n int, clock pace) resideCache {
+func newResideCache(p store.Policy, n int, clock traceClock) resideCache {
 	r := resideCache{store.New(store.Options{Clock: &clock, Seed: 1, Eviction: p}), &clock}
 	for i := range n {
 		r.put("fill:" + strconv.Itoa(i))
@@ -155,14 +155,14 @@ func newResideCache(p store.Policy, n int, clock pace) resideCache {
 // put sets a deadline, so that all keys are the volatile policies' too.
 func (r resideCache) put(key string) {
 	_, err := types.NewString[string](r, key).SetWith(background, cached, types.SetOptions{Expiry: types.After(24 * time.Hour)})
-	done(err)
+	check(err)
 }
 
 func (r resideCache) hits(keys []string) []bool {
 	return each(keys, func(key string) bool {
 		r.clock.now = r.clock.now.Add(r.clock.step)
 		_, hit, err := types.NewString[string](r, key).Get(background)
-		done(err)
+		check(err)
 		if !hit {
 			r.put(key)
 		}
@@ -172,11 +172,11 @@ func (r resideCache) hits(keys []string) []bool {
 
 func (r resideCache) len() int {
 	n, err := r.Len(background)
-	done(err)
+	check(err)
 	return int(n)
 }
 
-func (r resideCache) close() { done(r.Close()) }
+func (r resideCache) close() { check(r.Close()) }
 
 // otterCache holds n keys.
 type otterCache struct{ *otter.Cache[string, string] }
@@ -210,7 +210,7 @@ return hits`
 
 func newRedisCache(addr, policy string, n int) redisCache {
 	c, err := oracle.Dial(addr, 2)
-	done(err)
+	check(err)
 	r := redisCache{c}
 	r.do("CONFIG", "SET", "maxmemory-policy", policy)
 	r.hits([]string{"warm"}) // what the script itself takes is not the keys'
@@ -225,7 +225,7 @@ func newRedisCache(addr, policy string, n int) redisCache {
 
 func (r redisCache) do(words ...string) oracle.Value {
 	v, err := r.Do(words...)
-	done(err)
+	check(err)
 	must(v.Kind != '-')
 	return v
 }
@@ -234,7 +234,7 @@ func (r redisCache) hits(keys []string) []bool {
 	hits := make([]bool, len(keys))
 	for _, at := range r.do(append([]string{"EVAL", askRedis, "0", cached}, keys...)...).Elems {
 		i, err := strconv.Atoi(at.Text)
-		done(err)
+		check(err)
 		hits[i] = true
 	}
 	return hits
@@ -242,7 +242,7 @@ func (r redisCache) hits(keys []string) []bool {
 
 func (r redisCache) len() int {
 	n, err := strconv.Atoi(r.do("DBSIZE").Text)
-	done(err)
+	check(err)
 	return n
 }
 

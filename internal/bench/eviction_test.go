@@ -11,8 +11,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// caching is what a cache did with a trace.
-type caching struct {
+// cacheResult is what a cache did with a trace.
+type cacheResult struct {
 	cache string
 	keys  int // that it held in the end
 	ratio float64
@@ -26,20 +26,20 @@ const (
 	resideTiny          = "Reside allkeys-tinylfu"
 )
 
-// playCaches plays a trace to every cache, of n keys each. Reside's clock goes as
+// runCaches plays a trace to every cache, of n keys each. Reside's clock goes as
 // redis-server's did.
-func playCaches(t testing.TB, tr trace, n int) (all []caching) {
+func runCaches(t testing.TB, tr trace, n int) (all []cacheResult) {
 	play := func(name string, c cache) {
 		ratio := tr.hitRatio(c)
-		all = append(all, caching{name, c.len(), ratio})
+		all = append(all, cacheResult{name, c.len(), ratio})
 		c.close()
 	}
-	var clocks [2]pace // under LRU, LFU
+	var clocks [2]traceClock // under LRU, LFU
 	for i, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
 		c := newRedisCache(oracle.StartRedis(t), policy, n)
 		began := time.Now()
 		play("redis-server "+policy, c)
-		clocks[i] = pace{began, time.Since(began) / time.Duration(len(tr.keys))}
+		clocks[i] = traceClock{began, time.Since(began) / time.Duration(len(tr.keys))}
 	}
 	for p := store.AllKeysLRU; p <= store.VolatileTinyLFU; p++ {
 		clock := clocks[0]
@@ -52,7 +52,7 @@ func playCaches(t testing.TB, tr trace, n int) (all []caching) {
 	return all
 }
 
-func ratioOf(t testing.TB, all []caching, name string) float64 {
+func ratioOf(t testing.TB, all []cacheResult, name string) float64 {
 	for _, c := range all {
 		if c.cache == name {
 			return c.ratio
@@ -65,7 +65,7 @@ func ratioOf(t testing.TB, all []caching, name string) float64 {
 // traces are the traces that caches of n keys are compared with.
 func traces(n, asked int) []trace {
 	zipf := zipfTrace(asked, 10*n)
-	return []trace{zipf, zipf.scanned(n)}
+	return []trace{zipf, zipf.withScans(n)}
 }
 
 // TestCaches plays short traces, on which the seconds of a policy's clock do not
@@ -73,7 +73,7 @@ func traces(n, asked int) []trace {
 func TestCaches(t *testing.T) {
 	const n = 5000
 	for _, tr := range traces(n, 10*n) {
-		all := playCaches(t, tr, n)
+		all := runCaches(t, tr, n)
 		require.Len(t, all, 12)
 		for _, c := range all {
 			t.Logf("%s: %s %.3f of %d keys", tr.name, c.cache, c.ratio, c.keys)
@@ -93,10 +93,10 @@ func TestCacheTable(t *testing.T) {
 		t.Skip("takes minutes; run with -table")
 	}
 	const n = 100_000
-	var results [][]caching
+	var results [][]cacheResult
 	list := traces(n, 30*n)
 	for _, tr := range list {
-		results = append(results, playCaches(t, tr, n))
+		results = append(results, runCaches(t, tr, n))
 	}
 	fmt.Printf("%s, %d keys fit, %d asked for\n\n| hits of 100 | %s | %s | keys |\n|---|---|---|---|\n", here(), n, 30*n, list[0].name, list[1].name)
 	for i, c := range results[0] {

@@ -2,29 +2,29 @@ package bench
 
 import "fmt"
 
-// leasts are how many times Reside's time a peer has to take at least, by contest, step
+// minRatios are how many times Reside's time a peer has to take at least, by contest, step
 // and peer: some four fifths of what it took, in processor time, with 200,000 elements or a
 // million, whichever is less, so that a floor that breaks says that something got slower.
 // Where that is less than one, the docs of packages engine (keys, readers), dict (hashes,
 // sets), zset and list say what bounds it and what was tried. Ranges and pops of a list have none
 // where a peer hands out the strings that it keeps: Reside copies.
-func leasts() map[string]map[string]map[string]float64 {
+func minRatios() map[string]map[string]map[string]float64 {
 	return map[string]map[string]map[string]float64{
-		stringContest().name: {
+		stringWorkload().name: {
 			"get, hit":     {manyMap: 0.8},
 			"get, miss":    {manyMap: 0.6},
 			"set existing": {manyMap: 0.85},
 		},
-		liveContests()[0].name: {
+		liveWorkloads()[0].name: {
 			"set new":      {otterV2: 1.5},
 			"get, hit":     {otterV2: 1},
 			"get, miss":    {otterV2: 1.5},
 			"set existing": {otterV2: 0.9},
 		},
-		counterContest().name: {
+		counterWorkload().name: {
 			"incr": {manyMap: 0.68},
 		},
-		bigZSetContest().name: {
+		bigZSetWorkload().name: {
 			"add new":       {oneMap: 1, googleTree: 1},
 			"score":         {oneMap: 0.5, googleTree: 0.5},
 			"rank":          {oneMap: 2},
@@ -32,17 +32,17 @@ func leasts() map[string]map[string]map[string]float64 {
 			"10 by score":   {oneMap: 0.68, googleTree: 0.68},
 			"another score": {oneMap: 0.95, googleTree: 0.85},
 		},
-		oneListContest().name: {
+		oneListWorkload().name: {
 			"push back":            {oneMap: 0.65},
 			"range of 100, copied": {oneMap: 1.7},
 			"pop front, copied":    {oneMap: 0.36},
 		},
-		oneHashContest().name: {
+		oneHashWorkload().name: {
 			"set new":      {manyMap: 1},
 			"get":          {manyMap: 0.73},
 			"set existing": {manyMap: 0.8},
 		},
-		oneSetContest().name: {
+		oneSetWorkload().name: {
 			"add new":       {manyMap: 0.75},
 			"contains, yes": {manyMap: 0.7},
 			"add again":     {manyMap: 0.7},
@@ -51,26 +51,26 @@ func leasts() map[string]map[string]map[string]float64 {
 }
 
 // floors lists what is slower than it may be.
-func floors(all []measured) (broken []string) {
+func floors(all []measurement) (broken []string) {
 	for _, m := range all {
 		for step, name := range m.steps {
-			if i := m.entrant(bunt); i >= 0 && m.ratio(i, step) < 1 {
-				broken = append(broken, fmt.Sprintf("%s: %s by %d: buntdb takes %.2f times Reside's time", m.contest.name, name, m.workers, m.ratio(i, step)))
+			if i := m.implIndex(bunt); i >= 0 && m.ratio(i, step) < 1 {
+				broken = append(broken, fmt.Sprintf("%s: %s by %d: buntdb takes %.2f times Reside's time", m.workload.name, name, m.workers, m.ratio(i, step)))
 			}
-			broken = append(broken, m.below(step, leasts()[m.contest.name][name])...)
+			broken = append(broken, m.below(step, minRatios()[m.workload.name][name])...)
 		}
 	}
 	return broken
 }
 
 // below lists the peers that take less than so many times Reside's time for a step.
-func (m measured) below(step int, least map[string]float64) (broken []string) {
+func (m measurement) below(step int, least map[string]float64) (broken []string) {
 	for peer, times := range least {
-		if m.entrant(peer) < 0 {
+		if m.implIndex(peer) < 0 {
 			continue
 		}
-		if r := m.ratio(m.entrant(peer), step); r < times {
-			broken = append(broken, fmt.Sprintf("%s: %s by %d: %s takes %.2f times Reside's time, not %.2f", m.contest.name, m.steps[step], m.workers, peer, r, times))
+		if r := m.ratio(m.implIndex(peer), step); r < times {
+			broken = append(broken, fmt.Sprintf("%s: %s by %d: %s takes %.2f times Reside's time, not %.2f", m.workload.name, m.steps[step], m.workers, peer, r, times))
 		}
 	}
 	return broken

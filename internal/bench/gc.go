@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// gcMost is the processor time that one garbage collection may take with gcKeys string
-// keys in a store, and in proportion with fewer; gcFree is for what it takes with none.
+// maxGCTime is the processor time that one garbage collection may take with gcKeys string
+// keys in a store, and in proportion with fewer; baseGCTime is for what it takes with none.
 const (
-	gcMost = 20 * time.Millisecond
-	gcKeys = 5_000_000
-	gcFree = time.Millisecond
+	maxGCTime  = 20 * time.Millisecond
+	gcKeys     = 5_000_000
+	baseGCTime = time.Millisecond
 )
 
 // collectionRuns is how many collections are measured.
@@ -45,7 +45,7 @@ func collectorTime() float64 {
 
 // collections fills entrants with strings and takes the time of a collection.
 func collections(d data, entrants ...string) (all []sample) {
-	for _, e := range stringContest().entrants {
+	for _, e := range stringWorkload().impls {
 		if slices.Contains(entrants, e.name) {
 			end := fillFirst(e, d)
 			took := collectionTime()
@@ -57,7 +57,7 @@ func collections(d data, entrants ...string) (all []sample) {
 }
 
 // fillFirst fills an entrant by its first step.
-func fillFirst(e entrant, d data) (end func()) {
+func fillFirst(e impl, d data) (end func()) {
 	steps, end := e.open(d)
 	for i := range d.n {
 		steps[0].do(i)
@@ -71,7 +71,7 @@ func gcKeysOf(n int, peer string) []keyValue {
 
 // gcLimit is how long a collection may take with n keys.
 func gcLimit(n int) time.Duration {
-	return gcFree + gcMost*time.Duration(n)/gcKeys
+	return baseGCTime + maxGCTime*time.Duration(n)/gcKeys
 }
 
 // gcTable lays out collections in Markdown.

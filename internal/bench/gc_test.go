@@ -12,7 +12,7 @@ import (
 // with the same keys. The absolute limit depends on the machine, and is checked by TestCollectionTable.
 func TestCollections(t *testing.T) {
 	const n = 200_000
-	r := throughText(t, collections(newData(n), reside, oneMap))
+	r := roundTrip(t, collections(newData(n), reside, oneMap))
 	require.Less(t, collectionOf(r, n, reside), collectionOf(r, n, oneMap))
 	require.Contains(t, gcTable(r), "| one collection, 200000 keys | ")
 }
@@ -37,7 +37,7 @@ func TestCollectionTable(t *testing.T) {
 
 func BenchmarkCollection(b *testing.B) {
 	const n = 1_000_000
-	for _, e := range stringContest().entrants {
+	for _, e := range stringWorkload().impls {
 		b.Run(path(gcKeysOf(n, e.name)...), func(b *testing.B) {
 			end := fillFirst(e, newData(n))
 			defer end()

@@ -11,36 +11,36 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// getContests are about Get of what is no text, and in stores that have more to do than a bare one.
-func getContests() []contest {
+// getWorkloads are about Get of what is no text, and in stores that have more to do than a bare one.
+func getWorkloads() []workload {
 	bare := func() *store.Store { return store.New(store.Options{}) }
 	limited := func(o store.Options) func() *store.Store {
 		o.MaxMemory = 1 << 40
 		return func() *store.Store { return store.New(o) }
 	}
-	return []contest{
+	return []workload{
 		scalarContest("number", func(i int) int64 { return int64(i) }),
 		scalarContest("bool", func(i int) bool { return i%2 == 0 }),
-		setting{open: bare}.contest("store, bare"),
-		setting{open: bare, db: 3}.contest("store, database 3"),
-		setting{open: bare, expiry: types.After(time.Hour)}.contest("store, deadlines"),
-		setting{open: openLogged}.contest("store, log"),
-		setting{open: limited(store.Options{Eviction: store.AllKeysLRU})}.contest("store, LRU"),
-		setting{open: limited(store.Options{Eviction: store.AllKeysLFU})}.contest("store, LFU"),
-		setting{open: limited(store.Options{Eviction: store.AllKeysTinyLFU})}.contest("store, TinyLFU"),
+		storeConfig{open: bare}.workload("store, bare"),
+		storeConfig{open: bare, db: 3}.workload("store, database 3"),
+		storeConfig{open: bare, expiry: types.After(time.Hour)}.workload("store, deadlines"),
+		storeConfig{open: openLogged}.workload("store, log"),
+		storeConfig{open: limited(store.Options{Eviction: store.AllKeysLRU})}.workload("store, LRU"),
+		storeConfig{open: limited(store.Options{Eviction: store.AllKeysLFU})}.workload("store, LFU"),
+		storeConfig{open: limited(store.Options{Eviction: store.AllKeysTinyLFU})}.workload("store, TinyLFU"),
 	}
 }
 
 // scalarContest reads values that a map keeps as they are, and Reside as text.
-func scalarContest[T comparable](name string, value func(i int) T) contest {
-	return contest{name, []entrant{
-		enter(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
-			return getSteps(d, func(i int) { done(types.NewString[T](s, d.keys.at(i)).Set(background, value(i))) }, func(i int) {
+func scalarContest[T comparable](name string, value func(i int) T) workload {
+	return workload{name, []impl{
+		newImpl(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
+			return getSteps(d, func(i int) { check(types.NewString[T](s, d.keys.at(i)).Set(background, value(i))) }, func(i int) {
 				v, ok, _ := types.NewString[T](s, d.keys.at(i)).Get(background)
 				must(ok && v == value(i))
 			})
 		}),
-		enter(xsyncV4, func() *xsync.Map[string, T] { return xsync.NewMap[string, T]() }, func(m *xsync.Map[string, T], d data) []step {
+		newImpl(xsyncV4, func() *xsync.Map[string, T] { return xsync.NewMap[string, T]() }, func(m *xsync.Map[string, T], d data) []step {
 			return getSteps(d, func(i int) { m.Store(strings.Clone(d.keys.at(i)), value(i)) }, func(i int) {
 				v, ok := m.Load(d.keys.at(i))
 				must(ok && v == value(i))
@@ -54,30 +54,30 @@ func getSteps(d data, set, get func(i int)) []step {
 	return []step{{name: "set new", do: set}, {name: "get, hit", do: get}, {name: "get, Zipf", do: func(i int) { get(int(often[i])) }}}
 }
 
-// setting is a store, and how strings stand in it.
-type setting struct {
+// storeConfig is a store, and how strings stand in it.
+type storeConfig struct {
 	open   func() *store.Store
 	db     int
 	expiry types.Expiry
 }
 
-// contest has a plain xsync beside every setting, by which they are compared with one another.
-func (o setting) contest(name string) contest {
+// workload has a plain xsync beside every setting, by which they are compared with one another.
+func (o storeConfig) workload(name string) workload {
 	steps := func(m readMap, d data, set func(key, value string)) []step {
 		return getSteps(d, func(i int) { set(d.keys.at(i), d.values.at(i)) }, func(i int) {
 			_, ok := m.get(d.keys.at(i))
 			must(ok)
 		})
 	}
-	return contest{name, []entrant{
-		enter(reside, o.open, func(s *store.Store, d data) []step {
+	return workload{name, []impl{
+		newImpl(reside, o.open, func(s *store.Store, d data) []step {
 			s = s.Select(o.db)
 			return steps(resideStrings{s}, d, func(key, value string) {
 				_, err := types.NewString[string](s, key).SetWith(background, value, types.SetOptions{Expiry: o.expiry})
-				done(err)
+				check(err)
 			})
 		}),
-		enter(xsyncV4, func() readMap { return xsyncStrings{xsync.NewMap[string, string]()} },
+		newImpl(xsyncV4, func() readMap { return xsyncStrings{xsync.NewMap[string, string]()} },
 			func(m readMap, d data) []step { return steps(m, d, m.set) }),
 	}}
 }
@@ -88,6 +88,6 @@ func openLogged() *store.Store {
 	s, err := store.OpenBackend(background, store.Options{Durability: store.Durability{
 		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways, Save: []store.SaveRule{}, GrowthPercent: -1,
 	}})
-	done(err)
+	check(err)
 	return s
 }

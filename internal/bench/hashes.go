@@ -14,27 +14,27 @@ type hashMap interface {
 	get(key, field string) (string, bool)
 }
 
-func hashContest() contest      { return contest{"hash of 1000", hashEntrants(1000)} }
-func smallHashContest() contest { return contest{"hash of 10", hashEntrants(10)} }
-func oneHashContest() contest   { return contest{"one hash", hashEntrants(math.MaxInt)} }
+func hashWorkload() workload      { return workload{"hash of 1000", hashImpls(1000)} }
+func smallHashWorkload() workload { return workload{"hash of 10", hashImpls(10)} }
+func oneHashWorkload() workload   { return workload{"one hash", hashImpls(math.MaxInt)} }
 
-func hashEntrants(size int) []entrant {
+func hashImpls(size int) []impl {
 	steps := func(m hashMap, d data) []step { return hashSteps(m, d, size) }
-	return []entrant{
-		enter(reside, func() hashMap { return resideHashes{store.New(store.Options{})} }, steps),
-		enter(oneMap, func() hashMap { return mapHashes{newMaps[map[string]string](1)} }, steps),
-		enter(manyMap, func() hashMap { return mapHashes{newMaps[map[string]string](shardCount)} }, steps),
+	return []impl{
+		newImpl(reside, func() hashMap { return resideHashes{store.New(store.Options{})} }, steps),
+		newImpl(oneMap, func() hashMap { return mapHashes{newMaps[map[string]string](1)} }, steps),
+		newImpl(manyMap, func() hashMap { return mapHashes{newMaps[map[string]string](shardCount)} }, steps),
 	}
 }
 
 func hashSteps(m hashMap, d data, size int) []step {
 	return []step{
-		{name: "set new", do: func(i int) { must(m.set(d.spread(i, size), d.keys.at(i), d.values.at(i))) }},
+		{name: "set new", do: func(i int) { must(m.set(d.collectionKey(i, size), d.keys.at(i), d.values.at(i))) }},
 		{name: "get", do: func(i int) {
-			v, ok := m.get(d.spread(i, size), d.keys.at(i))
+			v, ok := m.get(d.collectionKey(i, size), d.keys.at(i))
 			must(ok && len(v) == textLen)
 		}},
-		{name: "set existing", do: func(i int) { must(!m.set(d.spread(i, size), d.keys.at(i), d.others.at(i))) }},
+		{name: "set existing", do: func(i int) { must(!m.set(d.collectionKey(i, size), d.keys.at(i), d.others.at(i))) }},
 	}
 }
 
@@ -42,13 +42,13 @@ type resideHashes struct{ *store.Store }
 
 func (r resideHashes) set(key, field, value string) bool {
 	added, err := types.NewHash[string, string](r, key).Set(background, field, value)
-	done(err)
+	check(err)
 	return added
 }
 
 func (r resideHashes) get(key, field string) (string, bool) {
 	v, ok, err := types.NewHash[string, string](r, key).Get(background, field)
-	done(err)
+	check(err)
 	return v, ok
 }
 
@@ -56,7 +56,7 @@ type mapHashes struct{ *maps[map[string]string] }
 
 func (m mapHashes) set(key, field, value string) (added bool) {
 	value = strings.Clone(value)
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	h := s.m[key]
@@ -73,7 +73,7 @@ func (m mapHashes) set(key, field, value string) (added bool) {
 }
 
 func (m mapHashes) get(key, field string) (string, bool) {
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.RLock()
 	v, ok := s.m[key][field]
 	s.RUnlock()

@@ -18,13 +18,13 @@ type headline struct {
 func (p page) headlines() []headline {
 	handles, collections := p[ofHandles], p[ofGC]
 	get := func(peer string) string {
-		return with("%.0f ns", handles.pick("ns/op", handleKeys(stringContest().name, "get, hit", 1, peer)...))
+		return formatMedian("%.0f ns", handles.pick("ns/op", handleKeys(stringWorkload().name, "get, hit", 1, peer)...))
 	}
 	pop := func(peer string) string {
-		return with("%.0f ns", handles.pick("ns/op", handleKeys(listContest().name, "pop front", 1, peer)...))
+		return formatMedian("%.0f ns", handles.pick("ns/op", handleKeys(listWorkload().name, "pop front", 1, peer)...))
 	}
 	weight := func(peer string) string {
-		return with("%.0f bytes", p[ofMemory].pick("B/key", memoryKeys("string of 16 B", peer)...))
+		return formatMedian("%.0f bytes", p[ofMemory].pick("B/key", memoryKeys("string of 16 B", peer)...))
 	}
 	most := 0
 	for _, keys := range collections.distinct("keys") {
@@ -32,14 +32,14 @@ func (p page) headlines() []headline {
 		most = max(most, n)
 	}
 	collection := func(peer string) string {
-		return with("%.3g ms", collections.pick("cpu-ms/gc", gcKeysOf(most, peer)...))
+		return formatMedian("%.3g ms", collections.pick("cpu-ms/gc", gcKeysOf(most, peer)...))
 	}
 	served := func(command string, server int) string {
 		var thousands []float64
-		for _, speed := range p[ofServers].pick("req/s", duel{serverRun: serverRun{pipeline: 1}}.keys(command, server)...) {
+		for _, speed := range p[ofServers].pick("req/s", serverComparison{serverRun: serverRun{pipeline: 1}}.keys(command, server)...) {
 			thousands = append(thousands, speed/1000)
 		}
-		return with("%.0f thousand/s", thousands)
+		return formatMedian("%.0f thousand/s", thousands)
 	}
 	return []headline{
 		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()), [3]string{get(reside), get(oneMap)}},
@@ -51,8 +51,8 @@ func (p page) headlines() []headline {
 	}
 }
 
-// with is the median with its unit, "" of nothing.
-func with(format string, all []float64) string { return figure(format, median(all)) }
+// formatMedian is the median with its unit, "" of nothing.
+func formatMedian(format string, all []float64) string { return figure(format, median(all)) }
 
 // headlineTable lays out the headlines in Markdown, and says when and where they were
 // measured.

@@ -52,8 +52,8 @@ func lineCalls() (calls []lineCall) {
 }
 
 type lineCall struct {
-	entrant, name string
-	do            func(thread int)
+	impl, name string
+	do         func(thread int)
 }
 
 const lineTurns = 3 // of which the least counts: now and then a call needs more memory, or looks at the clock
@@ -61,7 +61,7 @@ const lineTurns = 3 // of which the least counts: now and then a call needs more
 // TestLineCalls is the process that is looked at.
 func TestLineCalls(t *testing.T) {
 	if os.Getenv("RESIDE_LINES") == "" {
-		t.Skip("TestLines runs it in a process of its own")
+		t.Skip("TestNoCacheLineContention runs it in a process of its own")
 	}
 	calls := lineCalls()
 	over := make(chan struct{}) // until then each has a stack of its own
@@ -111,16 +111,16 @@ type program struct {
 
 func openProgram(path string) *program {
 	f, err := elf.Open(path)
-	done(err)
+	check(err)
 	text := f.Section(".text")
 	code, err := text.Data()
-	done(err)
+	check(err)
 	return &program{code, text.Addr}
 }
 
-// runtimes reports whether an instruction is the runtime's, which takes new memory from the
+// inRuntime reports whether an instruction is the runtime's, which takes new memory from the
 // processor's own store.
-func runtimes(at uint64) bool {
+func inRuntime(at uint64) bool {
 	f := runtime.FuncForPC(uintptr(at))
 	return f != nil && strings.HasPrefix(f.Name(), "runtime.")
 }
@@ -128,15 +128,15 @@ func runtimes(at uint64) bool {
 func (tr *tracer) wait() {
 	var ws syscall.WaitStatus
 	_, err := syscall.Wait4(tr.tid, &ws, syscall.WALL, nil)
-	done(err)
+	check(err)
 	must(!ws.Exited())
-	done(syscall.PtraceGetRegs(tr.tid, &tr.regs))
+	check(syscall.PtraceGetRegs(tr.tid, &tr.regs))
 }
 
 // toMark runs on to the next call of getppid, and to its end.
 func (tr *tracer) toMark() {
 	for in := false; ; {
-		done(syscall.PtraceSyscall(tr.tid, 0))
+		check(syscall.PtraceSyscall(tr.tid, 0))
 		if tr.wait(); tr.regs.Orig_rax == syscall.SYS_GETPPID {
 			if in {
 				return
@@ -150,14 +150,14 @@ func (tr *tracer) toMark() {
 func (tr *tracer) call() touched {
 	lines, stack := touched{}, tr.regs.Rsp
 	for {
-		if tr.regs.Rsp-stack+1<<15 < 1<<16 && !runtimes(tr.regs.Rip) { // nor is it on the runtime's stack
-			tr.note(lines)
+		if tr.regs.Rsp-stack+1<<15 < 1<<16 && !inRuntime(tr.regs.Rip) { // nor is it on the runtime's stack
+			tr.recordAccess(lines)
 		}
 		if tr.regs.Rax == syscall.SYS_GETPPID && tr.atSyscall() {
 			tr.toMark()
 			return lines
 		}
-		done(syscall.PtraceSingleStep(tr.tid))
+		check(syscall.PtraceSingleStep(tr.tid))
 		tr.wait()
 	}
 }
@@ -167,8 +167,8 @@ func (tr *tracer) atSyscall() bool {
 	return at+1 < uint64(len(tr.text)) && tr.text[at] == 0x0f && tr.text[at+1] == 0x05
 }
 
-// note notes what the next instruction touches.
-func (tr *tracer) note(lines touched) {
+// recordAccess notes what the next instruction touches.
+func (tr *tracer) recordAccess(lines touched) {
 	at := tr.regs.Rip - tr.start
 	if at >= uint64(len(tr.text)) {
 		return
@@ -200,8 +200,8 @@ func (tr *tracer) value(r x86asm.Reg, next int) uint64 {
 	return 0
 }
 
-// moved counts the lines that one of two calls writes and the other one touches.
-func moved(a, b touched) (n int) {
+// countContended counts the lines that one of two calls writes and the other one touches.
+func countContended(a, b touched) (n int) {
 	for line, writes := range a {
 		if other, both := b[line]; both && (writes || other) {
 			n++
@@ -248,21 +248,21 @@ func countLines(t testing.TB, calls int) []int {
 	for c := range counts {
 		var all []int
 		for turn := c * lineTurns; turn < (c+1)*lineTurns; turn++ {
-			all = append(all, moved(seen[0][turn], seen[1][turn]))
+			all = append(all, countContended(seen[0][turn], seen[1][turn]))
 		}
 		counts[c] = slices.Min(all)
 	}
 	return counts
 }
 
-// TestLines: where several processors read one key, or write to keys of their own, no cache line moves
+// TestNoCacheLineContention: where several processors read one key, or write to keys of their own, no cache line moves
 // between them.
-func TestLines(t *testing.T) {
+func TestNoCacheLineContention(t *testing.T) {
 	calls := lineCalls()
 	for i, n := range countLines(t, len(calls)) {
-		t.Logf("%-16s %s: %d", calls[i].entrant, calls[i].name, n)
-		if strings.HasPrefix(calls[i].entrant, reside) && calls[i].name != "set" {
-			require.Zero(t, n, "%s, %s", calls[i].entrant, calls[i].name)
+		t.Logf("%-16s %s: %d", calls[i].impl, calls[i].name, n)
+		if strings.HasPrefix(calls[i].impl, reside) && calls[i].name != "set" {
+			require.Zero(t, n, "%s, %s", calls[i].impl, calls[i].name)
 		}
 	}
 }

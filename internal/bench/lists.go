@@ -20,22 +20,22 @@ type queues interface {
 // queueSize is how long a list gets.
 const queueSize = 1000
 
-func listContest() contest { return contest{"list of 1000", listEntrants(queueSize)} }
+func listWorkload() workload { return workload{"list of 1000", listImpls(queueSize)} }
 
-func listEntrants(size int) []entrant {
+func listImpls(size int) []impl {
 	steps := func(q queues, d data) []step { return listSteps(q, d, size) }
-	return []entrant{
-		enter(reside, func() queues { return resideQueues{store.New(store.Options{})} }, steps),
-		enter(oneMap, func() queues { return sliceQueues{newMaps[[]string](1)} }, steps),
-		enter(manyMap, func() queues { return sliceQueues{newMaps[[]string](shardCount)} }, steps),
+	return []impl{
+		newImpl(reside, func() queues { return resideQueues{store.New(store.Options{})} }, steps),
+		newImpl(oneMap, func() queues { return sliceQueues{newMaps[[]string](1)} }, steps),
+		newImpl(manyMap, func() queues { return sliceQueues{newMaps[[]string](shardCount)} }, steps),
 	}
 }
 
-// oneListContest has all elements in one list.
-func oneListContest() contest {
-	return contest{"one list", []entrant{
-		enter(reside, func() queues { return resideQueues{store.New(store.Options{})} }, oneListSteps),
-		enter(oneMap, func() queues { return sliceQueues{newMaps[[]string](1)} }, oneListSteps),
+// oneListWorkload has all elements in one list.
+func oneListWorkload() workload {
+	return workload{"one list", []impl{
+		newImpl(reside, func() queues { return resideQueues{store.New(store.Options{})} }, oneListSteps),
+		newImpl(oneMap, func() queues { return sliceQueues{newMaps[[]string](1)} }, oneListSteps),
 	}}
 }
 
@@ -70,7 +70,7 @@ func popSteps(q queues, d data, key func(i int) string) []step {
 }
 
 func listSteps(q queues, d data, size int) []step {
-	key := func(i int) string { return d.spread(i, size) }
+	key := func(i int) string { return d.collectionKey(i, size) }
 	return append([]step{
 		{name: "push back", do: func(i int) { must(q.push(key(i), d.values.at(i)) > 0) }},
 		{name: "pop front and push back", do: func(i int) {
@@ -85,13 +85,13 @@ type resideQueues struct{ *store.Store }
 
 func (r resideQueues) push(key, value string) int {
 	n, err := types.NewList[string](r, key).PushBack(background, value)
-	done(err)
+	check(err)
 	return int(n)
 }
 
 func (r resideQueues) pop(key string) (string, bool) {
 	v, ok, err := types.NewList[string](r, key).PopFront(background)
-	done(err)
+	check(err)
 	return v, ok
 }
 
@@ -99,7 +99,7 @@ func (r resideQueues) popCopy(key string) (string, bool) { return r.pop(key) }
 
 func (r resideQueues) slice(key string, from, n int) []string {
 	vs, err := types.NewList[string](r, key).Range(background, int64(from), int64(from+n-1))
-	done(err)
+	check(err)
 	return vs
 }
 
@@ -110,7 +110,7 @@ type sliceQueues struct{ *maps[[]string] }
 
 func (q sliceQueues) push(key, value string) int {
 	value = strings.Clone(value)
-	s := q.of(key)
+	s := q.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	list, ok := s.m[key]
@@ -123,7 +123,7 @@ func (q sliceQueues) push(key, value string) int {
 }
 
 func (q sliceQueues) pop(key string) (string, bool) {
-	s := q.of(key)
+	s := q.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	list := s.m[key]
@@ -143,7 +143,7 @@ func (q sliceQueues) pop(key string) (string, bool) {
 func (q sliceQueues) popCopy(key string) (string, bool) { return copied(q.pop(key)) }
 
 func (q sliceQueues) slice(key string, from, n int) []string {
-	s := q.of(key)
+	s := q.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
 	return slices.Clone(s.m[key][from : from+n])

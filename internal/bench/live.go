@@ -22,11 +22,11 @@ type liveMap interface {
 	set(key string, p *profile)
 }
 
-// liveContests are about caches of Go values that are as large as the data. In one, otter does what types.Cache does: it
+// liveWorkloads are about caches of Go values that are as large as the data. In one, otter does what types.Cache does: it
 // has deadlines and statistics. In the other there are no deadlines, and otter counts nothing.
-func liveContests() []contest {
-	of := func(name string, ttl time.Duration) contest {
-		return contest{name, []entrant{
+func liveWorkloads() []workload {
+	of := func(name string, ttl time.Duration) workload {
+		return workload{name, []impl{
 			{reside, func(d data) ([]step, func()) {
 				c := newLiveCache(d.n, ttl)
 				return liveSteps(c, d), c.close
@@ -37,7 +37,7 @@ func liveContests() []contest {
 			}},
 		}}
 	}
-	return []contest{of("live values", time.Hour), of("live values, bare", 0)}
+	return []workload{of("live values", time.Hour), of("live values, bare", 0)}
 }
 
 func liveSteps(m liveMap, d data) []step {
@@ -62,13 +62,13 @@ type liveCache struct {
 func newLiveCache(n int, ttl time.Duration) liveCache {
 	s := store.New(store.Options{})
 	c, err := types.NewCache(s, types.CacheOptions[string, *profile]{MaxEntries: n, TTL: ttl})
-	done(err)
+	check(err)
 	return liveCache{c, s}
 }
 
 func (c liveCache) get(key string) bool {
 	_, ok, err := c.Get(background, key)
-	done(err)
+	check(err)
 	return ok
 }
 
@@ -82,9 +82,9 @@ func (c liveCache) hits(keys []string) []bool {
 	})
 }
 
-func (c liveCache) set(key string, p *profile) { done(c.Set(background, key, p, 0)) }
+func (c liveCache) set(key string, p *profile) { check(c.Set(background, key, p, 0)) }
 func (c liveCache) len() int                   { return int(c.Stats().Entries) }
-func (c liveCache) close()                     { done(c.store.Close()) }
+func (c liveCache) close()                     { check(c.store.Close()) }
 
 type liveOtter struct{ *otter.Cache[string, *profile] }
 

@@ -29,7 +29,7 @@ func newMaps[V any](shards int) *maps[V] {
 	return m
 }
 
-func (m *maps[V]) of(key string) *shard[V] {
+func (m *maps[V]) shardFor(key string) *shard[V] {
 	if len(m.shards) == 1 {
 		return &m.shards[0]
 	}

@@ -11,25 +11,25 @@ import (
 	"strings"
 )
 
-// weighing is a kind of data whose bytes are compared.
-type weighing struct {
-	name     string
-	per      int     // how many elements are weighed as one
-	target   float64 // bytes that Reside may take at most
-	entrants []entrant
-	command  func(d data, i int) []string // that adds an element to redis-server
+// memoryWorkload is a kind of data whose bytes are compared.
+type memoryWorkload struct {
+	name    string
+	per     int     // how many elements are weighed as one
+	target  float64 // bytes that Reside may take at most
+	impls   []impl
+	command func(d data, i int) []string // that adds an element to redis-server
 }
 
-// scale is one implementation of it. open makes an empty one: fill adds element i, and
+// memoryMeter is one implementation of it. open makes an empty one: fill adds element i, and
 // weigh tells how many bytes all of it takes.
-type scale struct {
+type memoryMeter struct {
 	name string
 	open func(d data) (fill func(i int), weigh func() int64, end func())
 }
 
 // onHeap weighs an entrant by the heap that is in use; its first step fills it.
-func onHeap(e entrant) scale {
-	return scale{e.name, func(d data) (func(int), func() int64, func()) {
+func onHeap(e impl) memoryMeter {
+	return memoryMeter{e.name, func(d data) (func(int), func() int64, func()) {
 		before := heap()
 		steps, end := e.open(d)
 		return steps[0].do, func() int64 { return heap() - before }, end
@@ -46,10 +46,10 @@ func heap() int64 {
 
 // inRedis weighs what redis-server, at an address, says of its memory; a command
 // fills it.
-func inRedis(addr string, command func(d data, i int) []string) scale {
-	return scale{redisPeer, func(d data) (func(int), func() int64, func()) {
+func inRedis(addr string, command func(d data, i int) []string) memoryMeter {
+	return memoryMeter{redisPeer, func(d data) (func(int), func() int64, func()) {
 		c, err := dialRedis(addr)
-		done(err)
+		check(err)
 		before := c.memory()
 		return func(i int) { c.send(command(d, i)...) }, func() int64 { return c.memory() - before }, c.end
 	}}
@@ -83,9 +83,9 @@ func (c *redisConn) send(words ...string) {
 
 // line sends what waits and reads the next line.
 func (c *redisConn) line() string {
-	done(c.out.Flush())
+	check(c.out.Flush())
 	s, err := c.in.ReadString('\n')
-	done(err)
+	check(err)
 	return strings.TrimSuffix(s, "\r\n")
 }
 
@@ -95,36 +95,36 @@ func (c *redisConn) memory() int64 {
 	c.line()
 	c.send("INFO", "memory")
 	size, err := strconv.Atoi(c.line()[1:])
-	done(err)
+	check(err)
 	text := make([]byte, size+len("\r\n"))
 	_, err = io.ReadFull(c.in, text)
-	done(err)
+	check(err)
 	_, rest, _ := strings.Cut(string(text), "used_memory:")
 	number, _, _ := strings.Cut(rest, "\r\n")
 	n, err := strconv.ParseInt(number, 10, 64)
-	done(err)
+	check(err)
 	c.send("CLIENT", "REPLY", "OFF")
 	return n
 }
 
 func (c *redisConn) end() {
 	c.send("FLUSHALL", "SYNC")
-	done(c.out.Flush())
-	done(c.Close())
+	check(c.out.Flush())
+	check(c.Close())
 }
 
-// weighSteps is how many times the number of elements is weighed while it doubles:
+// memorySamples is how many times the number of elements is weighed while it doubles:
 // tables grow by steps, so the worst counts.
-const weighSteps = 8
+const memorySamples = 8
 
-// weigh fills a scale with n elements and then as many again. It returns the most
+// maxBytesPerKey fills a scale with n elements and then as many again. It returns the most
 // bytes that a key took on the way.
-func (w weighing) weigh(s scale, d data) (worst float64) {
+func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	fill, weigh, end := s.open(d)
 	defer end()
 	n, filled := d.n/2, 0
-	for part := range weighSteps + 1 {
-		for ; filled < n+n*part/weighSteps; filled++ {
+	for part := range memorySamples + 1 {
+		for ; filled < n+n*part/memorySamples; filled++ {
 			fill(filled)
 		}
 		worst = math.Max(worst, float64(weigh())/float64(filled)*float64(w.per))
@@ -132,28 +132,30 @@ func (w weighing) weigh(s scale, d data) (worst float64) {
 	return worst
 }
 
-// weighings are all there are.
-func weighings() []weighing {
+// memoryWorkloads are all there are.
+func memoryWorkloads() []memoryWorkload {
 	const one = math.MaxInt // all elements are of one key
 	number := func(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
-	return []weighing{
-		{"string of 16 B", 1, 66, stringEntrants(stringSteps),
+	return []memoryWorkload{
+		{"string of 16 B", 1, 66, stringImpls(stringSteps),
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.values.at(i)} }},
-		{"string of 64 B", 1, 114, stringEntrants(longStringSteps),
+		{"string of 64 B", 1, 114, stringImpls(longStringSteps),
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.long(i)} }},
-		{"string of 16 B with a deadline", 1, 74, databaseContest().entrants,
+		{"string of 16 B with a deadline", 1, 74, databaseWorkload().impls,
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.values.at(i), "EX", "3600"} }},
-		{"hash of 10 fields", 10, 410, hashEntrants(10),
-			func(d data, i int) []string { return []string{"HSET", d.spread(i, 10), d.keys.at(i), d.values.at(i)} }},
-		{"field of a large hash", 1, 60, hashEntrants(one),
+		{"hash of 10 fields", 10, 410, hashImpls(10),
+			func(d data, i int) []string {
+				return []string{"HSET", d.collectionKey(i, 10), d.keys.at(i), d.values.at(i)}
+			}},
+		{"field of a large hash", 1, 60, hashImpls(one),
 			func(d data, i int) []string { return []string{"HSET", "h", d.keys.at(i), d.values.at(i)} }},
-		{"element of a large list", 1, 18, listEntrants(one),
+		{"element of a large list", 1, 18, listImpls(one),
 			func(d data, i int) []string { return []string{"RPUSH", "l", d.values.at(i)} }},
-		{"member of a large set", 1, 36, setEntrants(one),
+		{"member of a large set", 1, 36, setImpls(one),
 			func(d data, i int) []string { return []string{"SADD", "s", d.keys.at(i)} }},
-		{"member of a large sorted set", 1, 72, bigZSetContest().entrants,
+		{"member of a large sorted set", 1, 72, bigZSetWorkload().impls,
 			func(d data, i int) []string { return []string{"ZADD", "z", number(zsetScore(i)), d.keys.at(i)} }},
-		{"entry of a large stream, 2 fields", 1, 48, streamEntrants(),
+		{"entry of a large stream, 2 fields", 1, 48, streamImpls(),
 			func(d data, i int) []string {
 				return []string{"XADD", "x", "*", "sensor", d.keys.at(i), "value", d.values.at(i)}
 			}},
@@ -167,10 +169,10 @@ func longStringSteps(m stringMap, d data) []step {
 	return []step{{name: "set new", do: func(i int) { m.set(d.keys.at(i), d.long(i)) }}}
 }
 
-// scales are the implementations to weigh, with redis-server at an address if there is
+// meters are the implementations to weigh, with redis-server at an address if there is
 // one. Many maps with locks weigh what one does.
-func (w weighing) scales(redis string) (list []scale) {
-	for _, e := range w.entrants {
+func (w memoryWorkload) meters(redis string) (list []memoryMeter) {
+	for _, e := range w.impls {
 		if e.name != manyMap {
 			list = append(list, onHeap(e))
 		}
@@ -182,9 +184,9 @@ func (w weighing) scales(redis string) (list []scale) {
 }
 
 // measure weighs every implementation.
-func (w weighing) measure(d data, redis string) (all []sample) {
-	for _, s := range w.scales(redis) {
-		all = append(all, sample{"Memory", memoryKeys(w.name, s.name), d.n, []value{{w.weigh(s, d), "B/key"}}})
+func (w memoryWorkload) measure(d data, redis string) (all []sample) {
+	for _, s := range w.meters(redis) {
+		all = append(all, sample{"Memory", memoryKeys(w.name, s.name), d.n, []value{{w.maxBytesPerKey(s, d), "B/key"}}})
 	}
 	return all
 }
@@ -198,7 +200,7 @@ func memoryTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, oneMap, syncMap, xsyncV4, bunt, googleTree, redisPeer}
 	b.WriteString("| Item (bytes) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
-	for _, w := range weighings() {
+	for _, w := range memoryWorkloads() {
 		if len(r.pick("B/key", memoryKeys(w.name, reside)...)) == 0 { // it is newer than the results
 			continue
 		}
@@ -227,9 +229,9 @@ func brief(v float64) string {
 	return figure("%.3g", v)
 }
 
-// heavy lists what takes more bytes than it may.
-func heavy(r results) (broken []string) {
-	for _, w := range weighings() {
+// overMemoryTarget lists what takes more bytes than it may.
+func overMemoryTarget(r results) (broken []string) {
+	for _, w := range memoryWorkloads() {
 		if most := median(r.pick("B/key", memoryKeys(w.name, reside)...)); most > w.target {
 			broken = append(broken, fmt.Sprintf("%s: %.1f bytes, more than %.0f", w.name, most, w.target))
 		}

@@ -13,11 +13,11 @@ import (
 func TestMemory(t *testing.T) {
 	redis := oracle.StartRedis(t)
 	var r results
-	for _, w := range weighings() {
-		r.samples = append(r.samples, w.measure(newData(4*smoke), redis)...)
+	for _, w := range memoryWorkloads() {
+		r.samples = append(r.samples, w.measure(newData(4*smokeSize), redis)...)
 	}
-	r = throughText(t, r.samples)
-	for _, w := range weighings() {
+	r = roundTrip(t, r.samples)
+	for _, w := range memoryWorkloads() {
 		for _, peer := range []string{reside, oneMap, redisPeer} {
 			for _, bytes := range r.pick("B/key", memoryKeys(w.name, peer)...) {
 				require.Greater(t, bytes, 16.0, "%s in %s: there are values of 16 bytes", w.name, peer)
@@ -29,11 +29,11 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestWeighing holds the worst of many sizes to an implementation that is known: tables
+// TestMaxBytesPerKey holds the worst of many sizes to an implementation that is known: tables
 // that double.
-func TestWeighing(t *testing.T) {
+func TestMaxBytesPerKey(t *testing.T) {
 	filled := 0
-	doubling := scale{"doubling", func(data) (func(int), func() int64, func()) {
+	doubling := memoryMeter{"doubling", func(data) (func(int), func() int64, func()) {
 		return func(int) { filled++ }, func() int64 {
 			room := 1
 			for room < filled {
@@ -42,19 +42,19 @@ func TestWeighing(t *testing.T) {
 			return int64(10 * room)
 		}, func() {}
 	}}
-	require.InDelta(t, 10*16384/9000.0, weighing{per: 1}.weigh(doubling, data{n: 16_000}), 0.01)
+	require.InDelta(t, 10*16384/9000.0, memoryWorkload{per: 1}.maxBytesPerKey(doubling, data{n: 16_000}), 0.01)
 	filled = 0
-	require.InDelta(t, 100*16384/9000.0, weighing{per: 10}.weigh(doubling, data{n: 16_000}), 0.1)
+	require.InDelta(t, 100*16384/9000.0, memoryWorkload{per: 10}.maxBytesPerKey(doubling, data{n: 16_000}), 0.1)
 }
 
-func TestHeavy(t *testing.T) {
-	w := weighings()[0]
+func TestOverMemoryTarget(t *testing.T) {
+	w := memoryWorkloads()[0]
 	weighed := func(bytes float64) results {
 		return results{samples: []sample{{"Memory", memoryKeys(w.name, reside), 1, []value{{bytes, "B/key"}}}}}
 	}
-	require.Empty(t, heavy(weighed(w.target)))
-	require.Len(t, heavy(weighed(w.target+1)), 1)
-	require.Empty(t, heavy(results{}))
+	require.Empty(t, overMemoryTarget(weighed(w.target)))
+	require.Len(t, overMemoryTarget(weighed(w.target+1)), 1)
+	require.Empty(t, overMemoryTarget(results{}))
 }
 
 // TestMemoryTable weighs a million elements to two, and holds Reside to its targets.
@@ -64,13 +64,13 @@ func TestMemoryTable(t *testing.T) {
 	}
 	d, redis := newData(2**sizeFlag), oracle.StartRedis(t)
 	var r results
-	for _, w := range weighings() {
+	for _, w := range memoryWorkloads() {
 		if regexp.MustCompile(*onlyFlag).MatchString(w.name) {
 			r.samples = append(r.samples, w.measure(d, redis)...)
 		}
 	}
 	report(t, ofMemory, r)
-	for _, broken := range heavy(r) {
+	for _, broken := range overMemoryTarget(r) {
 		t.Error(broken)
 	}
 }
@@ -78,12 +78,12 @@ func TestMemoryTable(t *testing.T) {
 // BenchmarkMemory weighs what the program itself keeps.
 func BenchmarkMemory(b *testing.B) {
 	d := newData(2 << 20)
-	for _, w := range weighings() {
-		for _, s := range w.scales("") {
+	for _, w := range memoryWorkloads() {
+		for _, s := range w.meters("") {
 			b.Run(path(memoryKeys(w.name, s.name)...), func(b *testing.B) {
 				var worst float64
 				for range b.N {
-					worst = max(worst, w.weigh(s, d))
+					worst = max(worst, w.maxBytesPerKey(s, d))
 				}
 				b.ReportMetric(worst, "B/key")
 				b.ReportMetric(0, "ns/op") // of no meaning here: hides it

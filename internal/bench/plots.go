@@ -23,26 +23,26 @@ type bars struct {
 	lengths     [][]float64 // by peer and group; NaN where nothing was measured
 }
 
-// ground is what a plot can be read on.
-type ground string
+// theme is what a plot can be read on.
+type theme string
 
 // GitHub's two themes.
 const (
-	light ground = "light"
-	dark  ground = "dark"
+	light theme = "light"
+	dark  theme = "dark"
 )
 
-// ink is the colour of texts and lines.
-func (g ground) ink() color.Color {
+// foreground is the colour of texts and lines.
+func (g theme) foreground() color.Color {
 	if g == dark {
 		return color.RGBA{0xc9, 0xd1, 0xd9, 0xff}
 	}
 	return color.RGBA{0x24, 0x29, 0x2f, 0xff}
 }
 
-// paint is the colour of a peer's bars: of one lightness, so that it is seen on both
+// peerColor is the colour of a peer's bars: of one lightness, so that it is seen on both
 // grounds, and told apart by who sees few colours.
-func paint(peer string) color.Color {
+func peerColor(peer string) color.Color {
 	return map[string]color.Color{
 		reside:    color.RGBA{0xe6, 0x5c, 0x00, 0xff},
 		oneMap:    color.RGBA{0x4c, 0x9a, 0xd6, 0xff},
@@ -83,8 +83,8 @@ func throughputBars(r results) bars {
 // memoryBars compares bytes a key.
 func memoryBars(r results) bars {
 	b := bars{title: "Memory, keys of 16 bytes", axis: "bytes", peers: []string{reside, oneMap, xsyncV4, redisPeer}}
-	var all []weighing
-	for _, w := range weighings() {
+	var all []memoryWorkload
+	for _, w := range memoryWorkloads() {
 		if w.per == 1 { // the others are longer than the plot is wide
 			all = append(all, w)
 			b.groups = append(b.groups, label(w.name))
@@ -109,11 +109,11 @@ const (
 	plotMargin = vg.Length(8)
 )
 
-// face is how the SVG names the font. Arial has the same widths, where it is missing.
-const face = "font-family:Liberation Sans"
+// fontFamily is how the SVG names the font. Arial has the same widths, where it is missing.
+const fontFamily = "font-family:Liberation Sans"
 
 // draw makes an SVG.
-func (b bars) draw(on ground) ([]byte, error) {
+func (b bars) draw(on theme) ([]byte, error) {
 	p, height, err := b.plot(on)
 	if err != nil {
 		return nil, err
@@ -125,19 +125,19 @@ func (b bars) draw(on ground) ([]byte, error) {
 	p.Draw(draw.Crop(draw.New(canvas), plotMargin, -plotMargin, plotMargin, -plotMargin))
 	var svg bytes.Buffer
 	_, err = canvas.WriteTo(&svg)
-	return bytes.ReplaceAll(svg.Bytes(), []byte(face), []byte(face+",Arial,sans-serif")), err
+	return bytes.ReplaceAll(svg.Bytes(), []byte(fontFamily), []byte(fontFamily+",Arial,sans-serif")), err
 }
 
 // plot lays the bars out.
-func (b bars) plot(on ground) (p *plot.Plot, height vg.Length, err error) {
+func (b bars) plot(on theme) (p *plot.Plot, height vg.Length, err error) {
 	p = plot.New()
-	b.style(p, on.ink())
+	b.style(p, on.foreground())
 	for i, peer := range b.peers {
 		chart, err := plotter.NewBarChart(upward(b.lengths[i]), barWidth)
 		if err != nil {
 			return nil, 0, err
 		}
-		chart.Horizontal, chart.Color, chart.LineStyle.Width = true, paint(peer), 0
+		chart.Horizontal, chart.Color, chart.LineStyle.Width = true, peerColor(peer), 0
 		chart.Offset = barWidth * (vg.Length(len(b.peers)-1)/2 - vg.Length(i))
 		p.Add(chart)
 		p.Legend.Add(peer, chart)

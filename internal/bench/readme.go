@@ -9,13 +9,13 @@ import (
 
 // The documents that have generated parts, relative to this directory.
 const (
-	ownPage     = "README.md"       // the measurements page
-	handlesPage = "HANDLES.md"      // the full table of the typed handles
-	front       = "../../README.md" // the project's README, which quotes a few figures
+	ownPage       = "README.md"       // the measurements page
+	handlesPage   = "HANDLES.md"      // the full table of the typed handles
+	projectReadme = "../../README.md" // the project's README, which quotes a few figures
 )
 
 // generatedDocuments lists the documents that have generated parts.
-func generatedDocuments() []string { return []string{ownPage, handlesPage, front} }
+func generatedDocuments() []string { return []string{ownPage, handlesPage, projectReadme} }
 
 // plotsDir has the page's plots.
 const plotsDir = "plots"
@@ -31,8 +31,8 @@ const (
 	ofDurables = "durables" // what is kept on disk
 )
 
-// quoted is the part of the project's README.
-const quoted = "headlines"
+// headlinesPart is the part of the project's README.
+const headlinesPart = "headlines"
 
 // page is what documents show: stored results by measurement.
 type page map[string]results
@@ -52,7 +52,7 @@ func readStored(dir string) (page, error) {
 
 // machine says when and on what results were measured.
 func (r results) machine() string {
-	return fmt.Sprintf("%s: %s CPUs (%s), %s GiB, %s", r.told("date"), r.told("cpus"), r.told("cpu"), r.told("gib"), r.told("go"))
+	return fmt.Sprintf("%s: %s CPUs (%s), %s GiB, %s", r.config("date"), r.config("cpus"), r.config("cpu"), r.config("gib"), r.config("go"))
 }
 
 // part is what the page shows of a measurement, in Markdown.
@@ -60,9 +60,9 @@ func part(name string, r results) string {
 	var body string
 	switch name {
 	case ofHandles:
-		body = table(measuredOf(r))
+		body = table(measurementsOf(r))
 	case ofServers:
-		body = serverTable(duelsOf(r))
+		body = serverTable(serverComparisonsOf(r))
 	case ofMemory:
 		body = picture("memory", "Bytes per key, by data type, for Reside and its peers") + "\n" + memoryTable(r)
 	case ofGC:
@@ -80,8 +80,8 @@ func (r results) caption(name string) string {
 
 // scale says how much was measured.
 func (r results) scale(name string) string {
-	turns := "median of " + r.told("turns") + " runs"
-	if r.told("turns") == "1" {
+	turns := "median of " + r.config("turns") + " runs"
+	if r.config("turns") == "1" {
 		turns = "one run"
 	}
 	switch n := r.elements(); name {
@@ -95,18 +95,18 @@ func (r results) scale(name string) string {
 
 // picture shows a plot on the ground that the reader has.
 func picture(name, words string) string {
-	src := func(g ground) string { return plotsDir + "/" + plotFile(name, g) }
+	src := func(g theme) string { return plotsDir + "/" + plotFile(name, g) }
 	return fmt.Sprintf("<picture><source media=\"(prefers-color-scheme: dark)\" srcset=%q><img alt=%q src=%q></picture>\n",
 		src(dark), words, src(light))
 }
 
-func plotFile(name string, g ground) string { return name + "-" + string(g) + ".svg" }
+func plotFile(name string, g theme) string { return name + "-" + string(g) + ".svg" }
 
 // plots draws all plots, by file.
 func (p page) plots() (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for name, b := range map[string]bars{"throughput": throughputBars(p[ofHandles]), "memory": memoryBars(p[ofMemory])} {
-		for _, g := range []ground{light, dark} {
+		for _, g := range []theme{light, dark} {
 			svg, err := b.draw(g)
 			if err != nil {
 				return nil, err
@@ -120,8 +120,8 @@ func (p page) plots() (map[string][]byte, error) {
 // parts are the generated parts of a document, by name.
 func (p page) parts(document string) map[string]string {
 	switch document {
-	case front:
-		return map[string]string{quoted: p.headlineTable()}
+	case projectReadme:
+		return map[string]string{headlinesPart: p.headlineTable()}
 	case handlesPage:
 		return map[string]string{ofHandles: part(ofHandles, p[ofHandles])}
 	}

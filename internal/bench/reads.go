@@ -18,23 +18,23 @@ type readMap interface {
 	getMany(keys []string) int
 }
 
-// readsContest is about how keys are asked for: some more often than others, among writes, and
+// readsWorkload is about how keys are asked for: some more often than others, among writes, and
 // several at once.
-func readsContest() contest {
-	return contest{"reads", []entrant{
-		enter(reside, func() readMap { return resideStrings{store.New(store.Options{})} }, readSteps),
-		enter(manyMap, func() readMap { return mapStrings{newMaps[string](shardCount)} }, readSteps),
-		enter(xsyncV4, func() readMap { return xsyncStrings{xsync.NewMap[string, string]()} }, readSteps),
+func readsWorkload() workload {
+	return workload{"reads", []impl{
+		newImpl(reside, func() readMap { return resideStrings{store.New(store.Options{})} }, readSteps),
+		newImpl(manyMap, func() readMap { return mapStrings{newMaps[string](shardCount)} }, readSteps),
+		newImpl(xsyncV4, func() readMap { return xsyncStrings{xsync.NewMap[string, string]()} }, readSteps),
 	}}
 }
 
-// cacheContest is the same for caches, which note every use.
-func cacheContest() contest {
-	return contest{"cache", []entrant{
-		enter(reside, func() readMap {
+// cacheWorkload is the same for caches, which note every use.
+func cacheWorkload() workload {
+	return workload{"cache", []impl{
+		newImpl(reside, func() readMap {
 			return resideStrings{store.New(store.Options{MaxMemory: 1 << 40, Eviction: store.AllKeysTinyLFU})}
 		}, readSteps),
-		enter(otterV2, func() readMap { return newOtterCache(1 << 30) }, readSteps),
+		newImpl(otterV2, func() readMap { return newOtterCache(1 << 30) }, readSteps),
 	}}
 }
 
@@ -55,8 +55,8 @@ func readSteps(m readMap, d data) []step {
 				get(k)
 			}
 		}},
-		{name: "get, 16 at once", do: atOnce(m, d, 16)},
-		{name: "get, 100 at once", do: atOnce(m, d, 100)},
+		{name: "get, 16 at once", do: batchGet(m, d, 16)},
+		{name: "get, 100 at once", do: batchGet(m, d, 100)},
 	}
 }
 
@@ -71,9 +71,9 @@ func zipf(n int) []int32 {
 	return list
 }
 
-// atOnce asks for n random keys whenever it is the turn of an element of which there are one
+// batchGet asks for n random keys whenever it is the turn of an element of which there are one
 // in n, so that the time of an element is that of a key.
-func atOnce(m readMap, d data, n int) func(i int) {
+func batchGet(m readMap, d data, n int) func(i int) {
 	order := d.order(uint64(n))
 	return func(i int) {
 		if i%n != 0 {
@@ -89,7 +89,7 @@ func atOnce(m readMap, d data, n int) func(i int) {
 
 func (r resideStrings) getMany(keys []string) (n int) {
 	list, err := types.GetMany[string](background, r, keys...)
-	done(err)
+	check(err)
 	for i := range list {
 		if list[i].OK {
 			n++

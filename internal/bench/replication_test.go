@@ -37,9 +37,11 @@ func TestReplication(t *testing.T) {
 		keys, turns = *sizeFlag, *turnsFlag
 	}
 	for range turns {
-		t.Run("Reside", func(t *testing.T) { of["Reside"].pair(t, ownProcess(t), ownProcess(t), keys) })
-		t.Run("redis-server", func(t *testing.T) { of["redis-server"].pair(t, oracle.StartRedis(t), oracle.StartRedis(t), keys) })
-		t.Run("typed", func(t *testing.T) { of["Reside"].typed(t, keys) })
+		t.Run("Reside", func(t *testing.T) { of["Reside"].measurePair(t, startResideProcess(t), startResideProcess(t), keys) })
+		t.Run("redis-server", func(t *testing.T) {
+			of["redis-server"].measurePair(t, oracle.StartRedis(t), oracle.StartRedis(t), keys)
+		})
+		t.Run("typed", func(t *testing.T) { of["Reside"].measureTypedSet(t, keys) })
 	}
 	for who, f := range of {
 		for _, name := range slices.Sorted(stdmaps.Keys(f)) {
@@ -47,19 +49,19 @@ func TestReplication(t *testing.T) {
 		}
 	}
 	if *tableFlag {
-		of["Reside"].holdFloors(t, of["redis-server"])
+		of["Reside"].checkLimits(t, of["redis-server"])
 	}
 }
 
-// holdFloors fails if a replica costs clearly more than it does today; the room is for a noisy machine.
-func (f costs) holdFloors(t *testing.T, redis costs) {
+// checkLimits fails if a replica costs clearly more than it does today; the room is for a noisy machine.
+func (f costs) checkLimits(t *testing.T, redis costs) {
 	assert.Less(t, f.median("first sync, s")/redis.median("first sync, s"), 0.65, "first sync")
 	assert.Greater(t, f.median("pipelines of 1: speed kept by processor time"), 0.75, "unpipelined")
 	assert.Greater(t, f.median("pipelines of 16: speed kept by processor time"), 0.55, "pipelined")
 	assert.Less(t, f.median("typed Set, ns more")/f.median("typed Set, ns"), 1.0, "typed Set")
 }
 
-func ownProcess(t *testing.T) (addr string) {
+func startResideProcess(t *testing.T) (addr string) {
 	port, own := oracle.FreePort(t), exec.Command(os.Args[0])
 	own.Env = append(os.Environ(), fmt.Sprint(portOfServer, "=", port))
 	serve(t, own, port)
@@ -69,8 +71,8 @@ func ownProcess(t *testing.T) (addr string) {
 // benchmarkKey is a key of 16 bytes, as redis-benchmark has them.
 func benchmarkKey(i int) string { return fmt.Sprintf("key:%012d", i) }
 
-// pair measures a primary alone, its replica's first sync, and the primary with it.
-func (f costs) pair(t *testing.T, primary, replica string, keys int) {
+// measurePair measures a primary alone, its replica's first sync, and the primary with it.
+func (f costs) measurePair(t *testing.T, primary, replica string, keys int) {
 	p, r, at := oracle.NodeAt(t, primary), oracle.NodeAt(t, replica), serverAt(t, primary)
 	p.Must("CONFIG SET repl-diskless-sync-delay 0")
 	r.Must("CONFIG SET repl-diskless-load swapdb")
@@ -84,11 +86,11 @@ func (f costs) pair(t *testing.T, primary, replica string, keys int) {
 		}
 	}
 	sets := func(pipeline int) (took, spent float64) {
-		began, before := time.Now(), at.spent()
+		began, before := time.Now(), at.cpuTime()
 		out, err := exec.Command(oracle.LookPath(t, "redis-benchmark"), strings.Fields(
 			fmt.Sprintf("-p %d -q -t set -d 64 -r %d -P %d -n %d", at.port, keys, pipeline, keys/8*max(pipeline/2, 1)))...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		return time.Since(began).Seconds(), (at.spent() - before).Seconds()
+		return time.Since(began).Seconds(), (at.cpuTime() - before).Seconds()
 	}
 	alone := map[int][2]float64{}
 	for _, pipeline := range []int{1, 16} {
@@ -110,15 +112,15 @@ func (f costs) pair(t *testing.T, primary, replica string, keys int) {
 	require.Equal(t, 1, p.Number("sync_full"))
 }
 
-// typed measures the processor time of a typed Set, sending included, in a store with a replica and in one without.
-func (f costs) typed(t *testing.T, keys int) {
+// measureTypedSet measures the processor time of a typed Set, sending included, in a store with a replica and in one without.
+func (f costs) measureTypedSet(t *testing.T, keys int) {
 	alone, followed := store.New(store.Options{}), store.New(store.Options{})
 	srv := resp.NewServer(followed, resp.Options{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go func() { _ = srv.Serve(l) }()
 	defer func() { _, _, _ = srv.Close(), alone.Close(), followed.Close() }()
-	p, r := oracle.NodeAt(t, l.Addr().String()), oracle.NodeAt(t, ownProcess(t))
+	p, r := oracle.NodeAt(t, l.Addr().String()), oracle.NodeAt(t, startResideProcess(t))
 	names, value := make([]string, keys), strings.Repeat("v", 64)
 	for i, n := range rand.Perm(keys) {
 		names[i] = benchmarkKey(n)
@@ -126,7 +128,7 @@ func (f costs) typed(t *testing.T, keys int) {
 	sets := func(s *store.Store) float64 {
 		ctx, before := t.Context(), processorTime()
 		for _, name := range names {
-			done(types.NewString[string](s, name).Set(ctx, value))
+			check(types.NewString[string](s, name).Set(ctx, value))
 		}
 		return float64(processorTime()-before) / float64(keys)
 	}

@@ -45,19 +45,19 @@ func TestReadme(t *testing.T) {
 		require.NoError(t, err)
 		want, err := fill(string(text), p.parts(document))
 		require.NoError(t, err, document)
-		requireMade(t, document, want, string(text))
+		requireGenerated(t, document, want, string(text))
 	}
 	plots, err := p.plots()
 	require.NoError(t, err)
 	for file, svg := range plots {
 		drawn, err := os.ReadFile(filepath.Join(plotsDir, file))
 		require.NoError(t, err)
-		requireMade(t, file, string(svg), string(drawn))
+		requireGenerated(t, file, string(svg), string(drawn))
 	}
 }
 
-// requireMade tells of the first line in which a file is not what was made.
-func requireMade(t *testing.T, file, want, got string) {
+// requireGenerated tells of the first line in which a file is not what was made.
+func requireGenerated(t *testing.T, file, want, got string) {
 	t.Helper()
 	lines := strings.Split(got, "\n")
 	for i, line := range strings.Split(want, "\n") {
@@ -105,8 +105,8 @@ func gib(kB string) string {
 	return strconv.Itoa((n + 1<<19) >> 20)
 }
 
-// throughText writes results and reads them again.
-func throughText(t *testing.T, all []sample) results {
+// roundTrip writes results and reads them again.
+func roundTrip(t *testing.T, all []sample) results {
 	t.Helper()
 	r, err := parseResults([]byte(results{about(), all}.String()), "text")
 	require.NoError(t, err)

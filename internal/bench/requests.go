@@ -23,12 +23,12 @@ type serverRun struct {
 
 // request is a kind of request that servers are compared in.
 type request struct {
-	name    string
-	command string            // empty for redis-benchmark's own of that name
-	before  func() [][]string // what is done first, unmeasured
-	below   int               // of random numbers, 0 for the number of requests
-	share   int               // one in so many requests of the run is made, 0 for all
-	hearers int               // clients that subscribe to the channel
+	name        string
+	command     string            // empty for redis-benchmark's own of that name
+	before      func() [][]string // what is done first, unmeasured
+	keyRange    int               // of random numbers, 0 for the number of requests
+	divisor     int               // one in so many requests of the run is made, 0 for all
+	subscribers int               // clients that subscribe to the channel
 }
 
 // publish is a message for those who subscribe.
@@ -41,7 +41,7 @@ const random = "__rand_int__"
 const (
 	serverKeys = 100_000
 	listLength = 1000
-	places     = 100_000
+	geoMembers = 100_000
 )
 
 // requests are all there are, in this order: RPOP finds what LPUSH has pushed, XREADGROUP
@@ -55,11 +55,11 @@ func requests() []request {
 			before: func() [][]string { return [][]string{strings.Fields("XGROUP CREATE stream group 0")} }},
 		{name: "XACK", command: "XACK stream group 0-" + random},
 		{name: "SETBIT", command: "SETBIT flags 1000000 1"},
-		{name: "BITCOUNT, 1 MB", command: "BITCOUNT megabyte", share: 50,
+		{name: "BITCOUNT, 1 MB", command: "BITCOUNT megabyte", divisor: 50,
 			before: func() [][]string { return [][]string{strings.Fields("SETBIT megabyte 8388607 1")} }},
 		{name: "PFADD", command: "PFADD visitors " + random},
-		{name: "PUBLISH to 1", command: publish, hearers: 1},
-		{name: "PUBLISH to 100", command: publish, hearers: 100, share: 10},
+		{name: "PUBLISH to 1", command: publish, subscribers: 1},
+		{name: "PUBLISH to 100", command: publish, subscribers: 100, divisor: 10},
 		scripted("script: GET", 0, "return redis.call('GET', KEYS[1])"),
 		scripted("script: a lock is released, or else taken", 0, `if redis.call('GET', KEYS[1]) == 'token' then return redis.call('DEL', KEYS[1]) end
 return redis.call('SET', KEYS[1], 'token', 'PX', 30000)`),
@@ -71,7 +71,7 @@ redis.call('ZADD', KEYS[1], now, ARGV[1])
 redis.call('PEXPIRE', KEYS[1], 1000)
 return 1`),
 		scripted("script: 100,000 additions", 1000, "local n = 0 for i = 1, 100000 do n = n + i end return n"),
-		{name: "GEOSEARCH, 10 found", command: "GEOSEARCH places FROMMEMBER " + random + " BYRADIUS 5 km", before: fillPlaces, below: places},
+		{name: "GEOSEARCH, 10 found", command: "GEOSEARCH places FROMMEMBER " + random + " BYRADIUS 5 km", before: fillGeo, keyRange: geoMembers},
 	}
 }
 
@@ -80,7 +80,7 @@ func scripted(name string, share int, source string) request {
 	sum := sha1.Sum([]byte(source))
 	digest := hex.EncodeToString(sum[:])
 	return request{
-		name: name, share: share, command: "EVALSHA " + digest + " 1 " + digest[:4] + random + " " + random, below: serverKeys,
+		name: name, divisor: share, command: "EVALSHA " + digest + " 1 " + digest[:4] + random + " " + random, keyRange: serverKeys,
 		before: func() [][]string { return [][]string{{"SCRIPT", "LOAD", source}} },
 	}
 }
@@ -95,13 +95,13 @@ func fillList() [][]string {
 	return [][]string{{"DEL", "mylist"}, push}
 }
 
-// fillPlaces spreads places over a country of 1100 by 800 km, so that a circle of 5 km has
+// fillGeo spreads places over a country of 1100 by 800 km, so that a circle of 5 km has
 // some ten of them.
-func fillPlaces() (all [][]string) {
+func fillGeo() (all [][]string) {
 	const batch = 1000
 	r := rand.New(rand.NewPCG(1, 2))
 	degrees := func(from float64) string { return strconv.FormatFloat(from+10*r.Float64(), 'f', 6, 64) }
-	for i := range places {
+	for i := range geoMembers {
 		if i%batch == 0 {
 			all = append(all, []string{"GEOADD", "places"})
 		}
@@ -111,27 +111,27 @@ func fillPlaces() (all [][]string) {
 	return all
 }
 
-// against makes a kind of request to a server. It returns requests a second, and seconds
+// measure makes a kind of request to a server. It returns requests a second, and seconds
 // of the server's processor time for a request.
-func (r serverRun) against(s server, q request) (speed, spent float64, err error) {
+func (r serverRun) measure(s server, q request) (speed, spent float64, err error) {
 	if q.before != nil {
 		if err := s.do(q.before()...); err != nil {
 			return 0, 0, err
 		}
 	}
-	leave, err := subscribe(s.port, q.hearers)
+	leave, err := subscribe(s.port, q.subscribers)
 	defer leave()
 	if err != nil {
 		return 0, 0, err
 	}
-	r.requests /= max(q.share, 1)
+	r.requests /= max(q.divisor, 1)
 	args := []string{"-r", strconv.Itoa(serverKeys), "-t", strings.ToLower(q.name)}
 	if q.command != "" {
-		args = append([]string{"-r", strconv.Itoa(cmp.Or(q.below, r.requests))}, strings.Fields(q.command)...)
+		args = append([]string{"-r", strconv.Itoa(cmp.Or(q.keyRange, r.requests))}, strings.Fields(q.command)...)
 	}
-	before := s.spent()
+	before := s.cpuTime()
 	speed, err = r.benchmark(s.port, args...)
-	return speed, (s.spent() - before).Seconds() / float64(r.requests), err
+	return speed, (s.cpuTime() - before).Seconds() / float64(r.requests), err
 }
 
 // subscribe lets clients hear the channel, and read all that they get, until they leave.

@@ -104,7 +104,7 @@ func (r results) String() string {
 	return b.String()
 }
 
-func (r results) told(key string) string {
+func (r results) config(key string) string {
 	for _, k := range r.about {
 		if k.key == key {
 			return k.value

@@ -51,16 +51,16 @@ func (s server) do(commands ...[]string) error {
 	return nil
 }
 
-// duel is what redis-benchmark found of the servers, which took turns.
-type duel struct {
+// serverComparison is what redis-benchmark found of the servers, which took turns.
+type serverComparison struct {
 	serverRun
 	tests []string
 	speed [servers]map[string][]float64 // requests a second, by test
 	spent [servers]map[string][]float64 // seconds of processor time a request
 }
 
-func newDuel(r serverRun, of []request) duel {
-	d := duel{serverRun: r}
+func newServerComparison(r serverRun, of []request) serverComparison {
+	d := serverComparison{serverRun: r}
 	for _, q := range of {
 		d.tests = append(d.tests, q.name)
 	}
@@ -70,9 +70,9 @@ func newDuel(r serverRun, of []request) duel {
 	return d
 }
 
-// fight lets the servers take turns at each test.
-func fight(r serverRun, list [servers]server, of []request, turns int) (duel, error) {
-	d := newDuel(r, of)
+// compareServers lets the servers take turns at each test.
+func compareServers(r serverRun, list [servers]server, of []request, turns int) (serverComparison, error) {
+	d := newServerComparison(r, of)
 	for range turns {
 		for _, s := range list {
 			if s.port == 0 {
@@ -87,7 +87,7 @@ func fight(r serverRun, list [servers]server, of []request, turns int) (duel, er
 				if s.port == 0 {
 					continue
 				}
-				speed, spent, err := r.against(s, q)
+				speed, spent, err := r.measure(s, q)
 				if err != nil {
 					return d, fmt.Errorf("%s: %w", q.name, err)
 				}
@@ -100,7 +100,7 @@ func fight(r serverRun, list [servers]server, of []request, turns int) (duel, er
 }
 
 // samples are the turns as benchmark results.
-func (d duel) samples() (all []sample) {
+func (d serverComparison) samples() (all []sample) {
 	for turn := range d.speed[resideServer][d.tests[0]] {
 		for _, test := range d.tests {
 			for i := range d.speed {
@@ -116,15 +116,15 @@ func (d duel) samples() (all []sample) {
 	return all
 }
 
-func (d duel) keys(test string, i int) []keyValue {
+func (d serverComparison) keys(test string, i int) []keyValue {
 	return []keyValue{keyed("test", test), keyed("pipeline", strconv.Itoa(d.pipeline)), keyed("peer", serverNames()[i])}
 }
 
-// duelsOf is what results tell of the servers.
-func duelsOf(r results) (all []duel) {
+// serverComparisonsOf is what results tell of the servers.
+func serverComparisonsOf(r results) (all []serverComparison) {
 	for _, pipeline := range r.distinct("pipeline") {
 		n, _ := strconv.Atoi(pipeline)
-		d := newDuel(serverRun{pipeline: n}, requests())
+		d := newServerComparison(serverRun{pipeline: n}, requests())
 		for _, test := range d.tests {
 			for i := range d.speed {
 				d.speed[i][test] = r.pick("req/s", d.keys(test, i)...)
@@ -139,7 +139,7 @@ func duelsOf(r results) (all []duel) {
 }
 
 // ratio is the median, over the turns, of Reside's speed divided by another server's.
-func (d duel) ratio(test string, other int) float64 {
+func (d serverComparison) ratio(test string, other int) float64 {
 	var all []float64
 	for turn, speed := range d.speed[other][test] {
 		all = append(all, d.speed[resideServer][test][turn]/speed)
@@ -148,7 +148,7 @@ func (d duel) ratio(test string, other int) float64 {
 }
 
 // serverFloor is what the server's speed must be at least, in that of redis-server.
-func (d duel) serverFloor() float64 {
+func (d serverComparison) serverFloor() float64 {
 	if d.pipeline == 1 {
 		return 0.75
 	}
@@ -160,7 +160,7 @@ func (d duel) serverFloor() float64 {
 const bareFloor = 0.9
 
 // slow lists the tests in which the server is below its floor.
-func (d duel) slow() (broken []string) {
+func (d serverComparison) slow() (broken []string) {
 	for _, test := range d.tests {
 		if ratio := d.ratio(test, redisServer); ratio < d.serverFloor() && d.ratio(test, bareServer) < bareFloor {
 			broken = append(broken, fmt.Sprintf("%s, pipelines of %d: %.2f times redis-server's speed", test, d.pipeline, ratio))
@@ -171,7 +171,7 @@ func (d duel) slow() (broken []string) {
 
 // serverTable lays out duels in Markdown: thousands of requests a second, and in
 // brackets how many times as fast Reside is; then the servers' processor time.
-func serverTable(duels []duel) string {
+func serverTable(duels []serverComparison) string {
 	var b strings.Builder
 	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | No-op server | Reside CPU | redis-server CPU | Valkey CPU | No-op CPU |\n" +
 		"|---|---|---|---|---|---|---|---|---|---|\n")

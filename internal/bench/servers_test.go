@@ -50,7 +50,7 @@ func TestMain(m *testing.M) {
 // servedStore is the store of a process that serves one.
 func servedStore() *store.Store {
 	if dir := os.Getenv(dirOfServer); dir != "" {
-		return openReside(dir, true, os.Getenv(syncOfServer)).(residePlace).Store
+		return openReside(dir, true, os.Getenv(syncOfServer)).(resideDB).Store
 	}
 	return store.New(store.Options{})
 }
@@ -124,7 +124,7 @@ func number(t *testing.T, text string) int {
 // each.
 func TestServers(t *testing.T) {
 	list := startServers(t)
-	d, err := fight(serverRun{pipeline: 4, requests: testenv.Long(10_000, 4000)}, list, requests(), 1)
+	d, err := compareServers(serverRun{pipeline: 4, requests: testenv.Long(10_000, 4000)}, list, requests(), 1)
 	require.NoError(t, err)
 	for _, test := range d.tests {
 		require.Positive(t, d.ratio(test, redisServer), test)
@@ -133,18 +133,18 @@ func TestServers(t *testing.T) {
 	if runtime.GOOS == "linux" {
 		for i, s := range list {
 			if s.port != 0 || i != valkeyServer {
-				require.Positive(t, s.spent())
+				require.Positive(t, s.cpuTime())
 			}
 		}
 		own := server{pid: os.Getpid()}
-		require.InDelta(t, processorTime(), own.spent(), float64(200*time.Millisecond), "what the system says in another way")
+		require.InDelta(t, processorTime(), own.cpuTime(), float64(200*time.Millisecond), "what the system says in another way")
 	}
-	require.Equal(t, len(d.tests)+2, strings.Count(serverTable([]duel{d}), "\n"))
-	r := throughText(t, d.samples())
-	again := duelsOf(r)
+	require.Equal(t, len(d.tests)+2, strings.Count(serverTable([]serverComparison{d}), "\n"))
+	r := roundTrip(t, d.samples())
+	again := serverComparisonsOf(r)
 	require.Len(t, again, 1)
 	again[0].requests = d.requests
-	require.Equal(t, r.samples, throughText(t, again[0].samples()).samples)
+	require.Equal(t, r.samples, roundTrip(t, again[0].samples()).samples)
 
 	for i, s := range list {
 		if i == bareServer || s.port == 0 {
@@ -169,7 +169,7 @@ func TestServers(t *testing.T) {
 
 func TestServerFloors(t *testing.T) {
 	speed := func(turns ...float64) map[string][]float64 { return map[string][]float64{"GET": turns} }
-	d := duel{serverRun: serverRun{pipeline: 1}, tests: []string{"GET"},
+	d := serverComparison{serverRun: serverRun{pipeline: 1}, tests: []string{"GET"},
 		speed: [servers]map[string][]float64{redisServer: speed(100, 200, 100), resideServer: speed(76, 150, 10), bareServer: speed(100, 200, 100)}}
 	require.Empty(t, d.slow(), "the median of the ratios counts")
 	d.pipeline = 16
@@ -186,10 +186,10 @@ func TestServerTable(t *testing.T) {
 	}
 	list, only := startServers(t), regexp.MustCompile(*onlyFlag)
 	of := slices.DeleteFunc(requests(), func(q request) bool { return !only.MatchString(q.name) })
-	var duels []duel
+	var duels []serverComparison
 	var r results
 	for _, run := range []serverRun{{1, 100_000}, {16, 500_000}} {
-		d, err := fight(run, list, of, *turnsFlag)
+		d, err := compareServers(run, list, of, *turnsFlag)
 		require.NoError(t, err)
 		duels = append(duels, d)
 		r.samples = append(r.samples, d.samples()...)

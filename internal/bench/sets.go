@@ -15,20 +15,20 @@ type setMap interface {
 	contains(key, member string) bool
 }
 
-func setContest() contest    { return contest{"set of 1000", setEntrants(1000)} }
-func oneSetContest() contest { return contest{"one set", setEntrants(math.MaxInt)} }
+func setWorkload() workload    { return workload{"set of 1000", setImpls(1000)} }
+func oneSetWorkload() workload { return workload{"one set", setImpls(math.MaxInt)} }
 
-func setEntrants(size int) []entrant {
+func setImpls(size int) []impl {
 	steps := func(m setMap, d data) []step { return setSteps(m, d, size) }
-	return []entrant{
-		enter(reside, func() setMap { return resideSets{store.New(store.Options{})} }, steps),
-		enter(oneMap, func() setMap { return mapSets{newMaps[map[string]struct{}](1)} }, steps),
-		enter(manyMap, func() setMap { return mapSets{newMaps[map[string]struct{}](shardCount)} }, steps),
+	return []impl{
+		newImpl(reside, func() setMap { return resideSets{store.New(store.Options{})} }, steps),
+		newImpl(oneMap, func() setMap { return mapSets{newMaps[map[string]struct{}](1)} }, steps),
+		newImpl(manyMap, func() setMap { return mapSets{newMaps[map[string]struct{}](shardCount)} }, steps),
 	}
 }
 
 func setSteps(m setMap, d data, size int) []step {
-	key := func(i int) string { return d.spread(i, size) }
+	key := func(i int) string { return d.collectionKey(i, size) }
 	return []step{
 		{name: "add new", do: func(i int) { must(m.add(key(i), d.keys.at(i))) }},
 		{name: "contains, yes", do: func(i int) { must(m.contains(key(i), d.keys.at(i))) }},
@@ -41,13 +41,13 @@ type resideSets struct{ *store.Store }
 
 func (r resideSets) add(key, member string) bool {
 	n, err := types.NewSet[string](r, key).Add(background, member)
-	done(err)
+	check(err)
 	return n == 1
 }
 
 func (r resideSets) contains(key, member string) bool {
 	is, err := types.NewSet[string](r, key).Contains(background, member)
-	done(err)
+	check(err)
 	return is
 }
 
@@ -56,7 +56,7 @@ type mapSets struct {
 }
 
 func (m mapSets) add(key, member string) bool {
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	set := s.m[key]
@@ -72,7 +72,7 @@ func (m mapSets) add(key, member string) bool {
 }
 
 func (m mapSets) contains(key, member string) bool {
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.RLock()
 	_, ok := s.m[key][member]
 	s.RUnlock()
@@ -87,12 +87,12 @@ type setPair interface {
 	subtract() (n int) // of the first set, those that the second has not
 }
 
-// setPairContest compares two sets, each of two thirds of the elements, so that they
+// setPairWorkload compares two sets, each of two thirds of the elements, so that they
 // share a third of them.
-func setPairContest() contest {
-	return contest{"two sets", []entrant{
-		enter(reside, func() setPair { return residePair{store.New(store.Options{})} }, setPairSteps),
-		enter(oneMap, func() setPair { return &mapPair{} }, setPairSteps),
+func setPairWorkload() workload {
+	return workload{"two sets", []impl{
+		newImpl(reside, func() setPair { return residePair{store.New(store.Options{})} }, setPairSteps),
+		newImpl(oneMap, func() setPair { return &mapPair{} }, setPairSteps),
 	}}
 }
 
@@ -124,7 +124,7 @@ func (r residePair) set(i int) types.Set[string] {
 
 func (r residePair) addTo(set int, member string) {
 	n, err := r.set(set).Add(background, member)
-	done(err)
+	check(err)
 	must(n == 1)
 }
 
@@ -133,7 +133,7 @@ func (r residePair) union() int     { return count(r.set(0).Union(background, r.
 func (r residePair) subtract() int  { return count(r.set(0).Diff(background, r.set(1))) }
 
 func count(members []string, err error) int {
-	done(err)
+	check(err)
 	return len(members)
 }
 

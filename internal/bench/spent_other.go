@@ -5,4 +5,4 @@ package bench
 import "time"
 
 // spent is not told of other processes by every system.
-func (s server) spent() time.Duration { return 0 }
+func (s server) cpuTime() time.Duration { return 0 }

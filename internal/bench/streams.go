@@ -11,13 +11,13 @@ type reading struct {
 	Value  string `reside:"value"`
 }
 
-// streamEntrants add the elements to one stream. Go programs have no other that keeps what was read.
-func streamEntrants() []entrant {
-	return []entrant{enter(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
+// streamImpls add the elements to one stream. Go programs have no other that keeps what was read.
+func streamImpls() []impl {
+	return []impl{newImpl(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
 		x := types.NewStream[reading](s, "stream")
 		return []step{{name: "add", do: func(i int) {
 			_, err := x.Add(background, reading{d.keys.at(i), d.values.at(i)})
-			done(err)
+			check(err)
 		}}}
 	})}
 }

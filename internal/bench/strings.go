@@ -21,16 +21,16 @@ type stringMap interface {
 	remove(key string) bool
 }
 
-func stringContest() contest { return contest{"string", stringEntrants(stringSteps)} }
+func stringWorkload() workload { return workload{"string", stringImpls(stringSteps)} }
 
-func stringEntrants(steps func(stringMap, data) []step) []entrant {
-	return []entrant{
-		enter(reside, func() stringMap { return resideStrings{store.New(store.Options{})} }, steps),
-		enter(oneMap, func() stringMap { return mapStrings{newMaps[string](1)} }, steps),
-		enter(manyMap, func() stringMap { return mapStrings{newMaps[string](shardCount)} }, steps),
-		enter(syncMap, func() stringMap { return new(syncStrings) }, steps),
-		enter(xsyncV4, func() stringMap { return xsyncStrings{xsync.NewMap[string, string]()} }, steps),
-		enter(bunt, func() stringMap { return buntStrings{openBunt()} }, steps),
+func stringImpls(steps func(stringMap, data) []step) []impl {
+	return []impl{
+		newImpl(reside, func() stringMap { return resideStrings{store.New(store.Options{})} }, steps),
+		newImpl(oneMap, func() stringMap { return mapStrings{newMaps[string](1)} }, steps),
+		newImpl(manyMap, func() stringMap { return mapStrings{newMaps[string](shardCount)} }, steps),
+		newImpl(syncMap, func() stringMap { return new(syncStrings) }, steps),
+		newImpl(xsyncV4, func() stringMap { return xsyncStrings{xsync.NewMap[string, string]()} }, steps),
+		newImpl(bunt, func() stringMap { return buntStrings{openBunt()} }, steps),
 	}
 }
 
@@ -64,31 +64,31 @@ type resideStrings struct{ *store.Store }
 
 func (r resideStrings) get(key string) (string, bool) {
 	v, ok, err := types.NewString[string](r, key).Get(background)
-	done(err)
+	check(err)
 	return v, ok
 }
 
 func (r resideStrings) look(key string) (int, bool) {
 	var room [textLen]byte
 	v, ok, err := types.NewString[string](r, key).AppendTo(background, room[:0])
-	done(err)
+	check(err)
 	return len(v), ok
 }
 
 func (r resideStrings) set(key, value string) {
-	done(types.NewString[string](r, key).Set(background, value))
+	check(types.NewString[string](r, key).Set(background, value))
 }
 
 func (r resideStrings) remove(key string) bool {
 	ok, err := types.NewString[string](r, key).Delete(background)
-	done(err)
+	check(err)
 	return ok
 }
 
 type mapStrings struct{ *maps[string] }
 
 func (m mapStrings) load(key string) (string, bool) {
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.RLock()
 	v, ok := s.m[key]
 	s.RUnlock()
@@ -100,7 +100,7 @@ func (m mapStrings) look(key string) (int, bool)   { return length(m.load(key)) 
 
 func (m mapStrings) set(key, value string) {
 	value = strings.Clone(value)
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.Lock()
 	if _, ok := s.m[key]; !ok {
 		key = strings.Clone(key)
@@ -110,7 +110,7 @@ func (m mapStrings) set(key, value string) {
 }
 
 func (m mapStrings) remove(key string) bool {
-	s := m.of(key)
+	s := m.shardFor(key)
 	s.Lock()
 	_, ok := s.m[key]
 	delete(s.m, key)
@@ -153,7 +153,7 @@ type buntStrings struct{ *buntdb.DB }
 
 func openBunt() *buntdb.DB {
 	db, err := buntdb.Open(":memory:")
-	done(err)
+	check(err)
 	return db
 }
 
@@ -169,7 +169,7 @@ func (b buntStrings) load(key string) (v string, ok bool) {
 }
 
 func (b buntStrings) set(key, value string) {
-	done(b.Update(func(tx *buntdb.Tx) error {
+	check(b.Update(func(tx *buntdb.Tx) error {
 		_, _, err := tx.Set(strings.Clone(key), strings.Clone(value), nil)
 		return err
 	}))
@@ -187,6 +187,6 @@ func found(err error) bool {
 	if err == buntdb.ErrNotFound {
 		return false
 	}
-	done(err)
+	check(err)
 	return true
 }

@@ -39,7 +39,7 @@ func summaryTable(heading string, peers []string, rows []summaryRow) string {
 func handlesSummary(r results) string {
 	row := func(title, contest, step string, workers int) summaryRow {
 		return summaryRow{title, func(peer string) string {
-			return with("%.0f ns", r.pick("ns/op", handleKeys(contest, step, workers, peer)...))
+			return formatMedian("%.0f ns", r.pick("ns/op", handleKeys(contest, step, workers, peer)...))
 		}}
 	}
 	return summaryTable("Operation", []string{reside, oneMap, xsyncV4, bunt}, []summaryRow{
@@ -53,7 +53,7 @@ func handlesSummary(r results) string {
 
 func memorySummary(r results) string {
 	row := func(title, name string) summaryRow {
-		return summaryRow{title, func(peer string) string { return with("%.0f B", r.pick("B/key", memoryKeys(name, peer)...)) }}
+		return summaryRow{title, func(peer string) string { return formatMedian("%.0f B", r.pick("B/key", memoryKeys(name, peer)...)) }}
 	}
 	return summaryTable("Item", []string{reside, oneMap, redisPeer}, []summaryRow{
 		row("Key with a 16-byte string", "string of 16 B"),
@@ -72,7 +72,7 @@ func gcSummary(r results) string {
 func durablesSummary(r results) string {
 	row := func(title, work, unit string) summaryRow {
 		return summaryRow{title, func(peer string) string {
-			return with("%.0f "+unit, r.pick(unit, durableKeys(work, 1_000_000, peer)...))
+			return formatMedian("%.0f "+unit, r.pick(unit, durableKeys(work, 1_000_000, peer)...))
 		}}
 	}
 	return summaryTable("Operation", []string{reside, redisPeer, bunt}, []summaryRow{
@@ -87,7 +87,7 @@ func serversSummary(r results) string {
 	servers := map[string]int{reside: resideServer, redisPeer: redisServer, valkeyPeer: valkeyServer}
 	row := func(title, command string, pipeline int) summaryRow {
 		return summaryRow{title, func(peer string) string {
-			keys := duel{serverRun: serverRun{pipeline: pipeline}}.keys(command, servers[peer])
+			keys := serverComparison{serverRun: serverRun{pipeline: pipeline}}.keys(command, servers[peer])
 			return figure("%.0f", median(r.pick("req/s", keys...))/1000)
 		}}
 	}

@@ -13,7 +13,7 @@ func columns() []string {
 
 // table lays out what was measured in Markdown: nanoseconds an operation, and in
 // brackets how many times as long as Reside a peer takes.
-func table(all []measured) string {
+func table(all []measurement) string {
 	var b strings.Builder
 	row := func(cells ...string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | ")) }
 	row(append([]string{"Operation (ns/op)", "Goroutines"}, columns()...)...)
@@ -23,7 +23,7 @@ func table(all []measured) string {
 			if math.IsNaN(m.ns(0, step)) {
 				continue // younger than the results
 			}
-			row(m.cells(label(m.contest.name)+": "+label(name), func(i int) string {
+			row(m.cells(label(m.workload.name)+": "+label(name), func(i int) string {
 				switch {
 				case math.IsNaN(m.ns(i, step)):
 					return ""
@@ -38,10 +38,10 @@ func table(all []measured) string {
 }
 
 // cells are a row of the table.
-func (m measured) cells(title string, cell func(entrant int) string) []string {
+func (m measurement) cells(title string, cell func(entrant int) string) []string {
 	cells := []string{title, fmt.Sprint(m.workers)}
 	for _, name := range columns() {
-		if i := m.entrant(name); i >= 0 {
+		if i := m.implIndex(name); i >= 0 {
 			cells = append(cells, cell(i))
 		} else {
 			cells = append(cells, "")

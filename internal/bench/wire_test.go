@@ -76,9 +76,9 @@ func serveHere(t testing.TB) (*store.Store, net.Listener) {
 	return s, l
 }
 
-// TestOneWriteForAPipeline: the replies to commands that came together leave together. The client
+// TestPipelineRepliesAreBatched: the replies to commands that came together leave together. The client
 // writes, too, and so may the runtime, to wake a thread.
-func TestOneWriteForAPipeline(t *testing.T) {
+func TestPipelineRepliesAreBatched(t *testing.T) {
 	const rounds, pipeline = 200, 16
 	writes := func() string { return procLine("/proc/self/io", "syscw") }
 	if writes() == "?" {

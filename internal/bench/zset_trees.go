@@ -41,7 +41,7 @@ func newBoards[O order](shards int, newOrder func() O) boards[O] {
 }
 
 func (t boards[O]) add(key, member string, score float64) bool {
-	s := t.of(key)
+	s := t.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	b := s.m[key]
@@ -61,7 +61,7 @@ func (t boards[O]) add(key, member string, score float64) bool {
 }
 
 func (t boards[O]) score(key, member string) (float64, bool) {
-	s := t.of(key)
+	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
 	if b := s.m[key]; b != nil {
@@ -72,7 +72,7 @@ func (t boards[O]) score(key, member string) (float64, bool) {
 }
 
 func (t boards[O]) from(key string, score float64, n int) int {
-	s := t.of(key)
+	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
 	return s.m[key].order.ascend(scored{score: score}, n)
@@ -109,7 +109,7 @@ func newTreeBoards(shards int) treeBoards { return treeBoards{newBoards(shards, 
 // rank finds the member by halves: the tree knows what stands at a rank, but not
 // the rank of what it holds.
 func (t treeBoards) rank(key, member string) (int, bool) {
-	s := t.of(key)
+	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
 	b := s.m[key]
@@ -130,7 +130,7 @@ func (t treeBoards) rank(key, member string) (int, bool) {
 }
 
 func (t treeBoards) page(key string, first, n int) int {
-	s := t.of(key)
+	s := t.shardFor(key)
 	s.RLock()
 	defer s.RUnlock()
 	b := s.m[key]

@@ -24,26 +24,26 @@ type ranked interface {
 // pageSize is how many members are read at once.
 const pageSize = 10
 
-// zsetContest has many sorted sets.
-func zsetContest() contest {
-	c := treeContest("zset of 10000", 10_000)
-	c.entrants[2] = enter(manyMap, func() board { return newTreeBoards(shardCount) }, zsetStepsOf(10_000))
+// zsetWorkload has many sorted sets.
+func zsetWorkload() workload {
+	c := treeWorkload("zset of 10000", 10_000)
+	c.impls[2] = newImpl(manyMap, func() board { return newTreeBoards(shardCount) }, zsetStepsOf(10_000))
 	return c
 }
 
-// smallZSetContest and largeZSetContest have many sorted sets too, bigZSetContest has one of all
+// smallZSetWorkload and largeZSetWorkload have many sorted sets too, bigZSetWorkload has one of all
 // elements: how the time of both trees grows with the members.
-func smallZSetContest() contest { return treeContest("zset of 1000", 1000) }
-func largeZSetContest() contest { return treeContest("zset of 100000", 100_000) }
-func bigZSetContest() contest   { return treeContest("one zset", math.MaxInt) }
+func smallZSetWorkload() workload { return treeWorkload("zset of 1000", 1000) }
+func largeZSetWorkload() workload { return treeWorkload("zset of 100000", 100_000) }
+func bigZSetWorkload() workload   { return treeWorkload("one zset", math.MaxInt) }
 
-// treeContest has sorted sets of so many members, with both trees as peers.
-func treeContest(name string, size int) contest {
+// treeWorkload has sorted sets of so many members, with both trees as peers.
+func treeWorkload(name string, size int) workload {
 	steps := zsetStepsOf(size)
-	return contest{name, []entrant{
-		enter(reside, openResideBoards, steps),
-		enter(oneMap, func() board { return newTreeBoards(1) }, steps),
-		enter(googleTree, func() board { return newBoards(1, newUncounted) }, steps),
+	return workload{name, []impl{
+		newImpl(reside, openResideBoards, steps),
+		newImpl(oneMap, func() board { return newTreeBoards(1) }, steps),
+		newImpl(googleTree, func() board { return newBoards(1, newUncounted) }, steps),
 	}}
 }
 
@@ -56,7 +56,7 @@ func zsetScore(i int) float64 { return float64(uint32(i) * 2654435761) }
 
 // zsetSteps are those of sorted sets of so many members.
 func zsetSteps(b board, d data, size int) []step {
-	key := func(i int) string { return d.spread(i, size) }
+	key := func(i int) string { return d.collectionKey(i, size) }
 	members := func(i int) int { return min(size, d.n-i/size*size) } // of the set that i belongs to
 	steps := []step{
 		{name: "add new", do: func(i int) { must(b.add(key(i), d.keys.at(i), zsetScore(i))) }},
@@ -90,30 +90,30 @@ func (r resideBoards) of(key string) types.ZSet[string] { return types.NewZSet[s
 
 func (r resideBoards) add(key, member string, score float64) bool {
 	added, err := r.of(key).Add(background, member, score)
-	done(err)
+	check(err)
 	return added
 }
 
 func (r resideBoards) score(key, member string) (float64, bool) {
 	s, ok, err := r.of(key).Score(background, member)
-	done(err)
+	check(err)
 	return s, ok
 }
 
 func (r resideBoards) rank(key, member string) (int, bool) {
 	n, ok, err := r.of(key).Rank(background, member)
-	done(err)
+	check(err)
 	return int(n), ok
 }
 
 func (r resideBoards) from(key string, score float64, n int) int {
 	page, err := r.of(key).Range(background, types.ByScore(types.Incl(score), types.MaxScore()).Limit(0, int64(n)))
-	done(err)
+	check(err)
 	return len(page)
 }
 
 func (r resideBoards) page(key string, first, n int) int {
 	page, err := r.of(key).Range(background, types.ByRank(int64(first), int64(first+n-1)))
-	done(err)
+	check(err)
 	return len(page)
 }

@@ -26,12 +26,12 @@ func TestPrograms(t *testing.T) {
 	for _, name := range []string{"backup", "cache", "dump", "fake", "livecopy", "pipeline", "server"} {
 		programs = append(programs, "./examples/"+name)
 	}
-	eachVersion(t, programs, map[string]func(k kept, t *testing.T){
-		"flags":        kept.flags,
-		"reside":       kept.reside,
-		"reside serve": kept.serve,
-		"backup": func(k kept, t *testing.T) {
-			dir, to := k.directory(t), filepath.Join(t.TempDir(), "new.backup")
+	eachVersion(t, programs, map[string]func(k release, t *testing.T){
+		"flags":        release.flags,
+		"reside":       release.reside,
+		"reside serve": release.serve,
+		"backup": func(k release, t *testing.T) {
+			dir, to := k.copyDirectory(t), filepath.Join(t.TempDir(), "new.backup")
 			v, err := store.Verify(t.Context(), dir)
 			require.NoError(t, err)
 			last := fmt.Sprint(v.Position - 1)
@@ -40,16 +40,16 @@ func TestPrograms(t *testing.T) {
 			require.Contains(t, k.run(t, "backup", "verify", filepath.Join(k.dir, "store.backup")), "all is well")
 			require.Regexp(t, "SwapDB db3|three:zcopy", k.run(t, "backup", "log", "-dir", dir, "-after", last))
 			k.run(t, "backup", "take", "-dir", dir, "-o", to)
-			k.sameFile(t, to, k.content)
+			k.requireFileContent(t, to, k.content)
 			k.run(t, "backup", "past", "-dir", dir, "-position", last, "-o", to)
-			k.sameFile(t, to, k.beforeLast())
+			k.requireFileContent(t, to, k.beforeLast())
 
 			restored := filepath.Join(t.TempDir(), "restored")
 			k.run(t, "backup", "restore", "-dir", restored, filepath.Join(k.dir, "store.backup"))
 			k.run(t, "backup", "take", "-dir", restored, "-o", to)
-			k.sameFile(t, to, k.content)
+			k.requireFileContent(t, to, k.content)
 		},
-		"dump": func(k kept, t *testing.T) {
+		"dump": func(k release, t *testing.T) {
 			lines, to := filepath.Join(t.TempDir(), "content.jsonl"), t.TempDir()
 			require.NoError(t, os.WriteFile(lines, []byte(k.content), 0o600))
 			backup := filepath.Join(k.dir, "store.backup")
@@ -86,7 +86,7 @@ func flagsIn(help string) (flags []string) {
 }
 
 // flags checks that every released command still has its flags.
-func (k kept) flags(t *testing.T) {
+func (k release) flags(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(k.dir, "flags.txt"))
 	require.NoError(t, err)
 	for _, call := range strings.Split(string(text), "$ ")[1:] {

@@ -22,9 +22,9 @@ import (
 // The command lines here work with the program reside of f41e63a. They are never changed to fit a later version.
 
 // reside runs each command that works on files.
-func (k kept) reside(t *testing.T) {
+func (k release) reside(t *testing.T) {
 	reside := func(args ...string) string { return k.run(t, "reside", args...) }
-	dir, tmp := k.directory(t), t.TempDir()
+	dir, tmp := k.copyDirectory(t), t.TempDir()
 	backup, out := filepath.Join(k.dir, "store.backup"), filepath.Join(tmp, "out.backup")
 	v, err := store.Verify(t.Context(), dir)
 	require.NoError(t, err)
@@ -54,22 +54,22 @@ func (k kept) reside(t *testing.T) {
 		{"merge", backup, dir, "--on-conflict", "first", "-o", out},
 	} {
 		reside(args...)
-		k.sameFile(t, out, k.content)
+		k.requireFileContent(t, out, k.content)
 		require.NoError(t, os.Remove(out))
 	}
 	reside("past", dir, out, "--position", last)
-	k.sameFile(t, out, k.beforeLast())
+	k.requireFileContent(t, out, k.beforeLast())
 }
 
 // serve serves the directory, and compares the server with itself.
-func (k kept) serve(t *testing.T) {
+func (k release) serve(t *testing.T) {
 	tmp, err := os.MkdirTemp("", "serve") //nolint:usetesting // the path of a socket has to be short
 	require.NoError(t, err)
 	defer func() { _ = os.RemoveAll(tmp) }()
 	socket, config := filepath.Join(tmp, "socket"), filepath.Join(tmp, "redis.conf")
 	require.NoError(t, os.WriteFile(config, []byte("port 0\nappendonly yes\nmaxmemory 1gb\n"), 0o600))
 	args := []string{
-		"serve", config, "--dir", k.directory(t), "--unixsocket", socket, "--unixsocketperm", "700", "--bind", "127.0.0.1",
+		"serve", config, "--dir", k.copyDirectory(t), "--unixsocket", socket, "--unixsocketperm", "700", "--bind", "127.0.0.1",
 		"--protected-mode", "yes", "--save", "", "--appendfsync", "always", "--databases", "16", "--maxclients", "100",
 		"--pidfile", filepath.Join(tmp, "pid"), "--logfile", filepath.Join(tmp, "log"), "--loglevel", "warning",
 		"--supervised", "no", "--enable-debug-command", "no", "--log-scripts", "no", "--daemonize", "no",
@@ -98,6 +98,6 @@ func (k kept) serve(t *testing.T) {
 }
 
 // keyInDatabase4 returns a key that was set to "in database 3" before databases 3 and 4 were swapped.
-func (k kept) keyInDatabase4() string {
+func (k release) keyInDatabase4() string {
 	return regexp.MustCompile(`"db":4,.*?"([a-z:]*elsewhere)"`).FindStringSubmatch(k.content)[1]
 }

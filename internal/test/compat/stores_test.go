@@ -18,8 +18,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// kept is what a released version has left.
-type kept struct {
+// release is what a released version has left.
+type release struct {
 	dir     string
 	content string // of each store here
 	bin     string // the folder of today's programs
@@ -39,14 +39,14 @@ func TestMain(m *testing.M) {
 
 // eachVersion runs tests on what every released version has left. They use programs of
 // today, which are built first.
-func eachVersion(t *testing.T, programs []string, tests map[string]func(k kept, t *testing.T)) {
+func eachVersion(t *testing.T, programs []string, tests map[string]func(k release, t *testing.T)) {
 	t.Helper()
 	buildPrograms(t, programs)
 	versions, err := filepath.Glob("testdata/*")
 	require.NoError(t, err)
 	require.NotEmpty(t, versions)
 	for _, dir := range versions {
-		k := kept{dir, unzip(t, filepath.Join(dir, "content.jsonl.gz")), bin}
+		k := release{dir, unzip(t, filepath.Join(dir, "content.jsonl.gz")), bin}
 		for name, test := range tests {
 			t.Run(filepath.Base(dir)+"/"+name, func(t *testing.T) { test(k, t) })
 		}
@@ -70,7 +70,7 @@ func buildPrograms(t *testing.T, dirs []string) {
 }
 
 // beforeLast returns the content of the store before its last transaction.
-func (k kept) beforeLast() string {
+func (k release) beforeLast() string {
 	if filepath.Base(k.dir) == "f41e63a" { // the transaction created this key
 		return regexp.MustCompile(`(?m)^.*"three:zcopy".*\n`).ReplaceAllString(k.content, "")
 	}
@@ -94,16 +94,16 @@ func open(t *testing.T, name string) *os.File {
 	return f
 }
 
-// directory is a copy of the store's directory, as opening one writes to it.
-func (k kept) directory(t *testing.T) string {
+// copyDirectory is a copy of the store's directory, as opening one writes to it.
+func (k release) copyDirectory(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join(k.dir, "directory"))))
 	return dir
 }
 
-// same holds the content of a store to lines.
-func (k kept) same(t *testing.T, s *store.Store, want string) {
+// requireContent holds the content of a store to lines.
+func (k release) requireContent(t *testing.T, s *store.Store, want string) {
 	t.Helper()
 	backup := filepath.Join(t.TempDir(), "store.backup")
 	f, err := os.Create(backup)
@@ -111,11 +111,11 @@ func (k kept) same(t *testing.T, s *store.Store, want string) {
 	_, err = s.Backup(t.Context(), f)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
-	k.sameFile(t, backup, want)
+	k.requireFileContent(t, backup, want)
 }
 
-// sameFile holds the content of a file to lines.
-func (k kept) sameFile(t *testing.T, file, want string) {
+// requireFileContent holds the content of a file to lines.
+func (k release) requireFileContent(t *testing.T, file, want string) {
 	t.Helper()
 	have := strings.Split(k.run(t, "dump", "convert", file, "-"), "\n")
 	slices.Sort(have)
@@ -127,7 +127,7 @@ func (k kept) sameFile(t *testing.T, file, want string) {
 }
 
 // run runs a program of today, which is to succeed, and returns what it prints.
-func (k kept) run(t *testing.T, program string, args ...string) string {
+func (k release) run(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command(filepath.Join(k.bin, program), args...)
 	var problem strings.Builder
@@ -139,37 +139,37 @@ func (k kept) run(t *testing.T, program string, args ...string) string {
 
 // TestStores opens all that released versions have stored.
 func TestStores(t *testing.T) {
-	eachVersion(t, []string{"./examples/dump"}, map[string]func(k kept, t *testing.T){
-		"Open": func(k kept, t *testing.T) {
-			dir := k.directory(t)
+	eachVersion(t, []string{"./examples/dump"}, map[string]func(k release, t *testing.T){
+		"Open": func(k release, t *testing.T) {
+			dir := k.copyDirectory(t)
 			for range 2 { // the second time, today's version has written there
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err)
 				require.Zero(t, s.Recovered().Log.Torn)
-				k.same(t, s, k.content)
+				k.requireContent(t, s, k.content)
 				require.NoError(t, s.Save(t.Context()))
 				require.NoError(t, s.Close())
 			}
 		},
-		"Restore": func(k kept, t *testing.T) {
+		"Restore": func(k release, t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
 			require.NoError(t, s.Restore(t.Context(), open(t, filepath.Join(k.dir, "store.backup"))))
-			k.same(t, s, k.content)
+			k.requireContent(t, s, k.content)
 		},
-		"Import": func(k kept, t *testing.T) {
+		"Import": func(k release, t *testing.T) {
 			s := store.New(store.Options{})
 			defer func() { _ = s.Close() }()
 			_, err := s.Import(t.Context(), open(t, filepath.Join(k.dir, "store.rdb")), store.ImportOptions{})
 			require.NoError(t, err)
-			k.same(t, s, k.content)
+			k.requireContent(t, s, k.content)
 		},
-		"Verify, OpenPast": kept.past,
+		"Verify, OpenPast": release.past,
 	})
 }
 
 // past opens the store as it was before its last transaction.
-func (k kept) past(t *testing.T) {
+func (k release) past(t *testing.T) {
 	dir := filepath.Join(k.dir, "directory")
 	v, err := store.Verify(t.Context(), dir)
 	require.NoError(t, err)
@@ -180,7 +180,7 @@ func (k kept) past(t *testing.T) {
 		base := open(t, filepath.Join(dir, v.Snapshots[0].Name))
 		s, err := store.OpenPast(t.Context(), base, store.Point{Position: position}, store.Options{}, os.DirFS(dir))
 		require.NoError(t, err)
-		k.same(t, s, want)
+		k.requireContent(t, s, want)
 		require.NoError(t, s.Close())
 	}
 }

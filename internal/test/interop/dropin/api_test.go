@@ -41,11 +41,11 @@ func api(t *testing.T, path string) (lines []string) {
 		case *types.TypeName:
 			lines = append(lines, members(name, o.Type())...)
 		case *types.Const:
-			lines = append(lines, "const "+name+" "+shape(o.Type())+o.Val().String())
+			lines = append(lines, "const "+name+" "+typeString(o.Type())+o.Val().String())
 		case *types.Var:
-			lines = append(lines, "var "+name+" "+shape(o.Type()))
+			lines = append(lines, "var "+name+" "+typeString(o.Type()))
 		default:
-			lines = append(lines, name+" "+shape(o.Type()))
+			lines = append(lines, name+" "+typeString(o.Type()))
 		}
 	}
 	return lines
@@ -54,17 +54,17 @@ func api(t *testing.T, path string) (lines []string) {
 func members(name string, of types.Type) (lines []string) {
 	s, ok := of.Underlying().(*types.Struct)
 	if !ok {
-		return []string{"type " + name + " " + shape(of.Underlying())}
+		return []string{"type " + name + " " + typeString(of.Underlying())}
 	}
 	fields := "struct " + name
 	for f := range s.Fields() {
 		if f.Exported() {
-			fields += "; " + f.Name() + " " + shape(f.Type())
+			fields += "; " + f.Name() + " " + typeString(f.Type())
 		}
 	}
 	for m := range types.NewMethodSet(types.NewPointer(of)).Methods() {
 		if m.Obj().Exported() {
-			lines = append(lines, name+"."+m.Obj().Name()+" "+shape(m.Type()))
+			lines = append(lines, name+"."+m.Obj().Name()+" "+typeString(m.Type()))
 		}
 	}
 	return append(lines, fields)
@@ -75,8 +75,8 @@ var (
 	oneResult = regexp.MustCompile(`\) \(([^,]+)\)$`)
 )
 
-// shape is a type without the names of parameters, and of packages outside Go's library.
-func shape(of types.Type) string {
+// typeString is a type without the names of parameters, and of packages outside Go's library.
+func typeString(of types.Type) string {
 	text := types.TypeString(of, func(p *types.Package) string {
 		if strings.Contains(p.Path(), ".") {
 			return ""

@@ -30,16 +30,16 @@ var (
 		CommandCount CurrentConnectionCount TotalConnectionCount Dump`)
 )
 
-// verdict is a test for the Check methods.
-type verdict struct{ failed bool }
+// fakeT is a test for the Check methods.
+type fakeT struct{ failed bool }
 
-func (*verdict) Helper()                 {}
-func (v *verdict) Errorf(string, ...any) { v.failed = true }
+func (*fakeT) Helper()                 {}
+func (v *fakeT) Errorf(string, ...any) { v.failed = true }
 
 // call calls a method by its name, and shows the results.
 func call(m any, line ...any) (shown string) {
 	var in []reflect.Value
-	var test verdict
+	var test fakeT
 	for _, a := range line[1:] {
 		if a == nil {
 			a = &test
@@ -61,8 +61,8 @@ var sentinels = []error{
 	miniredis.ErrKeyNotFound, miniredis.ErrWrongType, miniredis.ErrNotValidHllValue, miniredis.ErrIntValueError, miniredis.ErrIntValueOverflowError, miniredis.ErrFloatValueError,
 }
 
-// lineFor makes a call of a method: the first string is the key, the others are the word.
-func lineFor(m reflect.Method, key, word string) []any {
+// callFor makes a call of a method: the first string is the key, the others are the word.
+func callFor(m reflect.Method, key, word string) []any {
 	line := []any{m.Name}
 	for i := 1; i < m.Type.NumIn(); i++ {
 		switch in := m.Type.In(i).String(); {
@@ -96,7 +96,7 @@ func TestSameDirectCalls(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			for _, key := range keys {
 				for _, word := range []string{"a", "b", ""} {
-					if line := lineFor(m, key, word); !differs(m.Name, key, word) {
+					if line := callFor(m, key, word); !differs(m.Name, key, word) {
 						require.Equal(t, outcome(original.NewMiniRedis(), key, line), outcome(miniredis.NewMiniRedis(), key, line), "%#v", line)
 					}
 				}

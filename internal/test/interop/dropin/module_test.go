@@ -16,9 +16,9 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestTakenUpFromZips has a project take the module from a proxy, in both ways. A replace by a directory would
+// TestModuleInstallsFromProxy has a project take the module from a proxy, in both ways. A replace by a directory would
 // hide that one module is used for two paths.
-func TestTakenUpFromZips(t *testing.T) {
+func TestModuleInstallsFromProxy(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	proxy := t.TempDir()
 	_, version, _ := strings.Cut(read(t, "../../../../store/miniredis/go.mod"), rootPath+" ")
@@ -37,14 +37,14 @@ func TestTakenUpFromZips(t *testing.T) {
 		write(t, dir+"/user_test.go", strings.ReplaceAll(read(t, "testdata/user_test.go"), originalPath, imported))
 		goTool(t, dir, env, "mod", "tidy")
 		goTool(t, dir, env, "list", "-deps", "-test")
-		goTool(t, dir, env, append([]string{"mod", "edit"}, compiled(t)...)...)
+		goTool(t, dir, env, append([]string{"mod", "edit"}, replaceFlags(t)...)...)
 		require.Contains(t, goTool(t, dir, env, testenv.GoArgs("test", "-vet=off", "-v")...), "--- PASS: TestUser")
 	}
 }
 
-// compiled are flags that take what the module imports from where it is compiled already, which saves a minute.
+// replaceFlags are flags that take what the module imports from where it is compiled already, which saves a minute.
 // The module itself is built from its zip.
-func compiled(t *testing.T) []string {
+func replaceFlags(t *testing.T) []string {
 	flags := goTool(t, ".", nil, "list", "-deps", "-f", "{{with .Module}}-replace={{.Path}}={{.Dir}}{{end}}", rootPath+"/store/redistest/standin")
 	return strings.Split(flags, "\n")
 }

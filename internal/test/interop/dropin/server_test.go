@@ -21,7 +21,7 @@ import (
 
 func echo(c *server.Peer, cmd string, args []string) { c.WriteStrings(append([]string{cmd}, args...)) }
 
-func TestOwnCommands(t *testing.T) {
+func TestCustomCommands(t *testing.T) {
 	m := miniredis.RunT(t)
 	s, c := m.Server(), dial(t, m)
 	require.NoError(t, s.Register("config", echo))
@@ -46,8 +46,8 @@ func TestOwnCommands(t *testing.T) {
 	require.True(t, m.DB(1).Exists("n"))
 }
 
-// TestSameNamesAreFree fails for a new command until package standin has it among the spare ones.
-func TestSameNamesAreFree(t *testing.T) {
+// TestSameCommandNamesCanBeRegistered fails for a new command until package standin has it among the spare ones.
+func TestSameCommandNamesCanBeRegistered(t *testing.T) {
 	m, theirs := miniredis.RunT(t), original.RunT(t).Server()
 	names, err := dial(t, m).DoStrings("COMMAND", "LIST")
 	require.NoError(t, err)
@@ -73,8 +73,8 @@ func TestHookInAPipeline(t *testing.T) {
 	require.NoError(t, err)
 	c := client{proto.NewClient(nc), t}
 	for i := range 1000 {
-		c.hears(proto.Int(i + 1))
-		c.hears(proto.String("string"))
+		c.expect(proto.Int(i + 1))
+		c.expect(proto.String("string"))
 	}
 }
 
@@ -98,8 +98,8 @@ func TestHandlerSeesItsClientLeave(t *testing.T) {
 	})
 }
 
-// TestCloseLeavesNothing is in a bubble, which fails if a goroutine is left.
-func TestCloseLeavesNothing(t *testing.T) {
+// TestCloseLeaksNoGoroutines is in a bubble, which fails if a goroutine is left.
+func TestCloseLeaksNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := miniredis.NewMiniRedis()
 		m.NewSubscriber().Subscribe("unread")
@@ -180,8 +180,8 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// TestCommandsOfAWholeServer sends what is about disks and replicas to a fake, which has none.
-func TestCommandsOfAWholeServer(t *testing.T) {
+// TestAdminCommands sends what is about disks and replicas to a fake, which has none.
+func TestAdminCommands(t *testing.T) {
 	m := miniredis.RunT(t)
 	c := dial(t, m)
 	for line := range strings.SplitSeq("INFO everything,SAVE,BGSAVE,LASTSAVE,ROLE,CONFIG GET *,REPLICAOF NO ONE,CLIENT LIST,CLUSTER INFO,CLUSTER NODES,CLUSTER SHARDS,ASKING,RESET", ",") {

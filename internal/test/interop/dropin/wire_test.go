@@ -83,7 +83,7 @@ func (c client) do(line, want string) string {
 	return got
 }
 
-func (c client) hears(want string) {
+func (c client) expect(want string) {
 	c.t.Helper()
 	got, err := c.Read()
 	require.NoError(c.t, err)
@@ -108,7 +108,7 @@ func TestKeysWaitForFastForward(t *testing.T) {
 	})
 }
 
-func TestTimeOfDayIsApart(t *testing.T) {
+func TestSetTimeIsIndependentOfTTLs(t *testing.T) {
 	onBoth(t, func(t *testing.T, m fake) {
 		c := dial(t, m)
 		c.do("SET k v EX 100", ok)
@@ -135,7 +135,7 @@ func TestDirectCallsReachClients(t *testing.T) {
 		c.do("EXEC", proto.NilList)
 		c.do("SUBSCRIBE news", "*3")
 		require.Equal(t, 1, m.Publish("news", "hello"))
-		c.hears(proto.Strings("message", "news", "hello"))
+		c.expect(proto.Strings("message", "news", "hello"))
 	})
 }
 
@@ -228,7 +228,7 @@ func TestClientOfACluster(t *testing.T) {
 	})
 }
 
-func TestLockHoldsClientsUp(t *testing.T) {
+func TestLockBlocksClients(t *testing.T) {
 	onBoth(t, func(t *testing.T, m fake) {
 		c, unlocked := dial(t, m), make(chan bool, 1)
 		m.Lock()
