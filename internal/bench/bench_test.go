@@ -13,12 +13,12 @@ import (
 )
 
 var (
-	tableFlag = flag.Bool("table", false, "measure, print the page's table, and hold the figures to the floors")
-	turnsFlag = flag.Int("turns", 5, "how often the entrants take turns for the table")
-	sizeFlag  = flag.Int("size", 1<<20, "how many elements an entrant has for the table")
-	cpuFlag   = flag.Bool("cputime", false, "measure the processor time of the whole process, for a machine that has other work")
-	onlyFlag  = flag.String("contests", "", "a regular expression: which contests to measure for the table")
-	peersFlag = flag.String("peers", "", "a regular expression: which peers to measure beside handles")
+	tableFlag = flag.Bool("table", false, "run the full measurements, print their tables and check the performance floors")
+	turnsFlag = flag.Int("turns", 5, "with -table: number of runs of each implementation")
+	sizeFlag  = flag.Int("size", 1<<20, "with -table: number of elements in each workload")
+	cpuFlag   = flag.Bool("cputime", false, "measure process CPU time instead of wall time, for use on a busy machine")
+	onlyFlag  = flag.String("contests", "", "with -table: regular expression that selects the workloads")
+	peersFlag = flag.String("peers", "", "with -table: regular expression that selects the peers to compare with")
 )
 
 // smokeSize is a size at which everything takes part and nothing can be measured.

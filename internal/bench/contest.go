@@ -132,7 +132,7 @@ func (t runConfig) runParallel(order []int32, do func(i int)) time.Duration {
 // must ends the run: an operation that fails is not measured.
 func must(ok bool) {
 	if !ok {
-		panic("bench: an operation did not do what it should")
+		panic("bench: a measured operation returned an unexpected result")
 	}
 }
 

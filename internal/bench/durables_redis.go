@@ -61,7 +61,7 @@ func (r *redisProcess) loadTime() float64 {
 	check(err)
 	all := loadedLine.FindAllSubmatch(log, -1)
 	if all == nil {
-		panic("bench: redis-server does not say how long loading took")
+		panic("bench: no load time found in the redis-server log")
 	}
 	total := 0.0
 	for _, m := range all { // the files of a log are told of one by one

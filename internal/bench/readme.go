@@ -142,7 +142,7 @@ func fill(text string, parts map[string]string) (string, error) {
 		before, rest, ok := strings.Cut(text, begin)
 		_, after, also := strings.Cut(rest, end)
 		if !ok || !also {
-			return "", fmt.Errorf("bench: the document has no %s and %s", begin, end)
+			return "", fmt.Errorf("bench: document is missing the marker %s or %s", begin, end)
 		}
 		text = before + begin + "\n" + part + end + after
 	}

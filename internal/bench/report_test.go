@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var updateFlag = flag.Bool("update", false, "with -table: store what was measured in testdata; then write the documents' figures and plots anew")
+var updateFlag = flag.Bool("update", false, "regenerate the documents' figures and plots; with -table, first store the new results in testdata")
 
 // storedDir has what documents and plots are made of.
 const storedDir = "testdata"

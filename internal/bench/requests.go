@@ -181,7 +181,7 @@ func requestRate(text string) (float64, error) {
 		return 0, err
 	}
 	if len(rows) != 2 {
-		return 0, fmt.Errorf("bench: redis-benchmark told of %d tests, not one: %q", len(rows)-1, text)
+		return 0, fmt.Errorf("bench: redis-benchmark reported %d tests, want 1: %q", len(rows)-1, text)
 	}
 	return strconv.ParseFloat(rows[1][1], 64)
 }
