@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// serveBare answers every command with the same bytes.
+// serveBare runs a no-op server on l that answers every command with the same reply.
 func serveBare(l net.Listener) error {
 	for {
 		c, err := l.Accept()
@@ -26,7 +26,7 @@ func serveBare(l net.Listener) error {
 	}
 }
 
-// skipCommand reads over a command.
+// skipCommand reads and discards one RESP command.
 func skipCommand(r *bufio.Reader) error {
 	n, err := readLength(r)
 	for ; n > 0 && err == nil; n-- {

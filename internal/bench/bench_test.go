@@ -21,11 +21,10 @@ var (
 	peersFlag = flag.String("peers", "", "with -table: regular expression that selects the peers to compare with")
 )
 
-// smokeSize is a size at which everything takes part and nothing can be measured.
+// smokeSize is an element count large enough to exercise every step, but too small for meaningful timings.
 const smokeSize = 2000
 
-// TestWorkloads plays every contest once, so that the benchmarks are known to run;
-// the operations check their own results.
+// TestWorkloads runs every workload once as a smoke test. The operations check their own results.
 func TestWorkloads(t *testing.T) {
 	for _, c := range workloads() {
 		t.Run(c.name, func(t *testing.T) {
@@ -50,8 +49,7 @@ func TestWorkloads(t *testing.T) {
 	}
 }
 
-// TestTable measures every contest, prints the page's table, and holds Reside to
-// its floors.
+// TestTable measures every workload, prints the table, and checks Reside's performance floors.
 func TestTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
@@ -80,7 +78,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestFloors holds the floors themselves to made-up figures.
+// TestFloors tests the floor checks with synthetic timings.
 func TestFloors(t *testing.T) {
 	turn := func(ns ...float64) []result { return []result{{ns: ns}} }
 	m := measurement{workload: stringWorkload(), workers: 1, steps: []string{"set new", "get, hit"},
@@ -108,8 +106,8 @@ func TestFloors(t *testing.T) {
 	require.Len(t, floors([]measurement{l}), 2, "pushes and ranges of a slice have to take longer")
 }
 
-// BenchmarkHandles measures each step of each contest for each entrant, which is the
-// peer in the benchmark's name.
+// BenchmarkHandles measures each step of each workload for each implementation, which appears as "peer" in the
+// benchmark name.
 func BenchmarkHandles(b *testing.B) {
 	size := 1 << 20
 	if testing.Short() {
@@ -130,7 +128,7 @@ func BenchmarkHandles(b *testing.B) {
 	}
 }
 
-// benchmark takes the time of a step, by the clock and by the processor.
+// benchmark measures the wall time and CPU time of one step.
 func benchmark(b *testing.B, on *stepRunner, step int) {
 	b.StopTimer()
 	if !on.has(step) {
@@ -152,8 +150,7 @@ func benchmark(b *testing.B, on *stepRunner, step int) {
 	b.ReportMetric(float64(spent.Nanoseconds())/elements, "cpu-ns/op")
 }
 
-// TestStepRunner holds benchmarks to the steps' own checks: whatever is asked for in
-// whatever order, each step finds the elements as it needs them.
+// TestStepRunner checks that each step finds the state it needs, in whatever order the steps are requested.
 func TestStepRunner(t *testing.T) {
 	const n = 200
 	for _, c := range workloads() {

@@ -10,20 +10,21 @@ import (
 	"time"
 )
 
-// workload is what entrants are compared in.
+// workload is a sequence of operations on which several implementations are compared.
 type workload struct {
 	name  string
 	impls []impl
 }
 
-// impl is one implementation. open makes an empty one and returns the steps,
-// which are the same for all entrants of a contest.
+// impl is one implementation of a workload: Reside or a peer. Its open function creates an empty instance and
+// returns the steps, which are the same for all implementations of the workload.
 type impl struct {
 	name string
 	open func(d data) (steps []step, end func())
 }
 
-// newImpl makes an entrant of an implementation of what a contest asks for.
+// newImpl returns an impl that creates its instance with open and runs steps on it. The instance is closed
+// afterwards if it is an io.Closer.
 func newImpl[M any](name string, open func() M, steps func(M, data) []step) impl {
 	return impl{name, func(d data) ([]step, func()) {
 		m := open()
@@ -38,11 +39,11 @@ func newImpl[M any](name string, open func() M, steps func(M, data) []step) impl
 // step is one kind of operation.
 type step struct {
 	name string
-	do   func(i int) // the operation on element i; nil if the entrant has none
+	do   func(i int) // performs the operation on element i; nil if unsupported
 	all  bool        // do is called once, for all elements
 }
 
-// The names of entrants.
+// Names of the implementations.
 const (
 	reside  = "Reside"
 	oneMap  = "map, RWMutex"
@@ -57,14 +58,14 @@ const (
 	redisPeer = "redis-server"
 )
 
-// workloads are all there are.
+// workloads returns all workloads.
 func workloads() []workload {
 	return append([]workload{stringWorkload(), readsWorkload(), cacheWorkload(), counterWorkload(), hashWorkload(), smallHashWorkload(), oneHashWorkload(),
 		listWorkload(), oneListWorkload(), setWorkload(), oneSetWorkload(), setPairWorkload(),
 		zsetWorkload(), smallZSetWorkload(), largeZSetWorkload(), bigZSetWorkload(), databaseWorkload()}, slices.Concat(getWorkloads(), liveWorkloads())...)
 }
 
-// steps are the names of the contest's steps.
+// steps returns the names of the workload's steps.
 func (c workload) steps() (names []string) {
 	steps, end := c.impls[0].open(newData(1))
 	defer end()
@@ -74,24 +75,23 @@ func (c workload) steps() (names []string) {
 	return names
 }
 
-// result is what an entrant took for its steps: nanoseconds for an element, NaN where
-// it has no such step.
+// result holds one run's time for each step, in nanoseconds per element. Unsupported steps are NaN.
 type result struct{ ns []float64 }
 
-// runConfig are what the entrants of a contest have in common.
+// runConfig holds the settings shared by all implementations of a workload.
 type runConfig struct {
 	data
 	workers int
 	clock   func() time.Duration
 }
 
-// wallClock is the time since some moment.
+// wallClock returns a function that reports the time elapsed since wallClock was called.
 func wallClock() func() time.Duration {
 	began := time.Now()
 	return func() time.Duration { return time.Since(began) }
 }
 
-// runSteps runs an entrant through its steps.
+// runSteps runs and times all steps of an implementation.
 func runSteps(e impl, t runConfig) (r result) {
 	steps, end := e.open(t.data)
 	defer end()
@@ -110,8 +110,8 @@ func runSteps(e impl, t runConfig) (r result) {
 	return r
 }
 
-// runParallel divides the order among workers that start together, and takes the time
-// until the last one is done.
+// runParallel splits the element indexes in order among the workers, starts them together, and returns the time
+// until the last one finishes.
 func (t runConfig) runParallel(order []int32, do func(i int)) time.Duration {
 	start := make(chan struct{})
 	var done sync.WaitGroup
@@ -129,14 +129,14 @@ func (t runConfig) runParallel(order []int32, do func(i int)) time.Duration {
 	return t.clock() - began
 }
 
-// must ends the run: an operation that fails is not measured.
+// must panics unless ok, so that a failing operation is never measured.
 func must(ok bool) {
 	if !ok {
 		panic("bench: a measured operation returned an unexpected result")
 	}
 }
 
-// check is must for errors.
+// check panics if err is not nil.
 func check(err error) {
 	if err != nil {
 		panic(err)

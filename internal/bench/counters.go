@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// counterMap is what the contest of counters asks for: add 1, and tell the sum.
+// counterMap is the interface of the counter workload. Its incr method adds 1 and returns the new value.
 type counterMap interface {
 	incr(key string) int64
 }

@@ -2,19 +2,18 @@ package bench
 
 import "runtime"
 
-// stepRunner is an entrant on its way through a contest's steps, as far as benchmarks
-// ask for it. Steps follow one another, so that a benchmark of a late one has the
-// earlier ones done first, unmeasured.
+// stepRunner advances an implementation through a workload's steps on demand. Each step depends on the earlier
+// ones, so those run first, unmeasured.
 type stepRunner struct {
 	runConfig
 	impl  impl
 	steps []step
 	end   func()
-	at    int     // the step that is under way
-	left  []int32 // its elements that are still to be done
+	at    int     // index of the current step
+	left  []int32 // elements that the current step has yet to process
 }
 
-// close ends the entrant.
+// close releases the implementation's instance.
 func (c *stepRunner) close() {
 	if c.end != nil {
 		c.end()
@@ -22,7 +21,7 @@ func (c *stepRunner) close() {
 	c.end, c.steps, c.left = nil, nil, nil
 }
 
-// open begins anew.
+// open restarts at the first step with an empty instance.
 func (c *stepRunner) open() {
 	c.close()
 	c.steps, c.end = c.impl.open(c.data)
@@ -36,7 +35,7 @@ func (c *stepRunner) startStep(step int) {
 	}
 }
 
-// seek brings the entrant to a step that has elements left.
+// seek advances to the given step, restarting if that step has no elements left.
 func (c *stepRunner) seek(step int) {
 	if c.end != nil && c.at == step && len(c.left) > 0 {
 		return
@@ -53,7 +52,7 @@ func (c *stepRunner) seek(step int) {
 	runtime.GC()
 }
 
-// has reports whether the entrant has the step.
+// has reports whether the implementation supports the step.
 func (c *stepRunner) has(step int) bool {
 	if c.end == nil {
 		c.open()
@@ -61,18 +60,17 @@ func (c *stepRunner) has(step int) bool {
 	return c.steps[step].do != nil
 }
 
-// take hands out elements of a step that are still to be done: as many as asked for,
-// or fewer if they are used up. Then it begins anew.
+// take returns up to n unprocessed elements of the step. When none are left, it restarts the workload.
 func (c *stepRunner) take(step, n int) []int32 {
 	c.seek(step)
 	part := c.left[:min(n, len(c.left))]
-	if !c.steps[step].all { // such a step reads only, and can be done again
+	if !c.steps[step].all { // a whole-collection step is read-only and can be repeated
 		c.left = c.left[len(part):]
 	}
 	return part
 }
 
-// elementsPerOp is how many elements one operation of a step is for.
+// elementsPerOp returns the number of elements that one operation of the step covers.
 func (c *stepRunner) elementsPerOp(step int) int {
 	if c.steps[step].all {
 		return c.n

@@ -4,5 +4,5 @@ package bench
 
 import "time"
 
-// processorTime is not told by every system.
+// processorTime returns 0, because CPU time is not available on this system.
 func processorTime() time.Duration { return 0 }

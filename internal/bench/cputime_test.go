@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// processorTime is what all threads of the process have computed so far.
+// processorTime returns the user and system CPU time used by the process so far.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	check(syscall.Getrusage(syscall.RUSAGE_SELF, &u))

@@ -6,11 +6,11 @@ import (
 	"unsafe"
 )
 
-// textLen is how long keys and values are, in bytes.
+// textLen is the length of keys and values in bytes.
 const textLen = 16
 
-// texts are strings of one length in one piece of memory, so that the data of a
-// contest is nothing to the garbage collector.
+// texts holds fixed-length strings in one pointer-free allocation, so that the test data adds no garbage collection
+// work.
 type texts []byte
 
 func textsOf(prefix string, n int) texts {
@@ -23,8 +23,8 @@ func textsOf(prefix string, n int) texts {
 
 func (t texts) at(i int) string { return unsafe.String(&t[i*textLen], textLen) }
 
-// data is what a contest is played with. Keys are never the memory that an entrant
-// keeps: nobody finds a key by its address.
+// data is the input of a workload. Implementations store copies of the keys, so a lookup cannot succeed by pointer
+// equality.
 type data struct {
 	n              int
 	keys, absent   texts
@@ -35,7 +35,7 @@ func newData(n int) data {
 	return data{n, textsOf("key", n), textsOf("abs", n), textsOf("val", n), textsOf("new", n)}
 }
 
-// order is a random order of the elements.
+// order returns a random permutation of the element indexes.
 func (d data) order(seed uint64) []int32 {
 	order := make([]int32, d.n)
 	for i := range order {
@@ -45,6 +45,5 @@ func (d data) order(seed uint64) []int32 {
 	return order
 }
 
-// collectionKey divides elements among collections of the given size: it is the key of
-// the one that element i belongs to.
+// collectionKey returns the key of the collection that holds element i, when each collection has size elements.
 func (d data) collectionKey(i, size int) string { return d.keys.at(i / size) }

@@ -11,10 +11,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// database is what buntdb has beside reading and writing one key.
+// database is the interface of the workload for TTLs, transactions and key iteration, which compares Reside with
+// buntdb.
 type database interface {
 	setFor(key, value string, d time.Duration)
-	update(a, b, value string) // writes two keys that it has read
+	update(a, b, value string) // reads and then writes two keys
 	view(a, b string) int      // reads two keys
 	keys() int                 // lists all keys and counts them
 }

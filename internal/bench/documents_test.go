@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFiguresAreNotDuplicated: a generated row stands in one place of all documents, and the
-// figures that the README quotes are written by hand in none.
+// TestFiguresAreNotDuplicated checks that each generated table row appears exactly once in the documents, and that
+// no document repeats a README headline figure outside a generated section.
 func TestFiguresAreNotDuplicated(t *testing.T) {
 	p, err := readStored(storedDir)
 	require.NoError(t, err)
@@ -46,7 +46,8 @@ func documents(t *testing.T) map[string]string {
 	return all
 }
 
-// duplicates lists generated figures that stand in more than one place.
+// duplicates returns the generated rows that do not appear exactly once in documents, and the headline figures that
+// appear outside generated sections.
 func (p page) duplicates(documents map[string]string) (found []string) {
 	for _, of := range generatedDocuments() {
 		for _, part := range p.parts(of) {
@@ -77,7 +78,7 @@ func (p page) duplicates(documents map[string]string) (found []string) {
 // generated matches the generated parts of a document.
 var generated = regexp.MustCompile(`(?s)<!-- [a-z ]+, generated -->.*?<!-- end of [a-z ]+, generated -->`)
 
-// tableRows are the rows with figures of a table in Markdown.
+// tableRows returns the Markdown table rows in part that contain a digit.
 func tableRows(part string) (rows []string) {
 	for line := range strings.Lines(part) {
 		if strings.HasPrefix(line, "| ") && strings.ContainsAny(line, "0123456789") {

@@ -20,11 +20,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// valueLen is how long the values are that are kept on disk, in bytes. They are random,
-// so nobody can compress them.
+// valueLen is the length in bytes of the values in the persistence benchmarks. The values are random, so they
+// cannot be compressed.
 const valueLen = 64
 
-// durableData is what is kept on disk: n keys of 16 bytes with a value.
+// durableData is the input of the persistence benchmarks: n 16-byte keys and their values.
 type durableData struct {
 	n      int
 	keys   texts
@@ -40,19 +40,19 @@ func newDurableData(n int) durableData {
 
 func (k durableData) value(i int) string { return unsafe.String(&k.values[i*valueLen], valueLen) }
 
-// durableImpl is what keeps keys in a directory.
+// durableImpl is an embedded database that persists keys in a directory.
 type durableImpl struct {
 	name string
-	// open opens the directory, which may be empty; logged says whether there is a log,
-	// and synced when it is.
+	// open opens the database in dir, which may be empty. The logged argument enables the log, and synced is the
+	// fsync policy.
 	open func(dir string, logged bool, synced string) durableDB
 }
 
-// durableDB is a keeper at work.
+// durableDB is an open durableImpl.
 type durableDB interface {
 	set(key, value string)
-	save(dir string) // takes a snapshot, from which open opens
-	rewrite()        // shortens the log
+	save(dir string) // writes a snapshot that open can load
+	rewrite()        // compacts the log
 	close()
 }
 
@@ -60,7 +60,7 @@ func durableImpls() []durableImpl {
 	return []durableImpl{{reside, openReside}, {bunt, openBuntFile}}
 }
 
-// fillKeys sets all keys by so many goroutines.
+// fillKeys sets all keys, using the given number of goroutines.
 func (k durableData) fillKeys(to durableDB, goroutines int) {
 	var all sync.WaitGroup
 	for g := range goroutines {
@@ -73,14 +73,14 @@ func (k durableData) fillKeys(to durableDB, goroutines int) {
 	all.Wait()
 }
 
-// ms is how long f takes, in milliseconds.
+// ms calls f and returns its duration in milliseconds.
 func ms(f func()) float64 {
 	began := time.Now()
 	f()
 	return float64(time.Since(began).Microseconds()) / 1000
 }
 
-// resideDB is a store of a directory.
+// resideDB is a persistent Reside store.
 type resideDB struct{ *store.Store }
 
 func syncOf(synced string) store.Sync {
@@ -101,7 +101,7 @@ func (r resideDB) set(key, value string) {
 
 func (r resideDB) save(string) { check(r.Save(context.Background())) }
 
-// timeRDB writes an RDB file and reads it.
+// timeRDB exports the store to an RDB file in dir, imports the file, and returns both durations in milliseconds.
 func (r resideDB) timeRDB(dir string) (wrote, read float64) {
 	path := filepath.Join(dir, "dump.rdb")
 	wrote = ms(func() {
@@ -134,7 +134,7 @@ func (r resideDB) rewrite() {
 
 func (r resideDB) close() { check(r.Close()) }
 
-// buntFileDB is a buntdb of a directory: its log is its snapshot.
+// buntFileDB is a file-backed buntdb database. Its log and its snapshots have the same format.
 type buntFileDB struct{ *buntdb.DB }
 
 const buntFile = "data.db"
@@ -165,7 +165,7 @@ func (b buntFileDB) save(dir string) {
 func (b buntFileDB) rewrite() { check(b.Shrink()) }
 func (b buntFileDB) close()   { check(b.Close()) }
 
-// rawWrite writes as many bytes as the keys and values have, which is what a disk takes.
+// rawWrite writes and syncs a file as large as the keys and values together, as a baseline for the disk's speed.
 func (k durableData) rawWrite(dir string) {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	check(err)
@@ -177,7 +177,7 @@ func (k durableData) rawWrite(dir string) {
 	check(f.Close())
 }
 
-// sizeOf is how many bytes the files of a directory have whose names begin so.
+// sizeOf returns the total size of the files in dir whose names start with prefix.
 func sizeOf(dir, prefix string) (n int64) {
 	files, err := os.ReadDir(dir)
 	check(err)
@@ -189,7 +189,7 @@ func sizeOf(dir, prefix string) (n int64) {
 	return n
 }
 
-// durableSample is one result.
+// durableSample returns a sample for one persistence measurement.
 func durableSample(work string, n int, peer string, v float64, unit string) sample {
 	return sample{"Durable", durableKeys(work, n, peer), n, []value{{v, unit}}}
 }
@@ -198,7 +198,7 @@ func durableKeys(work string, n int, peer string) []keyValue {
 	return []keyValue{keyed("work", work), keyed("keys", strconv.Itoa(n)), keyed("peer", peer)}
 }
 
-// durableWorks are the rows of the table: what is measured, and its unit.
+// durableWorks returns the rows of the persistence table: each operation and its unit.
 func durableWorks() []struct{ work, unit string } {
 	return []struct{ work, unit string }{
 		{"save", "ms"}, {"save while written to", "ms"}, {"writers during it", "%"}, {"snapshot", "MB"},
@@ -209,7 +209,7 @@ func durableWorks() []struct{ work, unit string } {
 	}
 }
 
-// durableTable lays results out in Markdown.
+// durableTable formats the persistence results as a Markdown table.
 func durableTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, redisPeer, bunt, "raw write"}
@@ -230,7 +230,7 @@ func durableTable(r results) string {
 	return b.String()
 }
 
-// durableCell is a figure, and in brackets how many times as good Reside is.
+// durableCell formats a peer's median result, followed in parentheses by the factor by which Reside is better.
 func durableCell(r results, work string, n int, peer, unit string) string {
 	all, own := r.pick(unit, durableKeys(work, n, peer)...), r.pick(unit, durableKeys(work, n, reside)...)
 	if len(all) == 0 {

@@ -12,14 +12,14 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// redisProcess is a redis-server of a directory.
+// redisProcess is a redis-server process with its data directory.
 type redisProcess struct {
 	dir  string
 	port int
 	cmd  *exec.Cmd
 }
 
-// startRedisIn starts a redis-server and waits until it has loaded what there is.
+// startRedisIn starts a redis-server in dir and waits until it has loaded its data.
 func startRedisIn(dir string, port int, logged bool) *redisProcess {
 	return startRedisSynced(dir, port, logged, "no")
 }
@@ -39,7 +39,7 @@ func startRedisSynced(dir string, port int, logged bool, synced string) *redisPr
 	return r
 }
 
-// do runs one command; the zero value comes while nobody listens.
+// do runs one command. It returns the zero Value if the server is not listening yet.
 func (r *redisProcess) do(words ...string) (v oracle.Value) {
 	c, err := oracle.Dial(fmt.Sprint("127.0.0.1:", r.port), 2)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r *redisProcess) stop() {
 	_ = r.cmd.Wait()
 }
 
-// loadTime is how long redis-server says that loading took, in milliseconds.
+// loadTime returns the load time that redis-server logged, in milliseconds.
 func (r *redisProcess) loadTime() float64 {
 	log, err := os.ReadFile(filepath.Join(r.dir, "server.log"))
 	check(err)
@@ -64,7 +64,7 @@ func (r *redisProcess) loadTime() float64 {
 		panic("bench: no load time found in the redis-server log")
 	}
 	total := 0.0
-	for _, m := range all { // the files of a log are told of one by one
+	for _, m := range all { // each AOF file is logged separately
 		seconds, err := strconv.ParseFloat(string(m[1]), 64)
 		check(err)
 		total += seconds
@@ -81,11 +81,11 @@ func (r *redisProcess) fill(k durableData) {
 	for i := range k.n {
 		c.send("SET", k.keys.at(i), k.value(i))
 	}
-	c.memory() // waits
+	c.memory() // waits for the commands to finish
 	check(c.Close())
 }
 
-// measureRedis measures a redis-server, once.
+// measureRedis runs the persistence measurements once on redis-server.
 func (k durableData) measureRedis(dir string, port int) (all []sample) {
 	add := func(work string, v float64, unit string) {
 		all = append(all, durableSample(work, k.n, redisPeer, v, unit))
@@ -106,7 +106,7 @@ func (k durableData) measureRedis(dir string, port int) (all []sample) {
 	dir = emptyDir(dir, "log")
 	r = startRedisIn(dir, port, true)
 	r.fill(k)
-	time.Sleep(100 * time.Millisecond) // its cron writes what is left
+	time.Sleep(100 * time.Millisecond) // let the server's cron flush the AOF buffer
 	r.stop()
 	r = startRedisIn(dir, port, true)
 	add("recover from the log", r.loadTime(), "ms")

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// measureEmbedded measures everything that is done with one process, once. dir is on the
-// disk that is meant.
+// measureEmbedded runs the persistence measurements once for each embedded database. The directory dir must be on
+// the disk to be measured.
 func (k durableData) measureEmbedded(dir string) (all []sample) {
 	for _, p := range durableImpls() {
 		add := func(work string, v float64, unit string) {
@@ -24,7 +24,7 @@ func (k durableData) measureEmbedded(dir string) (all []sample) {
 	return all
 }
 
-// emptyDir is an empty directory in dir.
+// emptyDir creates or empties the subdirectory name of dir and returns its path.
 func emptyDir(dir, name string) string {
 	dir = filepath.Join(dir, name)
 	check(os.RemoveAll(dir))
@@ -32,7 +32,7 @@ func emptyDir(dir, name string) string {
 	return dir
 }
 
-// measureSnapshots saves and loads.
+// measureSnapshots measures saving and loading a snapshot, and reports each result to add.
 func (k durableData) measureSnapshots(p durableImpl, dir string, add func(work string, v float64, unit string)) {
 	s := p.open(dir, false, "no")
 	k.fillKeys(s, 2)
@@ -55,13 +55,13 @@ func (k durableData) measureSnapshots(p durableImpl, dir string, add func(work s
 		check(os.Rename(filepath.Join(dir, buntFile+".new"), filepath.Join(dir, buntFile)))
 	}
 	s = nil
-	debug.FreeOSMemory() // what a new process has not either
+	debug.FreeOSMemory() // start without spare heap, as a new process would
 	add("load", ms(func() { s = p.open(dir, false, "no") }), "ms")
 	s.close()
 }
 
-// saveUnderLoad takes a snapshot in the background while two goroutines write, and
-// returns how long it takes, and how fast they are then, in their speed before.
+// saveUnderLoad takes a background snapshot while two goroutines write. It returns the duration in milliseconds,
+// and the write throughput as a fraction of the throughput before the snapshot.
 func (k durableData) saveUnderLoad(r resideDB) (took, speed float64) {
 	var writes atomic.Int64
 	var all sync.WaitGroup
@@ -97,9 +97,9 @@ func (k durableData) saveUnderLoad(r resideDB) (took, speed float64) {
 	return took, during / alone
 }
 
-// measureLog writes a log, recovers from it and makes it shorter.
+// measureLog measures writing, replaying and rewriting the log, and reports each result to add.
 func (k durableData) measureLog(p durableImpl, dir string, add func(work string, v float64, unit string)) {
-	for _, synced := range []string{"everysec", "always", "no"} { // the last one is recovered from
+	for _, synced := range []string{"everysec", "always", "no"} { // recovery uses the last log
 		part := k
 		if synced == "always" {
 			part.n /= 10

@@ -12,12 +12,12 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// perfTarget is a figure to be reached, and what a peer had on the machine where it was set. On
-// another machine it is reached if it is, or if it is by as much beside the peer there: a
-// machine may be faster for one than for the other.
+// perfTarget is a target for Reside and the result of a peer on the machine where the target was set. On another
+// machine it is enough to meet either the absolute target or the ratio to the peer, because hardware may favor one
+// of the two.
 type perfTarget struct{ own, peer float64 }
 
-// maxDurableMillis is how many milliseconds may pass, and did in redis-server.
+// maxDurableMillis returns the time limit in milliseconds for each operation, with redis-server as the peer.
 func maxDurableMillis() map[string]perfTarget {
 	return map[string]perfTarget{
 		"save": {250, 2100}, "save while written to": {4 * 250, 2100}, "load": {450, 1240},
@@ -25,7 +25,7 @@ func maxDurableMillis() map[string]perfTarget {
 	}
 }
 
-// minDurableRates is how many operations there must be in a second, and were in buntdb.
+// minDurableRates returns the minimum operations per second for each fsync policy, with buntdb as the peer.
 func minDurableRates() map[string]perfTarget {
 	return map[string]perfTarget{"set, log no": {800e3, 127e3}, "set, log everysec": {800e3, 125e3}, "set, log always": {60e3, 7.9e3}}
 }
@@ -42,8 +42,8 @@ func measureDurables(t *testing.T, n, turns int) results {
 	return r
 }
 
-// measureServed lets redis-benchmark set keys on servers that log them, of which each gets
-// all requests for itself.
+// measureServed measures SET with redis-benchmark against Reside and redis-server with the log enabled. The servers
+// run one at a time.
 func measureServed(t *testing.T, n int) (all []sample) {
 	t.Helper()
 	for _, synced := range []string{"everysec", "always"} {
@@ -74,18 +74,18 @@ func measureServed(t *testing.T, n int) (all []sample) {
 	return all
 }
 
-// minWritePercent is how fast writers must be during a snapshot, in percent of their speed.
+// minWritePercent is the minimum write throughput during a snapshot, as a percentage of the normal throughput.
 const minWritePercent = 60
 
-// minRDBSpeedups is how many times as fast as redis-server RDB files are written and read. What
-// each reads is its own file, in the order of its own table; of the same file it is more
-// (TestSpeed of package rdb).
+// minRDBSpeedups returns the minimum speedups over redis-server for writing and reading RDB files. Each side reads
+// its own file, whose keys are in the order of its own hash table. On identical files the speedup is larger; see
+// the speed test in package rdb.
 func minRDBSpeedups() map[string]float64 {
 	return map[string]float64{"write an RDB file": 4, "read an RDB file": 2}
 }
 
-// minServedRatios is how many sets there must be in a second, in those of redis-server: four
-// fifths of what is aimed at, as turns differ by so much.
+// minServedRatios returns the minimum SET throughput relative to redis-server. The values are 80% of the goals, to
+// allow for variation between runs.
 func minServedRatios() map[string]float64 {
 	return map[string]float64{
 		"SET of 50 clients, everysec": 0.8, "SET of 50 clients, always": 0.8,
@@ -93,7 +93,7 @@ func minServedRatios() map[string]float64 {
 	}
 }
 
-// TestServed measures servers that log, with few requests.
+// TestServed is a smoke test of measureServed with few requests.
 func TestServed(t *testing.T) {
 	oracle.LookPath(t, "redis-benchmark")
 	r := roundTrip(t, measureServed(t, 2000))
@@ -102,7 +102,7 @@ func TestServed(t *testing.T) {
 	}
 }
 
-// TestDurables measures everything with few keys.
+// TestDurables is a smoke test of the persistence measurements with few keys.
 func TestDurables(t *testing.T) {
 	r := roundTrip(t, measureDurables(t, 10_000, 1).samples)
 	for _, w := range durableWorks() {
@@ -113,8 +113,7 @@ func TestDurables(t *testing.T) {
 	require.Contains(t, durableTable(r), "| load | 10000 | ms |")
 }
 
-// TestDurableTable measures snapshots and logs beside those of redis-server and buntdb, and
-// holds Reside to what it may take.
+// TestDurableTable compares snapshots and logs with those of redis-server and buntdb, and checks Reside's targets.
 func TestDurableTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")

@@ -18,22 +18,23 @@ import (
 // cached is the value of every key.
 var cached = strings.Repeat("v", 2*textLen)
 
-// cache is asked for keys, one after another, and keeps those that it did not have.
+// cache is a cache under test. Its hits method looks up keys in order, inserts the missing ones, and reports which
+// were hits.
 type cache interface {
 	hits(keys []string) []bool
-	len() int // how many it has
+	len() int // number of cached keys
 	close()
 }
 
-// trace is the keys that are asked for, in that order.
+// trace is a sequence of key requests.
 type trace struct {
 	name string
 	keys []string
-	scan []bool // who asked was a scan, which asks for a key only once
+	scan []bool // whether each request is part of a scan, which requests a key only once
 }
 
-// zipfTrace asks n times for keys by Zipf's law with the exponent 0.99: the key of
-// rank r is asked for 1/r^0.99 times as often as the first.
+// zipfTrace returns n requests with a Zipf distribution of exponent 0.99: the key of rank r is requested 1/r^0.99
+// times as often as the first.
 func zipfTrace(n, keys int) trace {
 	sums := make([]float64, keys)
 	for i := range sums {
@@ -50,8 +51,8 @@ func zipfTrace(n, keys int) trace {
 	return t
 }
 
-// withScans is the trace with scans between: after every so many of its keys a scan
-// asks for as many other keys, each for the first and only time.
+// withScans returns t with scans inserted. After each run of every requests, a scan requests the same number of
+// keys that are never used again.
 func (t trace) withScans(every int) trace {
 	s := trace{name: t.name + " with scans"}
 	for i, k := range t.keys {
@@ -67,18 +68,19 @@ func (t trace) withScans(every int) trace {
 	return s
 }
 
-// shifted is the trace with other keys in each of its quarters.
+// shifted returns t with a different set of keys in each quarter.
 func (t trace) shifted() trace {
 	return traceOf(t.name+", shifting", len(t.keys), func(i int) string { return t.keys[i] + "/" + strconv.Itoa(4*i/len(t.keys)) })
 }
 
-// newsTrace has a new key at every fifth request, and asks for those that are so many keys old on average.
+// newsTrace returns n requests that favor recent keys. A new key appears every fifth request, and a requested key
+// is on average age keys old.
 func newsTrace(n, age int) trace {
 	r := rand.New(rand.NewPCG(1, 2))
 	return traceOf("news", n, func(i int) string { return strconv.Itoa(i/5 - int(r.ExpFloat64()*float64(age))) })
 }
 
-// loopTrace asks for so many keys in turn.
+// loopTrace returns n requests that cycle through the given number of keys.
 func loopTrace(n, keys int) trace {
 	return traceOf("loop", n, func(i int) string { return strconv.Itoa(i % keys) })
 }
@@ -91,11 +93,11 @@ func traceOf(name string, n int, key func(i int) string) trace {
 	return t
 }
 
-// batch is how many keys of a trace are asked for at a time.
+// batch is the number of keys requested at a time.
 const batch = 50
 
-// hitRatio is how many of the trace's keys, of those that no scan asked for, the
-// cache had; what comes before the first quarter's end fills the cache.
+// hitRatio replays the trace on c and returns the fraction of hits. It does not count scans or the first quarter of
+// the trace, which warms the cache.
 func (t trace) hitRatio(c cache) float64 {
 	asked, had := 0, 0
 	for at := 0; at < len(t.keys); at += batch {
@@ -113,7 +115,7 @@ func (t trace) hitRatio(c cache) float64 {
 	return float64(had) / float64(asked)
 }
 
-// each asks by a function of one key.
+// each calls ask for each key and returns the results.
 func each(keys []string, ask func(key string) (hit bool)) (hits []bool) {
 	for _, k := range keys {
 		hits = append(hits, ask(k))
@@ -121,23 +123,23 @@ func each(keys []string, ask func(key string) (hit bool)) (hits []bool) {
 	return hits
 }
 
-// traceClock is a clock that a trace moves on. Policies that look at the time see the same
-// seconds and minutes pass between the same keys as on redis-server.
+// traceClock is a fake clock that advances with each request, so that time-based eviction policies see the same
+// intervals as they did on redis-server.
 type traceClock struct {
 	now  time.Time
-	step time.Duration // for a key
+	step time.Duration // per request
 }
 
 func (p *traceClock) Now() time.Time { return p.now }
 
-// AfterFunc calls nothing: no deadline comes while a trace is played.
+// AfterFunc returns a timer that never fires, because no key expires during a trace.
 func (p *traceClock) AfterFunc(time.Duration, func()) store.Timer { return noopTimer{} }
 
 type noopTimer struct{}
 
 func (noopTimer) Stop() bool { return true }
 
-// resideCache has a memory limit into which just n keys fit.
+// resideCache is a store whose memory limit fits a given number of keys.
 type resideCache struct {
 	*store.Store
 	clock *traceClock
@@ -152,7 +154,7 @@ func newResideCache(p store.Policy, n int, clock traceClock) resideCache {
 	return r
 }
 
-// put sets a deadline, so that all keys are the volatile policies' too.
+// put sets key with a TTL, so that the volatile policies can evict it too.
 func (r resideCache) put(key string) {
 	_, err := types.NewString[string](r, key).SetWith(background, cached, types.SetOptions{Expiry: types.After(24 * time.Hour)})
 	check(err)
@@ -178,7 +180,7 @@ func (r resideCache) len() int {
 
 func (r resideCache) close() { check(r.Close()) }
 
-// otterCache holds n keys.
+// otterCache is an otter cache with a maximum number of keys.
 type otterCache struct{ *otter.Cache[string, string] }
 
 func newOtterCache(n int) otterCache {
@@ -198,8 +200,8 @@ func (o otterCache) hits(keys []string) []bool {
 func (o otterCache) len() int { return o.EstimatedSize() }
 func (o otterCache) close()   { o.StopAllGoroutines() }
 
-// redisCache is a redis-server whose memory limit n keys fit into. It looks at the
-// keys by a script, as a round trip for each would take minutes.
+// redisCache is a redis-server whose memory limit fits a given number of keys. Lookups are batched in a Lua script,
+// because one round trip per key would take minutes.
 type redisCache struct{ *oracle.Client }
 
 const askRedis = `local hits = {}
@@ -213,7 +215,7 @@ func newRedisCache(addr, policy string, n int) redisCache {
 	check(err)
 	r := redisCache{c}
 	r.do("CONFIG", "SET", "maxmemory-policy", policy)
-	r.hits([]string{"warm"}) // what the script itself takes is not the keys'
+	r.hits([]string{"warm"}) // load the script first, so that its memory is not counted for the keys
 	r.do("EVAL", "for i = 1, ARGV[1] do redis.call('SET', 'fill:' .. i, ARGV[2], 'EX', 86400) end", "0", strconv.Itoa(n), cached)
 	for line := range strings.Lines(r.do("INFO", "memory").Text) {
 		if used, ok := strings.CutPrefix(line, "used_memory:"); ok {

@@ -11,14 +11,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// cacheResult is what a cache did with a trace.
+// cacheResult is the result of replaying a trace on one cache.
 type cacheResult struct {
 	cache string
-	keys  int // that it held in the end
+	keys  int // cached at the end
 	ratio float64
 }
 
-// the names of caches that are compared with one another.
+// Names of the caches that the tests compare.
 const (
 	resideLRU, redisLRU = "Reside allkeys-lru", "redis-server allkeys-lru"
 	resideLFU, redisLFU = "Reside allkeys-lfu", "redis-server allkeys-lfu"
@@ -26,15 +26,15 @@ const (
 	resideTiny          = "Reside allkeys-tinylfu"
 )
 
-// runCaches plays a trace to every cache, of n keys each. Reside's clock goes as
-// redis-server's did.
+// runCaches replays a trace on every cache, each with room for n keys. Reside's clock advances at the rate measured
+// on redis-server.
 func runCaches(t testing.TB, tr trace, n int) (all []cacheResult) {
 	play := func(name string, c cache) {
 		ratio := tr.hitRatio(c)
 		all = append(all, cacheResult{name, c.len(), ratio})
 		c.close()
 	}
-	var clocks [2]traceClock // under LRU, LFU
+	var clocks [2]traceClock // for LRU and LFU
 	for i, policy := range []string{"allkeys-lru", "allkeys-lfu"} {
 		c := newRedisCache(oracle.StartRedis(t), policy, n)
 		began := time.Now()
@@ -62,14 +62,14 @@ func ratioOf(t testing.TB, all []cacheResult, name string) float64 {
 	return 0
 }
 
-// traces are the traces that caches of n keys are compared with.
+// traces returns the traces for comparing caches of n keys. Each has asked requests, not counting scans.
 func traces(n, asked int) []trace {
 	zipf := zipfTrace(asked, 10*n)
 	return []trace{zipf, zipf.withScans(n)}
 }
 
-// TestCaches plays short traces, on which the seconds of a policy's clock do not
-// count: what was used often is kept, and random picks are worst.
+// TestCaches compares hit ratios on short traces, where a policy's clock resolution has no effect. Frequency-based
+// policies must beat random eviction.
 func TestCaches(t *testing.T) {
 	const n = 5000
 	for _, tr := range traces(n, 10*n) {
@@ -87,7 +87,7 @@ func TestCaches(t *testing.T) {
 	}
 }
 
-// TestCacheTable prints the hit ratios, and holds Reside to those of redis-server.
+// TestCacheTable prints the hit ratios and checks Reside's against those of redis-server and otter.
 func TestCacheTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("takes minutes; run with -table")

@@ -2,12 +2,13 @@ package bench
 
 import "fmt"
 
-// minRatios are how many times Reside's time a peer has to take at least, by contest, step
-// and peer: some four fifths of what it took, in processor time, with 200,000 elements or a
-// million, whichever is less, so that a floor that breaks says that something got slower.
-// Where that is less than one, the docs of packages engine (keys, readers), dict (hashes,
-// sets), zset and list say what bounds it and what was tried. Ranges and pops of a list have none
-// where a peer hands out the strings that it keeps: Reside copies.
+// minRatios returns the performance floors: the minimum ratio of a peer's time to Reside's, by workload, step and
+// peer. Each floor is about 80% of the CPU time ratio measured with 200,000 or a million elements, whichever was
+// lower, so a violation indicates a regression.
+//
+// For floors below 1, the documentation of packages engine (keys, readers), dict (hashes, sets), zset and list
+// explains the limit and the alternatives tried. List ranges and pops have no floor where the peer returns its
+// stored strings, because Reside copies them.
 func minRatios() map[string]map[string]map[string]float64 {
 	return map[string]map[string]map[string]float64{
 		stringWorkload().name: {
@@ -50,7 +51,7 @@ func minRatios() map[string]map[string]map[string]float64 {
 	}
 }
 
-// floors lists what is slower than it may be.
+// floors returns a message for each step in which Reside is slower than buntdb or misses a floor in minRatios.
 func floors(all []measurement) (broken []string) {
 	for _, m := range all {
 		for step, name := range m.steps {
@@ -63,7 +64,8 @@ func floors(all []measurement) (broken []string) {
 	return broken
 }
 
-// below lists the peers that take less than so many times Reside's time for a step.
+// below returns a message for each peer whose time for the step, relative to Reside's, is below its minimum in
+// least.
 func (m measurement) below(step int, least map[string]float64) (broken []string) {
 	for peer, times := range least {
 		if m.implIndex(peer) < 0 {

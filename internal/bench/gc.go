@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// maxGCTime is the processor time that one garbage collection may take with gcKeys string
-// keys in a store, and in proportion with fewer; baseGCTime is for what it takes with none.
+// maxGCTime is the CPU time allowed for one garbage collection with gcKeys string keys in a store, and is scaled
+// down for fewer keys. baseGCTime is the additional allowance for an empty store.
 const (
 	maxGCTime  = 20 * time.Millisecond
 	gcKeys     = 5_000_000
@@ -22,10 +22,10 @@ const (
 // collectionRuns is how many collections are measured.
 const collectionRuns = 5
 
-// collectionTime is the processor time of one garbage collection: the least of
-// several, as others who use the machine make it look longer.
+// collectionTime returns the CPU time of one garbage collection. It takes the minimum of several, because other
+// load on the machine inflates the time.
 func collectionTime() time.Duration {
-	runtime.GC() // what was left half done
+	runtime.GC() // finish any cycle in progress
 	least := math.Inf(1)
 	for range collectionRuns {
 		before := collectorTime()
@@ -35,15 +35,14 @@ func collectionTime() time.Duration {
 	return time.Duration(least * float64(time.Second))
 }
 
-// collectorTime is what the garbage collector has computed since the program began, in
-// seconds.
+// collectorTime returns the total CPU time used by the garbage collector, in seconds.
 func collectorTime() float64 {
 	total := []metrics.Sample{{Name: "/cpu/classes/gc/total:cpu-seconds"}}
 	metrics.Read(total)
 	return total[0].Value.Float64()
 }
 
-// collections fills entrants with strings and takes the time of a collection.
+// collections fills each of the named implementations with strings and measures one garbage collection.
 func collections(d data, entrants ...string) (all []sample) {
 	for _, e := range stringWorkload().impls {
 		if slices.Contains(entrants, e.name) {
@@ -56,7 +55,7 @@ func collections(d data, entrants ...string) (all []sample) {
 	return all
 }
 
-// fillFirst fills an entrant by its first step.
+// fillFirst opens an implementation, fills it by running its first step, and returns a function that closes it.
 func fillFirst(e impl, d data) (end func()) {
 	steps, end := e.open(d)
 	for i := range d.n {
@@ -69,12 +68,12 @@ func gcKeysOf(n int, peer string) []keyValue {
 	return []keyValue{keyed("keys", strconv.Itoa(n)), keyed("peer", peer)}
 }
 
-// gcLimit is how long a collection may take with n keys.
+// gcLimit returns the CPU time allowed for a garbage collection with n keys.
 func gcLimit(n int) time.Duration {
 	return baseGCTime + maxGCTime*time.Duration(n)/gcKeys
 }
 
-// gcTable lays out collections in Markdown.
+// gcTable formats the garbage collection results as a Markdown table.
 func gcTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, oneMap, manyMap, syncMap, xsyncV4, bunt}

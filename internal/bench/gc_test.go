@@ -17,12 +17,12 @@ func TestCollections(t *testing.T) {
 	require.Contains(t, gcTable(r), "| one collection, 200000 keys | ")
 }
 
-// collectionOf is what a collection took.
+// collectionOf returns the median garbage collection time recorded for peer with n keys.
 func collectionOf(r results, n int, peer string) time.Duration {
 	return time.Duration(median(r.pick("cpu-ms/gc", gcKeysOf(n, peer)...)) * float64(time.Millisecond))
 }
 
-// TestCollectionTable measures collections beside five million keys.
+// TestCollectionTable measures garbage collections with up to five million keys.
 func TestCollectionTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("fills gigabytes; run with -table")

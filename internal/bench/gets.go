@@ -11,7 +11,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// getWorkloads are about Get of what is no text, and in stores that have more to do than a bare one.
+// getWorkloads returns the workloads that measure Get for non-string values and for stores with non-default
+// options.
 func getWorkloads() []workload {
 	bare := func() *store.Store { return store.New(store.Options{}) }
 	limited := func(o store.Options) func() *store.Store {
@@ -31,7 +32,8 @@ func getWorkloads() []workload {
 	}
 }
 
-// scalarContest reads values that a map keeps as they are, and Reside as text.
+// scalarWorkload returns a workload that reads values of type T, which a map stores natively and Reside stores as
+// text.
 func scalarContest[T comparable](name string, value func(i int) T) workload {
 	return workload{name, []impl{
 		newImpl(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
@@ -54,14 +56,15 @@ func getSteps(d data, set, get func(i int)) []step {
 	return []step{{name: "set new", do: set}, {name: "get, hit", do: get}, {name: "get, Zipf", do: func(i int) { get(int(often[i])) }}}
 }
 
-// storeConfig is a store, and how strings stand in it.
+// storeConfig describes a store, and the database and expiry of the strings in it.
 type storeConfig struct {
 	open   func() *store.Store
 	db     int
 	expiry types.Expiry
 }
 
-// workload has a plain xsync beside every setting, by which they are compared with one another.
+// workload returns a Get workload for the configuration. It includes a plain xsync map as a common baseline for
+// comparing configurations.
 func (o storeConfig) workload(name string) workload {
 	steps := func(m readMap, d data, set func(key, value string)) []step {
 		return getSteps(d, func(i int) { set(d.keys.at(i), d.values.at(i)) }, func(i int) {
@@ -82,8 +85,8 @@ func (o storeConfig) workload(name string) workload {
 	}}
 }
 
-// openLogged opens a store that shows nothing before it is in a log, which is in memory: reads do not
-// look into it.
+// openLogged opens a store with SyncAlways, so that writes become visible only after they are logged. The log is in
+// memory, because reads never access it.
 func openLogged() *store.Store {
 	s, err := store.OpenBackend(background, store.Options{Durability: store.Durability{
 		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways, Save: []store.SaveRule{}, GrowthPercent: -1,

@@ -8,7 +8,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// hashMap is what the contests of hashes ask for.
+// hashMap is the interface of the hash workloads.
 type hashMap interface {
 	set(key, field, value string) (added bool)
 	get(key, field string) (string, bool)

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// headline is a row of the project's README: a measurement and how it is made, and the
-// figures of Reside, of a map with a lock and of redis-server, "" where there is none.
+// headline is a row of the table in the project's README: a description, and the figures for Reside, a locked map
+// and redis-server. A missing figure is "".
 type headline struct {
 	what    string
 	figures [3]string
 }
 
-// headlines are taken from the stored results.
+// headlines returns the rows of the README table, computed from the stored results.
 func (p page) headlines() []headline {
 	handles, collections := p[ofHandles], p[ofGC]
 	get := func(peer string) string {
@@ -51,11 +51,10 @@ func (p page) headlines() []headline {
 	}
 }
 
-// formatMedian is the median with its unit, "" of nothing.
+// formatMedian formats the median of all with format. It returns "" if all is empty.
 func formatMedian(format string, all []float64) string { return figure(format, median(all)) }
 
-// headlineTable lays out the headlines in Markdown, and says when and where they were
-// measured.
+// headlineTable formats the headlines as a Markdown table, followed by the date and machine of the measurements.
 func (p page) headlineTable() string {
 	var b strings.Builder
 	b.WriteString("| Measurement | Reside | Go map with an RWMutex | redis-server |\n|---|---|---|---|\n")

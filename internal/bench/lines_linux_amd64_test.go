@@ -22,15 +22,14 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// What is here counts which cache lines move between processors. Two threads make the same call,
-// one instruction at a time under the eyes of another process, which notes what memory each of them
-// reads and writes. A line that one writes and the other one touches has to move each time
-// when both run at once; what only they themselves touch, and what all only read, stays where it is.
+// This file counts the cache lines that would move between CPUs. Two threads make the same call while another
+// process single-steps them with ptrace and records their memory accesses. A line that one thread writes and the
+// other accesses is contended when they run concurrently. Thread-private and read-only lines are not.
 
-// lineCalls are the calls that are looked at, by entrant.
+// lineCalls returns the calls to trace for each implementation.
 func lineCalls() (calls []lineCall) {
 	const value = "val:000000000001"
-	keys := [2]string{"key:000000000001", "key:000000000002"} // of different stripes
+	keys := [2]string{"key:000000000001", "key:000000000002"} // in different stripes
 	enter := func(name string, m readMap) {
 		for _, k := range keys {
 			m.set(k, value)
@@ -56,15 +55,15 @@ type lineCall struct {
 	do         func(thread int)
 }
 
-const lineTurns = 3 // of which the least counts: now and then a call needs more memory, or looks at the clock
+const lineTurns = 3 // the minimum counts, because a call occasionally allocates or reads the clock
 
-// TestLineCalls is the process that is looked at.
+// TestLineCalls is the body of the traced child process.
 func TestLineCalls(t *testing.T) {
 	if os.Getenv("RESIDE_LINES") == "" {
 		t.Skip("TestNoCacheLineContention runs it in a process of its own")
 	}
 	calls := lineCalls()
-	over := make(chan struct{}) // until then each has a stack of its own
+	over := make(chan struct{}) // keeps both goroutines alive, so that they do not share a stack
 	defer close(over)
 	for thread := range 2 {
 		ended := make(chan struct{})
@@ -93,20 +92,20 @@ func TestLineCalls(t *testing.T) {
 	}
 }
 
-// touched are the cache lines that a call has touched, and whether it wrote to them.
+// touched maps each cache line that a call accessed to whether the call wrote to it.
 type touched map[uint64]bool
 
-// tracer looks at a thread.
+// tracer traces one thread with ptrace.
 type tracer struct {
 	tid  int
 	regs syscall.PtraceRegs
 	*program
 }
 
-// program is what the thread runs, and this process too.
+// program is the machine code of the test binary, which both processes run.
 type program struct {
 	text  []byte
-	start uint64 // of text
+	start uint64 // address of text
 }
 
 func openProgram(path string) *program {
@@ -118,8 +117,8 @@ func openProgram(path string) *program {
 	return &program{code, text.Addr}
 }
 
-// inRuntime reports whether an instruction is the runtime's, which takes new memory from the
-// processor's own store.
+// inRuntime reports whether the instruction at the given address belongs to the Go runtime. Such accesses are
+// ignored, because the runtime allocates from per-P caches.
 func inRuntime(at uint64) bool {
 	f := runtime.FuncForPC(uintptr(at))
 	return f != nil && strings.HasPrefix(f.Name(), "runtime.")
@@ -133,7 +132,8 @@ func (tr *tracer) wait() {
 	check(syscall.PtraceGetRegs(tr.tid, &tr.regs))
 }
 
-// toMark runs on to the next call of getppid, and to its end.
+// toMark resumes the thread until its next getppid system call returns. These calls mark the boundaries between
+// traced calls.
 func (tr *tracer) toMark() {
 	for in := false; ; {
 		check(syscall.PtraceSyscall(tr.tid, 0))
@@ -146,11 +146,11 @@ func (tr *tracer) toMark() {
 	}
 }
 
-// call notes what is touched up to the next mark.
+// call single-steps the thread to the next getppid marker and returns the cache lines it accessed.
 func (tr *tracer) call() touched {
 	lines, stack := touched{}, tr.regs.Rsp
 	for {
-		if tr.regs.Rsp-stack+1<<15 < 1<<16 && !inRuntime(tr.regs.Rip) { // nor is it on the runtime's stack
+		if tr.regs.Rsp-stack+1<<15 < 1<<16 && !inRuntime(tr.regs.Rip) { // skip code on the system stack too
 			tr.recordAccess(lines)
 		}
 		if tr.regs.Rax == syscall.SYS_GETPPID && tr.atSyscall() {
@@ -167,7 +167,7 @@ func (tr *tracer) atSyscall() bool {
 	return at+1 < uint64(len(tr.text)) && tr.text[at] == 0x0f && tr.text[at+1] == 0x05
 }
 
-// recordAccess notes what the next instruction touches.
+// recordAccess adds the cache lines that the next instruction accesses to lines.
 func (tr *tracer) recordAccess(lines touched) {
 	at := tr.regs.Rip - tr.start
 	if at >= uint64(len(tr.text)) {
@@ -200,7 +200,7 @@ func (tr *tracer) value(r x86asm.Reg, next int) uint64 {
 	return 0
 }
 
-// countContended counts the lines that one of two calls writes and the other one touches.
+// countContended returns the number of cache lines that both calls access and at least one writes.
 func countContended(a, b touched) (n int) {
 	for line, writes := range a {
 		if other, both := b[line]; both && (writes || other) {
@@ -210,7 +210,7 @@ func countContended(a, b touched) (n int) {
 	return n
 }
 
-// countLines looks at both threads, and returns for each call how many lines move.
+// countLines traces both threads and returns the number of contended cache lines for each call.
 func countLines(t testing.TB, calls int) []int {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -255,8 +255,8 @@ func countLines(t testing.TB, calls int) []int {
 	return counts
 }
 
-// TestNoCacheLineContention: where several processors read one key, or write to keys of their own, no cache line moves
-// between them.
+// TestNoCacheLineContention checks that threads that read the same key, or write different keys, contend for no
+// cache line.
 func TestNoCacheLineContention(t *testing.T) {
 	calls := lineCalls()
 	for i, n := range countLines(t, len(calls)) {

@@ -8,16 +8,16 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// queues is what the contest of lists asks for.
+// queues is the interface of the list workloads.
 type queues interface {
 	push(key, value string) (length int)
-	pop(key string) (string, bool)              // the element may be the one that was kept
-	popCopy(key string) (string, bool)          // in memory of its own
-	slice(key string, from, n int) []string     // of elements that may be the ones kept
-	sliceCopy(key string, from, n int) []string // of elements in memory of their own
+	pop(key string) (string, bool)              // may return the stored string
+	popCopy(key string) (string, bool)          // returns a copy
+	slice(key string, from, n int) []string     // may return the stored strings
+	sliceCopy(key string, from, n int) []string // returns copies
 }
 
-// queueSize is how long a list gets.
+// queueSize is the length of each list.
 const queueSize = 1000
 
 func listWorkload() workload { return workload{"list of 1000", listImpls(queueSize)} }
@@ -31,7 +31,7 @@ func listImpls(size int) []impl {
 	}
 }
 
-// oneListWorkload has all elements in one list.
+// oneListWorkload returns a workload with all elements in one list.
 func oneListWorkload() workload {
 	return workload{"one list", []impl{
 		newImpl(reside, func() queues { return resideQueues{store.New(store.Options{})} }, oneListSteps),
@@ -39,7 +39,7 @@ func oneListWorkload() workload {
 	}}
 }
 
-// rangeSize is how many elements a range has.
+// rangeSize is the number of elements read by a range step.
 const rangeSize = 100
 
 func oneListSteps(q queues, d data) []step {
@@ -54,7 +54,7 @@ func oneListSteps(q queues, d data) []step {
 	}, popSteps(q, d, func(int) string { return key })...)
 }
 
-// popSteps empty the lists twice.
+// popSteps returns steps that empty the lists, refill them, and empty them again with copying.
 func popSteps(q queues, d data, key func(i int) string) []step {
 	of := func(pop func(key string) (string, bool)) func(i int) {
 		return func(i int) {
@@ -105,7 +105,7 @@ func (r resideQueues) slice(key string, from, n int) []string {
 
 func (r resideQueues) sliceCopy(key string, from, n int) []string { return r.slice(key, from, n) }
 
-// sliceQueues are slices that are appended to and cut at the front.
+// sliceQueues implements queues with slices, using append to push and reslicing to pop.
 type sliceQueues struct{ *maps[[]string] }
 
 func (q sliceQueues) push(key, value string) int {
@@ -150,7 +150,7 @@ func (q sliceQueues) slice(key string, from, n int) []string {
 }
 
 func (q sliceQueues) sliceCopy(key string, from, n int) []string {
-	list := q.slice(key, from, n) // of strings, which do not change
+	list := q.slice(key, from, n) // strings are immutable, so they can be copied without the lock
 	for i, v := range list {
 		list[i] = strings.Clone(v)
 	}

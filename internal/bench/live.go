@@ -10,20 +10,20 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// profile is what caches of live values keep.
+// profile is the value type of the types.Cache workloads.
 type profile struct {
 	name string
 	age  int
 }
 
-// liveMap is what their contests ask for.
+// liveMap is the interface of the types.Cache workloads.
 type liveMap interface {
 	get(key string) bool
 	set(key string, p *profile)
 }
 
-// liveWorkloads are about caches of Go values that are as large as the data. In one, otter does what types.Cache does: it
-// has deadlines and statistics. In the other there are no deadlines, and otter counts nothing.
+// liveWorkloads returns the workloads that compare types.Cache with otter, both sized to hold all the data. In the
+// first, both have TTLs and statistics. In the second, neither has TTLs, and otter's statistics are off.
 func liveWorkloads() []workload {
 	of := func(name string, ttl time.Duration) workload {
 		return workload{name, []impl{
@@ -53,7 +53,7 @@ func liveSteps(m liveMap, d data) []step {
 	}
 }
 
-// liveCache holds n keys.
+// liveCache is a types.Cache with a maximum number of entries.
 type liveCache struct {
 	*types.Cache[string, *profile]
 	store *store.Store

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLiveHitRatios holds types.Cache to otter. Both hash by chance, for which short traces are allowed more.
+// TestLiveHitRatios checks that the hit ratio of types.Cache is at least otter's. Both use random hash seeds, so
+// short traces get a tolerance.
 func TestLiveHitRatios(t *testing.T) {
 	n, chance := 2000, 0.015
 	if *tableFlag {

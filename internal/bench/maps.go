@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// maps is the peer that everybody writes: Go's map and a lock, or several of them
-// chosen by the key's hash.
+// maps is the usual hand-written alternative to Reside: a Go map with a lock, or several such shards selected by
+// the key's hash.
 type maps[V any] struct {
 	seed   maphash.Seed
 	shards []shard[V]
@@ -15,7 +15,7 @@ type maps[V any] struct {
 type shard[V any] struct {
 	sync.RWMutex
 	m map[string]V
-	_ [64]byte // a cache line of its own
+	_ [64]byte // prevents false sharing
 }
 
 // shardCount is a power of two.

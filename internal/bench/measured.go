@@ -6,15 +6,15 @@ import (
 	"strconv"
 )
 
-// measurement is what was measured of a contest: every turn of every entrant.
+// measurement holds the timings of every run of every implementation of a workload.
 type measurement struct {
 	workload workload
 	steps    []string
 	workers  int
-	runs     [][]result // by entrant
+	runs     [][]result // indexed by implementation
 }
 
-// measure lets the entrants of a contest take turns.
+// measure runs each implementation of a workload turns times, interleaving the implementations.
 func measure(c workload, t runConfig, turns int) measurement {
 	m := measurement{workload: c, steps: c.steps(), workers: t.workers, runs: make([][]result, len(c.impls))}
 	for range turns {
@@ -25,7 +25,7 @@ func measure(c workload, t runConfig, turns int) measurement {
 	return m
 }
 
-// samples are the turns, one after the other, as benchmark results.
+// samples returns the timings as benchmark results for n elements, in run order.
 func (m measurement) samples(n int) (all []sample) {
 	for turn := range m.runs[0] {
 		for i, e := range m.workload.impls {
@@ -39,7 +39,7 @@ func (m measurement) samples(n int) (all []sample) {
 	return all
 }
 
-// keys name what was measured.
+// keys returns the parts of the benchmark name for a step and peer.
 func (m measurement) keys(step int, peer string) []keyValue {
 	return handleKeys(m.workload.name, m.steps[step], m.workers, peer)
 }
@@ -48,7 +48,7 @@ func handleKeys(contest, step string, workers int, peer string) []keyValue {
 	return []keyValue{keyed("type", contest), keyed("op", step), keyed("g", strconv.Itoa(workers)), keyed("peer", peer)}
 }
 
-// measurementsOf is what results tell of the contests.
+// measurementsOf reconstructs the workload measurements from stored results.
 func measurementsOf(r results) (all []measurement) {
 	for _, c := range workloads() {
 		for _, workers := range []int{1, 4} {
@@ -64,7 +64,7 @@ func measurementsOf(r results) (all []measurement) {
 	return all
 }
 
-// read finds the turns of an entrant in results.
+// read extracts the runs of one implementation from r.
 func (m measurement) read(r results, entrant int) (turns []result) {
 	for step := range m.steps {
 		for turn, ns := range r.pick("ns/op", m.keys(step, m.workload.impls[entrant].name)...) {
@@ -77,13 +77,13 @@ func (m measurement) read(r results, entrant int) (turns []result) {
 	return turns
 }
 
-// ns is the median time of an entrant for a step.
+// ns returns an implementation's median time for a step, in nanoseconds per element.
 func (m measurement) ns(entrant, step int) float64 {
 	return m.median(entrant, func(turn int) float64 { return m.runs[entrant][turn].ns[step] })
 }
 
-// ratio is the median, over the turns, of an entrant's time divided by Reside's,
-// which is the first entrant.
+// ratio returns the median over all runs of an implementation's time divided by Reside's. Reside is implementation
+// 0.
 func (m measurement) ratio(entrant, step int) float64 {
 	return m.median(entrant, func(turn int) float64 {
 		return m.runs[entrant][turn].ns[step] / m.runs[0][turn].ns[step]
@@ -98,7 +98,7 @@ func (m measurement) median(entrant int, of func(turn int) float64) float64 {
 	return median(all)
 }
 
-// median is NaN for no figures.
+// median returns the median of all, or NaN if all is empty.
 func median(all []float64) float64 {
 	all = slices.Clone(all)
 	slices.Sort(all)
@@ -109,7 +109,7 @@ func median(all []float64) float64 {
 	return (all[(n-1)/2] + all[n/2]) / 2
 }
 
-// implIndex is the index of the entrant with a name, -1 if it does not take part.
+// implIndex returns the index of the named implementation, or -1 if the workload does not include it.
 func (m measurement) implIndex(name string) int {
 	return slices.IndexFunc(m.workload.impls, func(e impl) bool { return e.name == name })
 }

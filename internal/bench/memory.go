@@ -11,23 +11,23 @@ import (
 	"strings"
 )
 
-// memoryWorkload is a kind of data whose bytes are compared.
+// memoryWorkload is a data shape whose memory use is compared across implementations.
 type memoryWorkload struct {
 	name    string
-	per     int     // how many elements are weighed as one
-	target  float64 // bytes that Reside may take at most
+	per     int     // number of elements per reported item
+	target  float64 // maximum bytes per item for Reside
 	impls   []impl
-	command func(d data, i int) []string // that adds an element to redis-server
+	command func(d data, i int) []string // returns the Redis command that adds element i
 }
 
-// memoryMeter is one implementation of it. open makes an empty one: fill adds element i, and
-// weigh tells how many bytes all of it takes.
+// memoryMeter measures the memory of one implementation. Its open function creates an empty instance: fill adds
+// element i, and weigh returns the total bytes in use.
 type memoryMeter struct {
 	name string
 	open func(d data) (fill func(i int), weigh func() int64, end func())
 }
 
-// onHeap weighs an entrant by the heap that is in use; its first step fills it.
+// onHeap returns a meter that fills e with its first step and measures the growth of the Go heap.
 func onHeap(e impl) memoryMeter {
 	return memoryMeter{e.name, func(d data) (func(int), func() int64, func()) {
 		before := heap()
@@ -36,7 +36,7 @@ func onHeap(e impl) memoryMeter {
 	}}
 }
 
-// heap is how many bytes are in use.
+// heap runs a garbage collection and returns the size of the live heap in bytes.
 func heap() int64 {
 	runtime.GC()
 	var m runtime.MemStats
@@ -44,8 +44,7 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// inRedis weighs what redis-server, at an address, says of its memory; a command
-// fills it.
+// inRedis returns a meter that fills the redis-server at addr using command and measures the growth of used_memory.
 func inRedis(addr string, command func(d data, i int) []string) memoryMeter {
 	return memoryMeter{redisPeer, func(d data) (func(int), func() int64, func()) {
 		c, err := dialRedis(addr)
@@ -55,7 +54,7 @@ func inRedis(addr string, command func(d data, i int) []string) memoryMeter {
 	}}
 }
 
-// redisConn is a connection that does not read what its commands are answered with.
+// redisConn is a connection to redis-server with replies turned off (CLIENT REPLY OFF).
 type redisConn struct {
 	net.Conn
 	in  *bufio.Reader
@@ -81,7 +80,7 @@ func (c *redisConn) send(words ...string) {
 	}
 }
 
-// line sends what waits and reads the next line.
+// line flushes buffered commands and reads the next reply line.
 func (c *redisConn) line() string {
 	check(c.out.Flush())
 	s, err := c.in.ReadString('\n')
@@ -89,7 +88,7 @@ func (c *redisConn) line() string {
 	return strings.TrimSuffix(s, "\r\n")
 }
 
-// memory is what the server uses once all that was sent is done.
+// memory waits for all sent commands to finish and returns the server's used_memory.
 func (c *redisConn) memory() int64 {
 	c.send("CLIENT", "REPLY", "ON")
 	c.line()
@@ -113,12 +112,12 @@ func (c *redisConn) end() {
 	check(c.Close())
 }
 
-// memorySamples is how many times the number of elements is weighed while it doubles:
-// tables grow by steps, so the worst counts.
+// memorySamples is the number of measurements taken while the element count doubles. Hash tables grow in steps, so
+// the worst one is reported.
 const memorySamples = 8
 
-// maxBytesPerKey fills a scale with n elements and then as many again. It returns the most
-// bytes that a key took on the way.
+// maxBytesPerKey fills s from half of the elements of d to all of them, and returns the highest bytes per item seen
+// on the way.
 func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	fill, weigh, end := s.open(d)
 	defer end()
@@ -132,9 +131,9 @@ func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	return worst
 }
 
-// memoryWorkloads are all there are.
+// memoryWorkloads returns all memory workloads.
 func memoryWorkloads() []memoryWorkload {
-	const one = math.MaxInt // all elements are of one key
+	const one = math.MaxInt // puts all elements in one key
 	number := func(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
 	return []memoryWorkload{
 		{"string of 16 B", 1, 66, stringImpls(stringSteps),
@@ -162,15 +161,15 @@ func memoryWorkloads() []memoryWorkload {
 	}
 }
 
-// long is a value of 64 bytes.
+// long returns a 64-byte value for element i.
 func (d data) long(i int) string { return strings.Repeat(d.values.at(i), 64/textLen) }
 
 func longStringSteps(m stringMap, d data) []step {
 	return []step{{name: "set new", do: func(i int) { m.set(d.keys.at(i), d.long(i)) }}}
 }
 
-// meters are the implementations to weigh, with redis-server at an address if there is
-// one. Many maps with locks weigh what one does.
+// meters returns a meter for each implementation, including the redis-server at address redis unless that is "". It
+// omits the sharded map, which uses as much memory as a single map.
 func (w memoryWorkload) meters(redis string) (list []memoryMeter) {
 	for _, e := range w.impls {
 		if e.name != manyMap {
@@ -183,7 +182,7 @@ func (w memoryWorkload) meters(redis string) (list []memoryMeter) {
 	return list
 }
 
-// measure weighs every implementation.
+// measure returns the memory use of every implementation.
 func (w memoryWorkload) measure(d data, redis string) (all []sample) {
 	for _, s := range w.meters(redis) {
 		all = append(all, sample{"Memory", memoryKeys(w.name, s.name), d.n, []value{{w.maxBytesPerKey(s, d), "B/key"}}})
@@ -195,13 +194,13 @@ func memoryKeys(name, peer string) []keyValue {
 	return []keyValue{keyed("type", name), keyed("peer", peer)}
 }
 
-// memoryTable lays out bytes a key in Markdown.
+// memoryTable formats the memory results as a Markdown table.
 func memoryTable(r results) string {
 	var b strings.Builder
 	peers := []string{reside, oneMap, syncMap, xsyncV4, bunt, googleTree, redisPeer}
 	b.WriteString("| Item (bytes) | " + strings.Join(peers, " | ") + " |\n|---|" + strings.Repeat("---|", len(peers)) + "\n")
 	for _, w := range memoryWorkloads() {
-		if len(r.pick("B/key", memoryKeys(w.name, reside)...)) == 0 { // it is newer than the results
+		if len(r.pick("B/key", memoryKeys(w.name, reside)...)) == 0 { // added after the results were stored
 			continue
 		}
 		b.WriteString("| " + label(w.name))
@@ -213,7 +212,7 @@ func memoryTable(r results) string {
 	return b.String()
 }
 
-// figure is empty for what was not measured.
+// figure formats v with format. It returns "" for NaN, which means not measured.
 func figure(format string, v float64) string {
 	if math.IsNaN(v) {
 		return ""
@@ -221,7 +220,7 @@ func figure(format string, v float64) string {
 	return fmt.Sprintf(format, v)
 }
 
-// brief is a figure of three digits.
+// brief formats v with three significant digits, or as an integer if it is at least 1000.
 func brief(v float64) string {
 	if v >= 1000 {
 		return fmt.Sprintf("%.0f", v)
@@ -229,7 +228,7 @@ func brief(v float64) string {
 	return figure("%.3g", v)
 }
 
-// overMemoryTarget lists what takes more bytes than it may.
+// overMemoryTarget returns a message for each workload in which Reside exceeds its memory target.
 func overMemoryTarget(r results) (broken []string) {
 	for _, w := range memoryWorkloads() {
 		if most := median(r.pick("B/key", memoryKeys(w.name, reside)...)); most > w.target {

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// TestMemory weighs everything once, with few elements.
+// TestMemory is a smoke test of the memory measurements with few elements.
 func TestMemory(t *testing.T) {
 	redis := oracle.StartRedis(t)
 	var r results
@@ -29,8 +29,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestMaxBytesPerKey holds the worst of many sizes to an implementation that is known: tables
-// that double.
+// TestMaxBytesPerKey checks the worst-case calculation against a simulated table that doubles in size.
 func TestMaxBytesPerKey(t *testing.T) {
 	filled := 0
 	doubling := memoryMeter{"doubling", func(data) (func(int), func() int64, func()) {
@@ -57,7 +56,7 @@ func TestOverMemoryTarget(t *testing.T) {
 	require.Empty(t, overMemoryTarget(results{}))
 }
 
-// TestMemoryTable weighs a million elements to two, and holds Reside to its targets.
+// TestMemoryTable measures memory use between one and two million elements, and checks Reside's targets.
 func TestMemoryTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
@@ -75,7 +74,7 @@ func TestMemoryTable(t *testing.T) {
 	}
 }
 
-// BenchmarkMemory weighs what the program itself keeps.
+// BenchmarkMemory reports the bytes per key of the in-process implementations.
 func BenchmarkMemory(b *testing.B) {
 	d := newData(2 << 20)
 	for _, w := range memoryWorkloads() {
@@ -86,7 +85,7 @@ func BenchmarkMemory(b *testing.B) {
 					worst = max(worst, w.maxBytesPerKey(s, d))
 				}
 				b.ReportMetric(worst, "B/key")
-				b.ReportMetric(0, "ns/op") // of no meaning here: hides it
+				b.ReportMetric(0, "ns/op") // suppress the meaningless timing
 			})
 		}
 	}

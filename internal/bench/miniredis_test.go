@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/store/miniredis/proto"
 )
 
-// BenchmarkMiniredis starts a fake on a port and closes it, as each test does: unused, and with a direct
-// call and a client that sends a command.
+// BenchmarkMiniredis measures starting a fake server on a port and closing it, as a test would: once unused, and
+// once with a direct call and a client command.
 func BenchmarkMiniredis(b *testing.B) {
 	b.Run("use=none/peer=miniredis", runAndClose(original.Run, false))
 	b.Run("use=none/peer=reside", runAndClose(miniredis.Run, false))

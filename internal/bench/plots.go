@@ -15,7 +15,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// bars is a plot of groups of bars, one bar a peer.
+// bars is a grouped bar chart with one bar per peer in each group.
 type bars struct {
 	title, axis string
 	groups      []string // from the top down
@@ -23,7 +23,7 @@ type bars struct {
 	lengths     [][]float64 // by peer and group; NaN where nothing was measured
 }
 
-// theme is what a plot can be read on.
+// theme is the color scheme of the page that shows a plot.
 type theme string
 
 // GitHub's two themes.
@@ -32,7 +32,7 @@ const (
 	dark  theme = "dark"
 )
 
-// foreground is the colour of texts and lines.
+// foreground returns the theme's color for text and lines.
 func (g theme) foreground() color.Color {
 	if g == dark {
 		return color.RGBA{0xc9, 0xd1, 0xd9, 0xff}
@@ -40,8 +40,8 @@ func (g theme) foreground() color.Color {
 	return color.RGBA{0x24, 0x29, 0x2f, 0xff}
 }
 
-// peerColor is the colour of a peer's bars: of one lightness, so that it is seen on both
-// grounds, and told apart by who sees few colours.
+// peerColor returns the color of a peer's bars. The colors are chosen to be visible in both themes and
+// distinguishable by color-blind readers.
 func peerColor(peer string) color.Color {
 	return map[string]color.Color{
 		reside:    color.RGBA{0xe6, 0x5c, 0x00, 0xff},
@@ -53,7 +53,7 @@ func peerColor(peer string) color.Color {
 	}[peer]
 }
 
-// throughputBars compares millions of operations a second.
+// throughputBars returns a chart of throughput in millions of operations per second.
 func throughputBars(r results) bars {
 	b := bars{
 		title: fmt.Sprintf("Operations on %d elements, by 4 goroutines", r.elements()),
@@ -80,12 +80,12 @@ func throughputBars(r results) bars {
 	return b
 }
 
-// memoryBars compares bytes a key.
+// memoryBars returns a chart of bytes per key.
 func memoryBars(r results) bars {
 	b := bars{title: "Memory, keys of 16 bytes", axis: "bytes", peers: []string{reside, oneMap, xsyncV4, redisPeer}}
 	var all []memoryWorkload
 	for _, w := range memoryWorkloads() {
-		if w.per == 1 { // the others are longer than the plot is wide
+		if w.per == 1 { // larger items would not fit the scale
 			all = append(all, w)
 			b.groups = append(b.groups, label(w.name))
 		}
@@ -109,10 +109,10 @@ const (
 	plotMargin = vg.Length(8)
 )
 
-// fontFamily is how the SVG names the font. Arial has the same widths, where it is missing.
+// fontFamily is the font declaration in the SVG. Arial has the same metrics and is added as a fallback.
 const fontFamily = "font-family:Liberation Sans"
 
-// draw makes an SVG.
+// draw renders the chart as SVG for the given theme.
 func (b bars) draw(on theme) ([]byte, error) {
 	p, height, err := b.plot(on)
 	if err != nil {
@@ -128,7 +128,7 @@ func (b bars) draw(on theme) ([]byte, error) {
 	return bytes.ReplaceAll(svg.Bytes(), []byte(fontFamily), []byte(fontFamily+",Arial,sans-serif")), err
 }
 
-// plot lays the bars out.
+// plot lays out the chart and returns it with its height.
 func (b bars) plot(on theme) (p *plot.Plot, height vg.Length, err error) {
 	p = plot.New()
 	b.style(p, on.foreground())
@@ -150,7 +150,7 @@ func (b bars) plot(on theme) (p *plot.Plot, height vg.Length, err error) {
 	return p, group*vg.Length(len(b.groups)) + plotFrame, nil
 }
 
-// style sets texts, fonts and colours. The ground shows through.
+// style sets the labels, fonts and colors of p. The background is transparent.
 func (b bars) style(p *plot.Plot, ink color.Color) {
 	p.BackgroundColor = nil
 	p.Title.Text, p.X.Label.Text = b.title, b.axis
@@ -166,7 +166,7 @@ func (b bars) style(p *plot.Plot, ink color.Color) {
 	}
 }
 
-// upward are the lengths from the bottom up, as the library counts.
+// upward returns lengths in reverse order, because gonum/plot draws bars from the bottom up. NaN becomes 0.
 func upward(lengths []float64) plotter.Values {
 	all := make(plotter.Values, len(lengths))
 	for i, v := range lengths {

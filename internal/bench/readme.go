@@ -17,27 +17,26 @@ const (
 // generatedDocuments lists the documents that have generated parts.
 func generatedDocuments() []string { return []string{ownPage, handlesPage, projectReadme} }
 
-// plotsDir has the page's plots.
+// plotsDir is the directory of the generated plots.
 const plotsDir = "plots"
 
-// The measurements whose results are stored, each in a file of its name. The page has a
-// part for each of them.
+// Names of the measurements. Each has a results file of that name and a section on the measurements page.
 const (
 	ofHandles = "handles"
 	ofServers = "servers"
 	ofMemory  = "memory"
 	ofGC      = "gc"
 
-	ofDurables = "durables" // what is kept on disk
+	ofDurables = "durables" // persistence
 )
 
-// headlinesPart is the part of the project's README.
+// headlinesPart names the generated section of the project's README.
 const headlinesPart = "headlines"
 
-// page is what documents show: stored results by measurement.
+// page holds the stored results by measurement name. The documents are generated from it.
 type page map[string]results
 
-// readStored reads the results in a folder.
+// readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
 	for _, name := range []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables} {
@@ -50,12 +49,12 @@ func readStored(dir string) (page, error) {
 	return p, nil
 }
 
-// machine says when and on what results were measured.
+// machine returns the date of the results and a description of the machine.
 func (r results) machine() string {
 	return fmt.Sprintf("%s: %s CPUs (%s), %s GiB, %s", r.config("date"), r.config("cpus"), r.config("cpu"), r.config("gib"), r.config("go"))
 }
 
-// part is what the page shows of a measurement, in Markdown.
+// part returns the Markdown section for the named measurement.
 func part(name string, r results) string {
 	var body string
 	switch name {
@@ -78,7 +77,7 @@ func (r results) caption(name string) string {
 	return "Measured on " + r.machine() + "; " + r.scale(name) + ".\n\n"
 }
 
-// scale says how much was measured.
+// scale describes the element count and the number of runs of the named measurement.
 func (r results) scale(name string) string {
 	turns := "median of " + r.config("turns") + " runs"
 	if r.config("turns") == "1" {
@@ -93,7 +92,7 @@ func (r results) scale(name string) string {
 	return turns
 }
 
-// picture shows a plot on the ground that the reader has.
+// picture returns HTML that shows the named plot in the reader's theme, with words as its alt text.
 func picture(name, words string) string {
 	src := func(g theme) string { return plotsDir + "/" + plotFile(name, g) }
 	return fmt.Sprintf("<picture><source media=\"(prefers-color-scheme: dark)\" srcset=%q><img alt=%q src=%q></picture>\n",
@@ -102,7 +101,7 @@ func picture(name, words string) string {
 
 func plotFile(name string, g theme) string { return name + "-" + string(g) + ".svg" }
 
-// plots draws all plots, by file.
+// plots renders all plots and returns them by file name.
 func (p page) plots() (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for name, b := range map[string]bars{"throughput": throughputBars(p[ofHandles]), "memory": memoryBars(p[ofMemory])} {
@@ -117,7 +116,7 @@ func (p page) plots() (map[string][]byte, error) {
 	return files, nil
 }
 
-// parts are the generated parts of a document, by name.
+// parts returns the generated sections of a document by name.
 func (p page) parts(document string) map[string]string {
 	switch document {
 	case projectReadme:
@@ -135,7 +134,7 @@ func (p page) parts(document string) map[string]string {
 	return parts
 }
 
-// fill puts parts between their marks in a text.
+// fill returns text with each of parts inserted between its begin and end markers.
 func fill(text string, parts map[string]string) (string, error) {
 	for name, part := range parts {
 		begin, end := mark(name), mark("end of "+name)
@@ -151,7 +150,7 @@ func fill(text string, parts map[string]string) (string, error) {
 
 func mark(name string) string { return "<!-- " + name + ", generated -->" }
 
-// write brings the documents and the plots up to date.
+// write regenerates the documents and the plots.
 func (p page) write() error {
 	for _, document := range generatedDocuments() {
 		old, err := os.ReadFile(document)
@@ -178,7 +177,7 @@ func (p page) write() error {
 	return nil
 }
 
-// write writes a file of the project.
+// write writes text to the named file, creating its directory if necessary.
 func write(name string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err

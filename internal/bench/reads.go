@@ -10,16 +10,15 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// readMap is what the contest of reads asks for.
+// readMap is the interface of the read workloads.
 type readMap interface {
 	get(key string) (string, bool)
 	set(key, value string)
-	// getMany returns how many of the keys are there, and copies of their values.
+	// getMany copies the values of keys and returns the number of keys found.
 	getMany(keys []string) int
 }
 
-// readsWorkload is about how keys are asked for: some more often than others, among writes, and
-// several at once.
+// readsWorkload returns a workload of read patterns: skewed, mixed with writes, and batched.
 func readsWorkload() workload {
 	return workload{"reads", []impl{
 		newImpl(reside, func() readMap { return resideStrings{store.New(store.Options{})} }, readSteps),
@@ -28,7 +27,7 @@ func readsWorkload() workload {
 	}}
 }
 
-// cacheWorkload is the same for caches, which note every use.
+// cacheWorkload returns the read workload for caches, which record every access.
 func cacheWorkload() workload {
 	return workload{"cache", []impl{
 		newImpl(reside, func() readMap {
@@ -60,7 +59,7 @@ func readSteps(m readMap, d data) []step {
 	}
 }
 
-// zipf draws elements, some of them far more often than others (s = 1.1), which stand anywhere.
+// zipf returns n element indexes with a Zipf distribution (s = 1.1). The popular elements are scattered at random.
 func zipf(n int) []int32 {
 	r := rand.New(rand.NewPCG(1, 1))
 	z := rand.NewZipf(r, 1.1, 1, uint64(n-1))
@@ -71,8 +70,8 @@ func zipf(n int) []int32 {
 	return list
 }
 
-// batchGet asks for n random keys whenever it is the turn of an element of which there are one
-// in n, so that the time of an element is that of a key.
+// batchGet returns a step function that reads a batch of n random keys on every nth element, so that the time per
+// element is the time per key.
 func batchGet(m readMap, d data, n int) func(i int) {
 	order := d.order(uint64(n))
 	return func(i int) {
@@ -105,13 +104,13 @@ func (o otterCache) get(key string) (string, bool) { return copied(o.GetIfPresen
 func (o otterCache) set(key, value string)         { o.Set(strings.Clone(key), strings.Clone(value)) }
 func (o otterCache) getMany(keys []string) int     { return oneByOne(o, keys) }
 
-// Close ends the cache's goroutines.
+// Close stops the cache's goroutines.
 func (o otterCache) Close() error {
 	o.close()
 	return nil
 }
 
-// oneByOne is what a program does with a map that has no such call.
+// oneByOne implements getMany with single lookups, for maps that have no batch operation.
 func oneByOne(m readMap, keys []string) (n int) {
 	values := make([]string, len(keys))
 	for i, k := range keys {

@@ -21,7 +21,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// costs are measurements by name, one for each turn.
+// costs holds measurements by name, with one value per run.
 type costs map[string][]float64
 
 func (f costs) add(name string, v float64) { f[name] = append(f[name], v) }
@@ -30,7 +30,8 @@ func (f costs) median(name string) float64 {
 	return slices.Sorted(slices.Values(f[name]))[len(f[name])/2]
 }
 
-// TestReplication measures what a replica costs, beside redis-server. Without -table it only sees that this works.
+// TestReplication compares the cost of a replica in Reside and redis-server. Without -table it is only a smoke
+// test.
 func TestReplication(t *testing.T) {
 	keys, turns, of := 2000, 1, map[string]costs{"Reside": {}, "redis-server": {}}
 	if *tableFlag {
@@ -53,7 +54,7 @@ func TestReplication(t *testing.T) {
 	}
 }
 
-// checkLimits fails if a replica costs clearly more than it does today; the room is for a noisy machine.
+// checkLimits fails the test if the cost of replication has regressed. The limits allow for a noisy machine.
 func (f costs) checkLimits(t *testing.T, redis costs) {
 	assert.Less(t, f.median("first sync, s")/redis.median("first sync, s"), 0.65, "first sync")
 	assert.Greater(t, f.median("pipelines of 1: speed kept by processor time"), 0.75, "unpipelined")
@@ -68,10 +69,10 @@ func startResideProcess(t *testing.T) (addr string) {
 	return fmt.Sprint("127.0.0.1:", port)
 }
 
-// benchmarkKey is a key of 16 bytes, as redis-benchmark has them.
+// benchmarkKey returns the ith 16-byte key in redis-benchmark's format.
 func benchmarkKey(i int) string { return fmt.Sprintf("key:%012d", i) }
 
-// measurePair measures a primary alone, its replica's first sync, and the primary with it.
+// measurePair measures a primary alone, the replica's full sync, and the primary with the replica attached.
 func (f costs) measurePair(t *testing.T, primary, replica string, keys int) {
 	p, r, at := oracle.NodeAt(t, primary), oracle.NodeAt(t, replica), serverAt(t, primary)
 	p.Must("CONFIG SET repl-diskless-sync-delay 0")
@@ -112,7 +113,8 @@ func (f costs) measurePair(t *testing.T, primary, replica string, keys int) {
 	require.Equal(t, 1, p.Number("sync_full"))
 }
 
-// measureTypedSet measures the processor time of a typed Set, sending included, in a store with a replica and in one without.
+// measureTypedSet measures the CPU time of a typed Set with and without a replica, including the time to send the
+// stream.
 func (f costs) measureTypedSet(t *testing.T, keys int) {
 	alone, followed := store.New(store.Options{}), store.New(store.Options{})
 	srv := resp.NewServer(followed, resp.Options{})

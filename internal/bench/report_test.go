@@ -16,10 +16,10 @@ import (
 
 var updateFlag = flag.Bool("update", false, "regenerate the documents' figures and plots; with -table, first store the new results in testdata")
 
-// storedDir has what documents and plots are made of.
+// storedDir is the directory of the results from which documents and plots are generated.
 const storedDir = "testdata"
 
-// report prints what was measured, and stores it if that is asked for.
+// report prints the results. With -update, it also stores them and regenerates the documents.
 func report(t *testing.T, name string, r results) {
 	t.Helper()
 	r.about = about()
@@ -32,8 +32,7 @@ func report(t *testing.T, name string, r results) {
 	}
 }
 
-// TestReadme holds the documents' figures, and the plots, to what is made of the stored
-// results.
+// TestReadme checks that the generated sections and plots match the stored results.
 func TestReadme(t *testing.T) {
 	p, err := readStored(storedDir)
 	require.NoError(t, err)
@@ -56,7 +55,7 @@ func TestReadme(t *testing.T) {
 	}
 }
 
-// requireGenerated tells of the first line in which a file is not what was made.
+// requireGenerated fails the test at the first line where the file's content got differs from want.
 func requireGenerated(t *testing.T, file, want, got string) {
 	t.Helper()
 	lines := strings.Split(got, "\n")
@@ -67,7 +66,7 @@ func requireGenerated(t *testing.T, file, want, got string) {
 	require.Len(t, lines, strings.Count(want, "\n")+1, file)
 }
 
-// about tells when and on what machine figures were measured.
+// about returns the current date and machine as benchmark configuration lines.
 func about() []keyValue {
 	return []keyValue{
 		{"date", time.Now().UTC().Format(time.DateOnly)},
@@ -82,10 +81,10 @@ func about() []keyValue {
 	}
 }
 
-// here is this machine, today.
+// here returns today's date and a description of this machine.
 func here() string { return results{about: about()}.machine() }
 
-// procLine is what a file of Linux's says of a name.
+// procLine returns the value of the named field in a Linux /proc file, or "?" if it is missing.
 func procLine(file, name string) string {
 	text, _ := os.ReadFile(file)
 	for line := range strings.Lines(string(text)) {
@@ -96,7 +95,7 @@ func procLine(file, name string) string {
 	return "?"
 }
 
-// gib rounds a number of kB.
+// gib converts a size such as "1024 kB" to whole GiB. It returns "?" if the size is malformed.
 func gib(kB string) string {
 	n, err := strconv.Atoi(strings.TrimSuffix(kB, " kB"))
 	if err != nil {
@@ -105,7 +104,7 @@ func gib(kB string) string {
 	return strconv.Itoa((n + 1<<19) >> 20)
 }
 
-// roundTrip writes results and reads them again.
+// roundTrip formats samples in Go's benchmark format and parses them back.
 func roundTrip(t *testing.T, all []sample) results {
 	t.Helper()
 	r, err := parseResults([]byte(results{about(), all}.String()), "text")

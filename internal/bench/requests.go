@@ -17,35 +17,35 @@ import (
 
 // serverRun is one run of redis-benchmark: 50 clients on loopback.
 type serverRun struct {
-	pipeline int // commands that a client sends before it waits
+	pipeline int // pipeline depth
 	requests int
 }
 
-// request is a kind of request that servers are compared in.
+// request is a kind of request on which the servers are compared.
 type request struct {
 	name        string
-	command     string            // empty for redis-benchmark's own of that name
-	before      func() [][]string // what is done first, unmeasured
-	keyRange    int               // of random numbers, 0 for the number of requests
-	divisor     int               // one in so many requests of the run is made, 0 for all
-	subscribers int               // clients that subscribe to the channel
+	command     string            // empty for redis-benchmark's built-in test of that name
+	before      func() [][]string // returns setup commands, which are not measured
+	keyRange    int               // upper bound of the random numbers; 0 means the number of requests
+	divisor     int               // divides the run's request count; 0 means 1
+	subscribers int               // number of clients subscribed to the channel
 }
 
-// publish is a message for those who subscribe.
+// publish is the command of the PUBLISH tests.
 const publish = "PUBLISH channel 0123456789abcdef"
 
-// random stands for a number of twelve digits.
+// random is the placeholder that redis-benchmark replaces with a random 12-digit number.
 const random = "__rand_int__"
 
-// Sizes of what requests find.
+// Sizes of the data that the requests operate on.
 const (
 	serverKeys = 100_000
 	listLength = 1000
 	geoMembers = 100_000
 )
 
-// requests are all there are, in this order: RPOP finds what LPUSH has pushed, XREADGROUP
-// what XADD has added, and XACK what that has read.
+// requests returns all request kinds. The order matters: RPOP consumes the elements of LPUSH, XREADGROUP reads the
+// entries of XADD, and XACK acknowledges them.
 func requests() []request {
 	return []request{
 		{name: "SET"}, {name: "GET"}, {name: "INCR"}, {name: "LPUSH"}, {name: "RPOP"}, {name: "SADD"}, {name: "HSET"}, {name: "ZADD"}, {name: "MSET"},
@@ -75,7 +75,7 @@ return 1`),
 	}
 }
 
-// scripted runs a script by its digest, on one of many keys that no other has.
+// scripted returns a request that runs source with EVALSHA on a random key. Each script has its own set of keys.
 func scripted(name string, share int, source string) request {
 	sum := sha1.Sum([]byte(source))
 	digest := hex.EncodeToString(sum[:])
@@ -85,8 +85,8 @@ func scripted(name string, share int, source string) request {
 	}
 }
 
-// fillList makes the list of LRANGE_100. Left to itself, redis-benchmark pushes as many
-// elements as it makes requests, which costs more than they do.
+// fillList returns the commands that create the list for LRANGE_100. By default redis-benchmark would push one
+// element per request, which takes longer than the test itself.
 func fillList() [][]string {
 	push := []string{"RPUSH", "mylist"}
 	for range listLength {
@@ -95,8 +95,8 @@ func fillList() [][]string {
 	return [][]string{{"DEL", "mylist"}, push}
 }
 
-// fillGeo spreads places over a country of 1100 by 800 km, so that a circle of 5 km has
-// some ten of them.
+// fillGeo returns GEOADD commands that scatter members over 1100 by 800 km, so that a 5 km radius contains about
+// ten.
 func fillGeo() (all [][]string) {
 	const batch = 1000
 	r := rand.New(rand.NewPCG(1, 2))
@@ -111,8 +111,7 @@ func fillGeo() (all [][]string) {
 	return all
 }
 
-// measure makes a kind of request to a server. It returns requests a second, and seconds
-// of the server's processor time for a request.
+// measure runs request q against server s. It returns requests per second and the server's CPU seconds per request.
 func (r serverRun) measure(s server, q request) (speed, spent float64, err error) {
 	if q.before != nil {
 		if err := s.do(q.before()...); err != nil {
@@ -134,7 +133,8 @@ func (r serverRun) measure(s server, q request) (speed, spent float64, err error
 	return speed, (s.cpuTime() - before).Seconds() / float64(r.requests), err
 }
 
-// subscribe lets clients hear the channel, and read all that they get, until they leave.
+// subscribe connects the given number of subscribers, which discard all messages. The returned function disconnects
+// them.
 func subscribe(port, clients int) (leave func(), err error) {
 	var conns []net.Conn
 	leave = func() {
@@ -149,7 +149,7 @@ func subscribe(port, clients int) (leave func(), err error) {
 		}
 		conns = append(conns, c)
 		if _, err = io.WriteString(c, "*2\r\n$9\r\nSUBSCRIBE\r\n$7\r\nchannel\r\n"); err == nil {
-			_, err = c.Read(make([]byte, 100)) // that it does
+			_, err = c.Read(make([]byte, 100)) // wait for the confirmation
 		}
 		if err != nil {
 			return leave, err
@@ -159,7 +159,7 @@ func subscribe(port, clients int) (leave func(), err error) {
 	return leave, nil
 }
 
-// benchmark runs redis-benchmark for one test and returns requests a second.
+// benchmark runs one redis-benchmark test and returns requests per second.
 func (r serverRun) benchmark(port int, args ...string) (float64, error) {
 	var complaints bytes.Buffer
 	args = append([]string{"-p", strconv.Itoa(port), "-c", "50", "-n", strconv.Itoa(r.requests),
@@ -171,10 +171,10 @@ func (r serverRun) benchmark(port int, args ...string) (float64, error) {
 		return 0, fmt.Errorf("%w: %s", err, complaints.String())
 	}
 	rate, err := requestRate(string(out))
-	return min(rate, 1000*float64(r.requests)), err // it counts whole milliseconds, and says "inf" for none
+	return min(rate, 1000*float64(r.requests)), err // redis-benchmark counts whole milliseconds and prints "inf" for zero
 }
 
-// requestRate reads the CSV that redis-benchmark writes of one test.
+// requestRate returns the requests per second in redis-benchmark's CSV output for one test.
 func requestRate(text string) (float64, error) {
 	rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/perf/benchfmt"
 )
 
-// sample is one line of Go's benchmark format: what one run measured. Its name is a
-// path of key=value, by any of which benchstat can compare.
+// sample is the result of one run, as one line of Go's benchmark format. Its name is a path of key=value parts,
+// which benchstat can compare by.
 type sample struct {
 	bench  string
 	keys   []keyValue
@@ -25,7 +25,7 @@ type sample struct {
 
 type keyValue struct{ key, value string }
 
-// keyed makes a part of a benchmark's name.
+// keyed returns the key=value part of a benchmark name.
 func keyed(key, name string) keyValue { return keyValue{key, slug(name)} }
 
 type value struct {
@@ -33,12 +33,12 @@ type value struct {
 	unit string
 }
 
-// slug is a name as it stands in the name of a benchmark.
+// slug converts name to the form used in benchmark names.
 func slug(name string) string {
 	return strings.ToLower(strings.NewReplacer(" ", "_", ",", "", "/", "_").Replace(name))
 }
 
-// path is the name of a sub-benchmark.
+// path joins keys into the name of a sub-benchmark.
 func path(keys ...keyValue) string {
 	parts := make([]string, len(keys))
 	for i, k := range keys {
@@ -75,7 +75,7 @@ func (s sample) key(key string) string {
 	return ""
 }
 
-// value is what was measured in a unit, or NaN.
+// value returns the sample's value for unit, or NaN if it has none.
 func (s sample) value(unit string) float64 {
 	for _, v := range s.values {
 		if v.unit == unit {
@@ -85,8 +85,7 @@ func (s sample) value(unit string) float64 {
 	return math.NaN()
 }
 
-// results are the samples of one measurement, and what they have in common, such as
-// date and machine.
+// results holds the samples of one measurement and their common configuration, such as date and machine.
 type results struct {
 	about   []keyValue
 	samples []sample
@@ -113,7 +112,7 @@ func (r results) config(key string) string {
 	return "?"
 }
 
-// pick lists the values, in the order of the runs, of the samples with these keys.
+// pick returns the values for unit of the samples that match keys, in run order.
 func (r results) pick(unit string, keys ...keyValue) (found []float64) {
 	for _, s := range r.samples {
 		if v := s.value(unit); s.is(keys...) && !math.IsNaN(v) {
@@ -123,8 +122,7 @@ func (r results) pick(unit string, keys ...keyValue) (found []float64) {
 	return found
 }
 
-// distinct lists the different values of a key among the samples with these keys, in
-// the order in which they come.
+// distinct returns the distinct values of key among the samples that match keys, in order of first appearance.
 func (r results) distinct(key string, keys ...keyValue) (found []string) {
 	seen := map[string]bool{}
 	for _, s := range r.samples {
@@ -136,7 +134,7 @@ func (r results) distinct(key string, keys ...keyValue) (found []string) {
 	return found
 }
 
-// readResults reads a file of benchmark results; one that is not there is empty.
+// readResults reads a file of benchmark results. A missing file yields empty results.
 func readResults(name string) (r results, err error) {
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -175,7 +173,7 @@ func sampleOf(rec *benchfmt.Result) sample {
 		}
 	}
 	for _, v := range rec.Values {
-		if v.OrigUnit != "" { // the reader has made seconds of nanoseconds
+		if v.OrigUnit != "" { // benchfmt has converted nanoseconds to seconds
 			v.Value, v.Unit = v.OrigValue, v.OrigUnit
 		}
 		s.values = append(s.values, value{v.Value, v.Unit})
@@ -183,7 +181,7 @@ func sampleOf(rec *benchfmt.Result) sample {
 	return s
 }
 
-// elements is how many there were.
+// elements returns the element count of the first sample, or 0 if there are no samples.
 func (r results) elements() int {
 	if len(r.samples) == 0 {
 		return 0

@@ -8,35 +8,33 @@ import (
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
-// The servers that are measured, in the order of the table. The bare one has no
-// store: a goroutine for each connection reads commands and answers all of them
-// alike, which is what a server on Go's runtime can reach.
+// The measured servers, in table order. The bare server has no store: one goroutine per connection reads commands
+// and sends a fixed reply. It shows the upper bound for a server on the Go runtime.
 const (
 	redisServer  = iota
-	valkeyServer // which may be missing
+	valkeyServer // optional
 	resideServer
 	bareServer
 	servers
 )
 
-// serverNames are the peers in the names of results.
+// serverNames returns the peer name of each server, as used in benchmark names.
 func serverNames() [servers]string {
 	return [servers]string{redisServer: redisPeer, valkeyServer: valkey, resideServer: reside, bareServer: "bare"}
 }
 
-// valkey is a later server of Redis's kind, which runs a pipeline's commands in batches, as
-// .ci/servers names it.
+// valkey is the .ci/servers name of the Valkey version to compare with. It executes pipelined commands in batches.
 const valkey = "valkey-8.1"
 
-// server is a process that serves on loopback; port is 0 if there is none.
+// server is a server process on the loopback interface. The port is 0 if the server is unavailable.
 type server struct {
 	port, pid int
 }
 
-// flush empties a server, so that no turn finds the lists of the one before.
+// flush empties the server, so that a run does not see the data of the previous run.
 func (s server) flush() error { return s.do([]string{"FLUSHALL"}) }
 
-// do has commands done.
+// do runs commands on a new connection and discards the replies.
 func (s server) do(commands ...[]string) error {
 	c, err := oracle.Dial(fmt.Sprint("127.0.0.1:", s.port), 2)
 	if err != nil {
@@ -51,12 +49,12 @@ func (s server) do(commands ...[]string) error {
 	return nil
 }
 
-// serverComparison is what redis-benchmark found of the servers, which took turns.
+// serverComparison holds the redis-benchmark results of all servers.
 type serverComparison struct {
 	serverRun
 	tests []string
-	speed [servers]map[string][]float64 // requests a second, by test
-	spent [servers]map[string][]float64 // seconds of processor time a request
+	speed [servers]map[string][]float64 // requests per second, by test
+	spent [servers]map[string][]float64 // CPU seconds per request
 }
 
 func newServerComparison(r serverRun, of []request) serverComparison {
@@ -70,7 +68,7 @@ func newServerComparison(r serverRun, of []request) serverComparison {
 	return d
 }
 
-// compareServers lets the servers take turns at each test.
+// compareServers runs each request kind against each server turns times, interleaving the servers.
 func compareServers(r serverRun, list [servers]server, of []request, turns int) (serverComparison, error) {
 	d := newServerComparison(r, of)
 	for range turns {
@@ -99,7 +97,7 @@ func compareServers(r serverRun, list [servers]server, of []request, turns int) 
 	return d, nil
 }
 
-// samples are the turns as benchmark results.
+// samples returns all runs as benchmark results.
 func (d serverComparison) samples() (all []sample) {
 	for turn := range d.speed[resideServer][d.tests[0]] {
 		for _, test := range d.tests {
@@ -120,7 +118,7 @@ func (d serverComparison) keys(test string, i int) []keyValue {
 	return []keyValue{keyed("test", test), keyed("pipeline", strconv.Itoa(d.pipeline)), keyed("peer", serverNames()[i])}
 }
 
-// serverComparisonsOf is what results tell of the servers.
+// serverComparisonsOf reconstructs the server comparisons from stored results, one per pipeline depth.
 func serverComparisonsOf(r results) (all []serverComparison) {
 	for _, pipeline := range r.distinct("pipeline") {
 		n, _ := strconv.Atoi(pipeline)
@@ -138,7 +136,7 @@ func serverComparisonsOf(r results) (all []serverComparison) {
 	return all
 }
 
-// ratio is the median, over the turns, of Reside's speed divided by another server's.
+// ratio returns the median over all runs of Reside's throughput divided by that of the server other.
 func (d serverComparison) ratio(test string, other int) float64 {
 	var all []float64
 	for turn, speed := range d.speed[other][test] {
@@ -147,7 +145,7 @@ func (d serverComparison) ratio(test string, other int) float64 {
 	return median(all)
 }
 
-// serverFloor is what the server's speed must be at least, in that of redis-server.
+// serverFloor returns Reside's minimum throughput as a fraction of redis-server's.
 func (d serverComparison) serverFloor() float64 {
 	if d.pipeline == 1 {
 		return 0.75
@@ -155,11 +153,10 @@ func (d serverComparison) serverFloor() float64 {
 	return 0.9
 }
 
-// bareFloor is what the server's speed must be at least, in that of the bare server,
-// where the floor is out of reach for that one too.
+// bareFloor is the fraction of the bare server's throughput that is sufficient when Reside misses serverFloor.
 const bareFloor = 0.9
 
-// slow lists the tests in which the server is below its floor.
+// slow returns a message for each test in which Reside misses both throughput floors.
 func (d serverComparison) slow() (broken []string) {
 	for _, test := range d.tests {
 		if ratio := d.ratio(test, redisServer); ratio < d.serverFloor() && d.ratio(test, bareServer) < bareFloor {
@@ -169,15 +166,15 @@ func (d serverComparison) slow() (broken []string) {
 	return broken
 }
 
-// serverTable lays out duels in Markdown: thousands of requests a second, and in
-// brackets how many times as fast Reside is; then the servers' processor time.
+// serverTable formats comparisons as a Markdown table. It shows thousands of requests per second, Reside's speedup
+// in parentheses, and each server's CPU time.
 func serverTable(duels []serverComparison) string {
 	var b strings.Builder
 	b.WriteString("| Command | Pipeline depth | Reside | redis-server | Valkey 8.1 | No-op server | Reside CPU | redis-server CPU | Valkey CPU | No-op CPU |\n" +
 		"|---|---|---|---|---|---|---|---|---|---|\n")
 	for _, d := range duels {
 		for _, test := range d.tests {
-			if len(d.speed[resideServer][test]) == 0 { // it is newer than the results
+			if len(d.speed[resideServer][test]) == 0 { // added after the results were stored
 				continue
 			}
 			speed := func(i int) string { return figure("%.0f", median(d.speed[i][test])/1000) }

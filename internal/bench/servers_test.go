@@ -21,12 +21,11 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// These variables of the environment make this program serve a store on a port, or
-// none, instead of running tests, so that servers and clients are processes of their
-// own.
+// These environment variables make the test binary run a Reside server or the bare server instead of tests, so that
+// servers and clients are separate processes.
 const (
 	portOfServer = "RESIDE_BENCH_PORT"
-	dirOfServer  = "RESIDE_BENCH_DIR" // in which the store is kept, nothing for memory
+	dirOfServer  = "RESIDE_BENCH_DIR" // data directory; empty for an in-memory store
 	syncOfServer = "RESIDE_BENCH_SYNC"
 	portOfBare   = "RESIDE_BENCH_BARE_PORT"
 )
@@ -47,7 +46,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// servedStore is the store of a process that serves one.
+// servedStore opens the store of a server process, as configured by the environment.
 func servedStore() *store.Store {
 	if dir := os.Getenv(dirOfServer); dir != "" {
 		return openReside(dir, true, os.Getenv(syncOfServer)).(resideDB).Store
@@ -55,7 +54,7 @@ func servedStore() *store.Store {
 	return store.New(store.Options{})
 }
 
-// serve runs a server in a process of its own until the test ends.
+// serve starts cmd, waits until it listens on port, and kills it when the test ends.
 func serve(t *testing.T, cmd *exec.Cmd, port int) {
 	t.Helper()
 	require.NoError(t, cmd.Start())
@@ -72,8 +71,8 @@ func serve(t *testing.T, cmd *exec.Cmd, port int) {
 	}, 10*time.Second, 10*time.Millisecond)
 }
 
-// startServers starts redis-server, Valkey if it was fetched, Reside's and the bare server, or
-// skips the test where Redis is not installed.
+// startServers starts redis-server, Valkey (if fetched), Reside's server and the bare server. It skips the test if
+// Redis is not installed.
 func startServers(t *testing.T) (list [servers]server) {
 	t.Helper()
 	oracle.LookPath(t, "redis-benchmark")
@@ -91,7 +90,7 @@ func startServers(t *testing.T) (list [servers]server) {
 	return list
 }
 
-// serverAt is a server of Redis's kind.
+// serverAt returns the port and process ID of the Redis-compatible server at addr.
 func serverAt(t *testing.T, addr string) server {
 	t.Helper()
 	_, port, err := net.SplitHostPort(addr)
@@ -99,7 +98,7 @@ func serverAt(t *testing.T, addr string) server {
 	return server{number(t, port), number(t, info(t, addr, "process_id"))}
 }
 
-// info is what a server's INFO says of a name.
+// info returns the named field of INFO server from the server at addr.
 func info(t *testing.T, addr, name string) string {
 	t.Helper()
 	c, err := oracle.Dial(addr, 2)
@@ -120,8 +119,7 @@ func number(t *testing.T, text string) int {
 	return n
 }
 
-// TestServers runs every test of redis-benchmark against all servers, few requests
-// each.
+// TestServers is a smoke test that runs every request kind against all servers.
 func TestServers(t *testing.T) {
 	list := startServers(t)
 	d, err := compareServers(serverRun{pipeline: 4, requests: testenv.Long(10_000, 4000)}, list, requests(), 1)
@@ -178,8 +176,7 @@ func TestServerFloors(t *testing.T) {
 	require.Empty(t, d.slow(), "the bare server is no faster")
 }
 
-// TestServerTable measures the server beside redis-server, prints the page's
-// table, and holds the server to its floors.
+// TestServerTable compares Reside's server with redis-server, prints the table, and checks the throughput floors.
 func TestServerTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// setMap is what the contest of sets asks for.
+// setMap is the interface of the set workloads.
 type setMap interface {
 	add(key, member string) (added bool)
 	contains(key, member string) bool
@@ -79,16 +79,15 @@ func (m mapSets) contains(key, member string) bool {
 	return ok
 }
 
-// setPair is what the contest of two sets asks for.
+// setPair is the interface of the workload with two sets.
 type setPair interface {
 	addTo(set int, member string)
-	intersect() (n int) // lists the members that both have and counts them
+	intersect() (n int) // computes the intersection and returns its size
 	union() (n int)
-	subtract() (n int) // of the first set, those that the second has not
+	subtract() (n int) // computes first minus second and returns its size
 }
 
-// setPairWorkload compares two sets, each of two thirds of the elements, so that they
-// share a third of them.
+// setPairWorkload returns a workload with two sets. Each holds two thirds of the elements, so they share one third.
 func setPairWorkload() workload {
 	return workload{"two sets", []impl{
 		newImpl(reside, func() setPair { return residePair{store.New(store.Options{})} }, setPairSteps),
@@ -137,7 +136,7 @@ func count(members []string, err error) int {
 	return len(members)
 }
 
-// mapPair are two maps and a lock.
+// mapPair implements setPair with two maps and a lock.
 type mapPair struct {
 	sync.RWMutex
 	sets [2]map[string]struct{}
@@ -152,7 +151,7 @@ func (m *mapPair) addTo(set int, member string) {
 	m.sets[set][strings.Clone(member)] = struct{}{}
 }
 
-// pick lists the members of a set that another has, or that it has not.
+// pick appends to found the members of from that are in other (if shared) or not in other (if not).
 func (m *mapPair) pick(from, other map[string]struct{}, shared bool, found []string) []string {
 	for member := range from {
 		if _, ok := other[member]; ok == shared {

@@ -8,19 +8,17 @@ import (
 	"time"
 )
 
-// clockTick is the unit in which Linux tells processor time: 100 a second on every
-// architecture that Go runs on.
+// clockTick is the unit of CPU time in /proc. It is 1/100 second on every architecture that Go supports.
 const clockTick = 10 * time.Millisecond
 
-// cpuTime is what all threads of the server have computed so far, in user and system
-// mode.
+// cpuTime returns the user and system CPU time that the server process has used so far.
 func (s server) cpuTime() time.Duration {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.pid))
 	check(err)
-	_, rest, _ := strings.Cut(string(text), ") ") // behind the program's name, which may have spaces
+	_, rest, _ := strings.Cut(string(text), ") ") // skip the program name, which may contain spaces
 	fields := strings.Fields(rest)
 	ticks := 0
-	for _, field := range fields[11:13] { // utime, stime: see proc(5), which counts from 1 and the name
+	for _, field := range fields[11:13] { // utime and stime: fields 14 and 15 in proc(5)
 		n, err := strconv.Atoi(field)
 		check(err)
 		ticks += n

@@ -4,5 +4,5 @@ package bench
 
 import "time"
 
-// spent is not told of other processes by every system.
+// cpuTime returns 0, because the CPU time of another process is not available on this system.
 func (s server) cpuTime() time.Duration { return 0 }

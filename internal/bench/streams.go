@@ -5,13 +5,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// reading is what streams of sensors are full of.
+// reading is a sensor reading, the entry type of the stream workload.
 type reading struct {
 	Sensor string `reside:"sensor"`
 	Value  string `reside:"value"`
 }
 
-// streamImpls add the elements to one stream. Go programs have no other that keeps what was read.
+// streamImpls returns the implementations that append the elements to one stream. Reside has no in-process peer for
+// streams.
 func streamImpls() []impl {
 	return []impl{newImpl(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
 		x := types.NewStream[reading](s, "stream")

@@ -11,11 +11,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// stringMap is what the contest of strings asks for.
+// stringMap is the interface of the string workload.
 type stringMap interface {
-	// get returns a value that the store may do nothing to any more: a copy.
+	// get returns a copy of the value.
 	get(key string) (string, bool)
-	// look reads the value without a copy that lasts, and returns its length.
+	// look reads the value without allocating a copy, and returns its length.
 	look(key string) (int, bool)
 	set(key, value string)
 	remove(key string) bool
@@ -54,10 +54,10 @@ func stringSteps(m stringMap, d data) []step {
 	}
 }
 
-// copied copies what a map hands out.
+// copied returns the result of a map lookup with the value cloned.
 func copied(v string, ok bool) (string, bool) { return strings.Clone(v), ok }
 
-// length is that of what a map hands out.
+// length returns the result of a map lookup with the value replaced by its length.
 func length(v string, ok bool) (int, bool) { return len(v), ok }
 
 type resideStrings struct{ *store.Store }
@@ -182,7 +182,7 @@ func (b buntStrings) remove(key string) bool {
 	}))
 }
 
-// found reports whether the error is none, and not that of a missing key.
+// found returns true if err is nil and false if it is buntdb.ErrNotFound. It panics on any other error.
 func found(err error) bool {
 	if err == buntdb.ErrNotFound {
 		return false

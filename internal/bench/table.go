@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// columns are the entrants in the order of the table.
+// columns returns the names of the implementations in table order.
 func columns() []string {
 	return []string{reside, oneMap, manyMap, syncMap, xsyncV4, otterV2, bunt, googleTree}
 }
 
-// table lays out what was measured in Markdown: nanoseconds an operation, and in
-// brackets how many times as long as Reside a peer takes.
+// table formats measurements as a Markdown table. It shows nanoseconds per operation, and in parentheses each
+// peer's time relative to Reside's.
 func table(all []measurement) string {
 	var b strings.Builder
 	row := func(cells ...string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | ")) }
@@ -21,7 +21,7 @@ func table(all []measurement) string {
 	for _, m := range all {
 		for step, name := range m.steps {
 			if math.IsNaN(m.ns(0, step)) {
-				continue // younger than the results
+				continue // added after the results were stored
 			}
 			row(m.cells(label(m.workload.name)+": "+label(name), func(i int) string {
 				switch {
@@ -37,7 +37,7 @@ func table(all []measurement) string {
 	return b.String()
 }
 
-// cells are a row of the table.
+// cells returns one table row, calling cell for each implementation that was measured.
 func (m measurement) cells(title string, cell func(entrant int) string) []string {
 	cells := []string{title, fmt.Sprint(m.workers)}
 	for _, name := range columns() {

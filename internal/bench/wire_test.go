@@ -14,8 +14,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// BenchmarkWire measures commands of a client on loopback, in pipelines of 16. The client does
-// no more than to send the same bytes and to take the replies.
+// BenchmarkWire measures commands over loopback TCP with a pipeline depth of 16. The client only sends fixed bytes
+// and reads the replies.
 func BenchmarkWire(b *testing.B) {
 	const pipeline = 16
 	s, l := serveHere(b)
@@ -53,7 +53,7 @@ func BenchmarkWire(b *testing.B) {
 				_, err = io.ReadFull(client, got)
 				require.NoError(b, err)
 			}
-			send(pipeline * len(c.reply)) // new elements are counted in as many letters
+			send(pipeline * len(c.reply)) // the replies for new elements have the same length
 			b.ResetTimer()
 			for i := 0; i < b.N; i += pipeline {
 				send(pipeline * len(c.reply))
@@ -62,7 +62,7 @@ func BenchmarkWire(b *testing.B) {
 	}
 }
 
-// serveHere serves a store of this process on loopback.
+// serveHere serves a new store on a loopback port in this process until the test ends.
 func serveHere(t testing.TB) (*store.Store, net.Listener) {
 	s := store.New(store.Options{})
 	srv := resp.NewServer(s, resp.Options{})
@@ -76,8 +76,8 @@ func serveHere(t testing.TB) (*store.Store, net.Listener) {
 	return s, l
 }
 
-// TestPipelineRepliesAreBatched: the replies to commands that came together leave together. The client
-// writes, too, and so may the runtime, to wake a thread.
+// TestPipelineRepliesAreBatched checks that the replies to a pipeline share a write system call. The bound is
+// loose, because the client also writes, and so may the runtime to wake a thread.
 func TestPipelineRepliesAreBatched(t *testing.T) {
 	const rounds, pipeline = 200, 16
 	writes := func() string { return procLine("/proc/self/io", "syscw") }

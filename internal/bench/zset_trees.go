@@ -16,21 +16,20 @@ func (a scored) less(b scored) bool {
 	return a.score < b.score || a.score == b.score && a.member < b.member
 }
 
-// order is what keeps the members of a sorted set in order.
+// order is an ordered index of the members of a sorted set.
 type order interface {
 	put(m scored)
 	drop(m scored) (was scored)
 	ascend(from scored, n int) int
 }
 
-// sorted is a sorted set as one writes it in an hour: a map for scores, and a B-tree
-// for order.
+// sorted is a simple hand-written sorted set: a map for the scores and a B-tree for the order.
 type sorted[O order] struct {
 	scores map[string]float64
 	order  O
 }
 
-// boards are sorted sets by key, all with the same kind of tree.
+// boards maps keys to sorted sets that use the tree type O.
 type boards[O order] struct {
 	*maps[*sorted[O]]
 	newOrder func() O
@@ -78,7 +77,7 @@ func (t boards[O]) from(key string, score float64, n int) int {
 	return s.m[key].order.ascend(scored{score: score}, n)
 }
 
-// counted is tidwall's B-tree, which counts.
+// counted wraps tidwall/btree, which tracks subtree sizes and so supports access by rank.
 type counted struct{ *btree.BTreeG[scored] }
 
 func newCounted() counted {
@@ -101,13 +100,13 @@ func (c counted) ascend(from scored, n int) int {
 	return len(page)
 }
 
-// treeBoards know ranks.
+// treeBoards is a collection of sorted sets that supports rank queries.
 type treeBoards struct{ boards[counted] }
 
 func newTreeBoards(shards int) treeBoards { return treeBoards{newBoards(shards, newCounted)} }
 
-// rank finds the member by halves: the tree knows what stands at a rank, but not
-// the rank of what it holds.
+// rank finds the member's rank by binary search, because the tree can return the item at a rank but not the rank of
+// an item.
 func (t treeBoards) rank(key, member string) (int, bool) {
 	s := t.shardFor(key)
 	s.RLock()
@@ -141,7 +140,7 @@ func (t treeBoards) page(key string, first, n int) int {
 	return b.order.ascend(at, n)
 }
 
-// uncounted is google/btree, which does not count: it knows no ranks.
+// uncounted wraps google/btree, which does not support ranks.
 type uncounted struct{ *google.BTreeG[scored] }
 
 func newUncounted() uncounted { return uncounted{google.NewG(32, scored.less)} }

@@ -7,37 +7,37 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// board is what the contest of sorted sets asks for.
+// board is the interface of the sorted set workloads.
 type board interface {
 	add(key, member string, score float64) (added bool)
 	score(key, member string) (float64, bool)
-	from(key string, score float64, n int) int // how many members from a score on, n at most
+	from(key string, score float64, n int) int // reads up to n members starting at score and returns the count
 }
 
-// ranked is a board that knows ranks.
+// ranked is a board that supports rank queries.
 type ranked interface {
 	board
 	rank(key, member string) (int, bool)
 	page(key string, first, n int) int
 }
 
-// pageSize is how many members are read at once.
+// pageSize is the number of members in a range query.
 const pageSize = 10
 
-// zsetWorkload has many sorted sets.
+// zsetWorkload returns a workload with sorted sets of 10,000 members.
 func zsetWorkload() workload {
 	c := treeWorkload("zset of 10000", 10_000)
 	c.impls[2] = newImpl(manyMap, func() board { return newTreeBoards(shardCount) }, zsetStepsOf(10_000))
 	return c
 }
 
-// smallZSetWorkload and largeZSetWorkload have many sorted sets too, bigZSetWorkload has one of all
-// elements: how the time of both trees grows with the members.
+// smallZSetWorkload returns a workload with sorted sets of 1000 members. Together with largeZSetWorkload and
+// bigZSetWorkload, it shows how the times grow with the set size.
 func smallZSetWorkload() workload { return treeWorkload("zset of 1000", 1000) }
 func largeZSetWorkload() workload { return treeWorkload("zset of 100000", 100_000) }
 func bigZSetWorkload() workload   { return treeWorkload("one zset", math.MaxInt) }
 
-// treeWorkload has sorted sets of so many members, with both trees as peers.
+// treeWorkload returns a workload with sorted sets of size members, and both B-tree libraries as peers.
 func treeWorkload(name string, size int) workload {
 	steps := zsetStepsOf(size)
 	return workload{name, []impl{
@@ -51,13 +51,13 @@ func zsetStepsOf(size int) func(board, data) []step {
 	return func(b board, d data) []step { return zsetSteps(b, d, min(size, d.n)) }
 }
 
-// zsetScore is the score of an element: as good as random, and known.
+// zsetScore returns a deterministic pseudo-random score for element i.
 func zsetScore(i int) float64 { return float64(uint32(i) * 2654435761) }
 
-// zsetSteps are those of sorted sets of so many members.
+// zsetSteps returns the steps for sorted sets of size members.
 func zsetSteps(b board, d data, size int) []step {
 	key := func(i int) string { return d.collectionKey(i, size) }
-	members := func(i int) int { return min(size, d.n-i/size*size) } // of the set that i belongs to
+	members := func(i int) int { return min(size, d.n-i/size*size) } // size of the set that holds element i
 	steps := []step{
 		{name: "add new", do: func(i int) { must(b.add(key(i), d.keys.at(i), zsetScore(i))) }},
 		{name: "score", do: func(i int) {

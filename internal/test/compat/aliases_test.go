@@ -17,11 +17,11 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// The types here are aliases of internal ones, and a comparison of exported names does not
-// see what those have. So this is a program as it could be written for the first released
-// version: .ci/promises runs it there, too. It is never changed to fit a later one.
+// This file uses public types that are aliases of internal ones, whose members an API comparison does not see. It
+// is written against the first released version, and .ci/promises also runs it there. It is never changed to fit a
+// later version.
 
-// clock is a store.Clock of one's own.
+// clock is a user-defined store.Clock.
 type clock struct{ at time.Time }
 
 func (c clock) Now() time.Time                              { return c.at }
@@ -31,7 +31,7 @@ type timer struct{}
 
 func (timer) Stop() bool { return true }
 
-// hook is a resp.Hook of one's own, which answers for the server.
+// hook is a user-defined resp.Hook that replies instead of the server.
 type hook struct{}
 
 func (hook) Connect(remote net.Addr) bool { return remote != nil }
@@ -64,7 +64,7 @@ func TestHook(t *testing.T) {
 	require.Equal(t, []redistest.Cut{resp.CutBefore, resp.CutAfter, resp.CutWithin}, cuts[1:])
 }
 
-// TestKept opens a store with all that says how, and reads all that it tells.
+// TestKept opens a store with the persistence options and reads every field of its status.
 func TestKept(t *testing.T) {
 	var policy store.Policy
 	require.NoError(t, policy.UnmarshalText([]byte("volatile-lfu")))

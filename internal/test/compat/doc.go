@@ -1,11 +1,12 @@
-// Package compat holds every version to what released ones have promised: what they
-// stored is opened whole, and their programs' flags and arguments are taken. It has tests
-// only. Each folder of testdata is named after a released commit, whose programs wrote it.
-// .ci/keep adds one:
+// Package compat checks backward compatibility: data written by released versions must load completely, and their
+// programs' flags and arguments must still be accepted. It contains only tests.
 //
-//	directory         of a server that was killed: a snapshot, and the log behind it
+// Each directory in testdata is named after the released commit whose programs wrote it. .ci/keep adds one, with
+// these contents:
+//
+//	directory         data directory of a killed server: a snapshot and the log after it
 //	store.backup      a backup
-//	store.rdb         a dump file of Redis
-//	content.jsonl.gz  what is in each of these, as lines of examples/dump, sorted
-//	flags.txt         what the programs said to -h
+//	store.rdb         an RDB file
+//	content.jsonl.gz  the content of each of these, as sorted JSON lines of examples/dump
+//	flags.txt         the programs' output for -h
 package compat

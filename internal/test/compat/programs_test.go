@@ -1,6 +1,6 @@
 //go:build !race && !invariants
 
-// The programs are built without these, so one run of their tests is enough.
+// The programs are built without the race detector and the invariants tag, so these tests need to run only once.
 
 package compat
 
@@ -19,7 +19,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// TestPrograms calls today's programs as those of released versions were called.
+// TestPrograms runs the current programs with the command lines of released versions.
 func TestPrograms(t *testing.T) {
 	testenv.SkipShort(t, "builds eight programs")
 	programs := []string{"./store/cmd/reside"}

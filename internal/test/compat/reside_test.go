@@ -21,7 +21,7 @@ import (
 
 // The command lines here work with the program reside of f41e63a. They are never changed to fit a later version.
 
-// reside runs each command that works on files.
+// reside runs each subcommand of the reside program that works on files.
 func (k release) reside(t *testing.T) {
 	reside := func(args ...string) string { return k.run(t, "reside", args...) }
 	dir, tmp := k.copyDirectory(t), t.TempDir()
@@ -61,7 +61,7 @@ func (k release) reside(t *testing.T) {
 	k.requireFileContent(t, out, k.beforeLast())
 }
 
-// serve serves the directory, and compares the server with itself.
+// serve runs "reside serve" on the release's data directory, and compares the server with itself.
 func (k release) serve(t *testing.T) {
 	tmp, err := os.MkdirTemp("", "serve") //nolint:usetesting // the path of a socket has to be short
 	require.NoError(t, err)

@@ -18,11 +18,11 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// release is what a released version has left.
+// release is the test data written by a released version.
 type release struct {
 	dir     string
-	content string // of each store here
-	bin     string // the folder of today's programs
+	content string // expected content of each store, as JSON lines
+	bin     string // directory of the current programs
 }
 
 // bin is the directory into which buildPrograms builds.
@@ -37,8 +37,7 @@ func TestMain(m *testing.M) {
 	_ = os.RemoveAll(bin)
 }
 
-// eachVersion runs tests on what every released version has left. They use programs of
-// today, which are built first.
+// eachVersion builds the current programs and runs tests on the data of every released version.
 func eachVersion(t *testing.T, programs []string, tests map[string]func(k release, t *testing.T)) {
 	t.Helper()
 	buildPrograms(t, programs)
@@ -94,7 +93,7 @@ func open(t *testing.T, name string) *os.File {
 	return f
 }
 
-// copyDirectory is a copy of the store's directory, as opening one writes to it.
+// copyDirectory returns a temporary copy of the release's data directory, because opening a store writes to it.
 func (k release) copyDirectory(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -102,7 +101,7 @@ func (k release) copyDirectory(t *testing.T) string {
 	return dir
 }
 
-// requireContent holds the content of a store to lines.
+// requireContent checks that the content of s equals the JSON lines in want.
 func (k release) requireContent(t *testing.T, s *store.Store, want string) {
 	t.Helper()
 	backup := filepath.Join(t.TempDir(), "store.backup")
@@ -114,7 +113,7 @@ func (k release) requireContent(t *testing.T, s *store.Store, want string) {
 	k.requireFileContent(t, backup, want)
 }
 
-// requireFileContent holds the content of a file to lines.
+// requireFileContent checks that the content of a dump file equals the JSON lines in want.
 func (k release) requireFileContent(t *testing.T, file, want string) {
 	t.Helper()
 	have := strings.Split(k.run(t, "dump", "convert", file, "-"), "\n")
@@ -126,7 +125,7 @@ func (k release) requireFileContent(t *testing.T, file, want string) {
 	require.Len(t, have, strings.Count(want, "\n")+1)
 }
 
-// run runs a program of today, which is to succeed, and returns what it prints.
+// run runs a program of the current version and returns its output. An error fails the test.
 func (k release) run(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command(filepath.Join(k.bin, program), args...)
@@ -137,12 +136,12 @@ func (k release) run(t *testing.T, program string, args ...string) string {
 	return string(out)
 }
 
-// TestStores opens all that released versions have stored.
+// TestStores loads the directories, backups and RDB files of all released versions.
 func TestStores(t *testing.T) {
 	eachVersion(t, []string{"./examples/dump"}, map[string]func(k release, t *testing.T){
 		"Open": func(k release, t *testing.T) {
 			dir := k.copyDirectory(t)
-			for range 2 { // the second time, today's version has written there
+			for range 2 { // the second pass reads files written by the current version
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err)
 				require.Zero(t, s.Recovered().Log.Torn)

@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// nodeProgram is a program of Node with the packages that .ci/node installs.
+// nodeProgram returns a command that runs Node.js with the packages that .ci/node installs. It skips the test if
+// they are missing.
 func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
 	node, err := exec.LookPath("node")
 	if err != nil {
@@ -27,7 +28,7 @@ func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
 	return c
 }
 
-// TestBullMQ runs a program of Node that uses queues as BullMQ has them.
+// TestBullMQ runs a Node.js test suite that uses BullMQ queues.
 func TestBullMQ(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
 		_, port, err := net.SplitHostPort(addr)

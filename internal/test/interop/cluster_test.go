@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// clusterCalls are made in every shard: @ stands for a tag.
+// clusterCalls are the commands sent to every shard. Each @ is replaced with a hash tag.
 const clusterCalls = `SET @s 1|INCRBY @s 4|APPEND @s x|INCR @s|GET @s|GET @none|MSET @1 a @2 b|MGET @1 @2 @3|RENAME @1 @3|COPY @3 @4|DEL @3 @4|` +
 	`EXPIREAT @s 99999999999|EXPIRETIME @s|TYPE @s|SETBIT @b 9 1|BITOP OR @o @b @s|BITCOUNT @o|PFADD @p a b|PFCOUNT @p|` +
 	`HSET @h f 1 g 2|HINCRBY @h f 2|HGETALL @h|HSCAN @h 0|RPUSH @l 3 1 2|SORT @l|SORT @l BY w*|LMOVE @l @m LEFT RIGHT|BLPOP @l 1|LRANGE @l 0 -1|` +
@@ -28,10 +28,12 @@ const clusterCalls = `SET @s 1|INCRBY @s 4|APPEND @s x|INCR @s|GET @s|GET @none|
 	`GEOADD @g 13 52 a 14 53 b|GEODIST @g a b km|XADD @x 1 f v|XGROUP CREATE @x g 0|XREADGROUP GROUP g c STREAMS @x >|XACK @x g 1|XRANGE @x - +|` +
 	`EVAL return(redis.call([[get]],KEYS[1])) 1 @s|RENAME @s elsewhere|MOVE @s 1|SPUBLISH @c x|CLUSTER KEYSLOT @s`
 
-// clusterClient connects, checks what is its own, and returns how it makes a call.
+// clusterClient connects a client library to addr, runs its library-specific checks, and returns a function that
+// sends a command.
 type clusterClient func(t *testing.T, addr string) (call func(words []string) string)
 
-// TestClientsCannotTellTheCluster compares all that clients get, before, while and after a slot moves.
+// TestClientsSeeSameRepliesFromFakeCluster compares the replies of a fake and a real cluster before, during and
+// after a slot migration.
 func TestClientsCannotTellTheCluster(t *testing.T) {
 	oracle := oracle.StartCluster(t, "", 3, 1)
 	fake := redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1, Ports: true})
@@ -39,7 +41,7 @@ func TestClientsCannotTellTheCluster(t *testing.T) {
 		"go-redis-2": goRedisOnCluster(2), "go-redis-3": goRedisOnCluster(3), "rueidis": rueidisOnCluster, "ioredis": ioredisOnCluster, "redis-cli": cliOnCluster,
 	} {
 		t.Run(name, func(t *testing.T) {
-			var tags []string // one of each shard
+			var tags []string // one per shard
 			for i := 0; len(tags) < 3; i++ {
 				if tag := fmt.Sprint("{", name, i, "}"); fake.ShardOf(tag) == len(tags) {
 					tags = append(tags, tag)
@@ -148,7 +150,7 @@ func cliOnCluster(t *testing.T, addr string) func([]string) string {
 	return converse(t, exec.CommandContext(t.Context(), cli, "-c", "--csv", "-u", "redis://"+addr))
 }
 
-// converse starts a program that answers each line with one.
+// converse starts c and returns a function that writes a command line to it and reads one line of reply.
 func converse(t *testing.T, c *exec.Cmd) func([]string) string {
 	in, err := c.StdinPipe()
 	require.NoError(t, err)
@@ -181,7 +183,7 @@ func TestCLIChecksTheFakeCluster(t *testing.T) {
 func TestClientsFollowAFakeClusterInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, fake := t.Context(), redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1})
-		defer time.Sleep(time.Minute) // for what the clients do in the background
+		defer time.Sleep(time.Minute) // let the clients' background goroutines finish
 		g := redis.NewClusterClient(&redis.ClusterOptions{Addrs: fake.Addrs(), Dialer: fake.Dial})
 		defer func() { _ = g.Close() }()
 		r, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: fake.Addrs(), DialCtxFn: fake.DialCtx})

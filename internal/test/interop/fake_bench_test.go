@@ -10,8 +10,8 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// BenchmarkFake makes a fake and closes it, as each test does: without a client, and with
-// one that sends a command.
+// BenchmarkFake measures creating and closing a fake server, as a test would: once without a client, and once with
+// a client that sends a command.
 func BenchmarkFake(b *testing.B) {
 	for _, peer := range []struct {
 		name string

@@ -23,7 +23,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// TestPipeIsAConn holds connections in memory to what package net's users expect.
+// TestPipeIsAConn runs the net.Conn conformance suite on in-memory connections.
 func TestPipeIsAConn(t *testing.T) {
 	for _, window := range []int{1000, 64 << 10} {
 		t.Run(fmt.Sprint(window), func(t *testing.T) {
@@ -35,10 +35,9 @@ func TestPipeIsAConn(t *testing.T) {
 	}
 }
 
-// inMemory runs each of a client's cases on a fake of its own. What clients do on a
-// socket they do in memory; the cases look at the server through a socket beside
-// it. (On one fake they would meet in a client's pool: go-redis asks the system
-// whether a connection that was killed is still good, which has no answer here.)
+// inMemory runs each case with a client connected in memory to a new fake. The cases inspect the server through a
+// separate socket. They cannot share a fake and a pool, because go-redis detects killed connections with a system
+// call that in-memory connections do not support.
 func inMemory[C any](t *testing.T, cases map[string]func(t *testing.T, c C), client func(t *testing.T, fake *redistest.Server) C) {
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		t.Run(name, func(t *testing.T) {
@@ -71,14 +70,14 @@ func TestRueidisInMemory(t *testing.T) {
 func TestRedigoInMemory(t *testing.T) {
 	cases := redigoCases()
 	maps.DeleteFunc(cases, func(name string, _ func(*testing.T, *redigo.Pool)) bool {
-		return slices.Contains([]string{"blocking", "end of a context", "streams", "groups of consumers"}, name) // they dial where the connection says that it leads to
+		return slices.Contains([]string{"blocking", "end of a context", "streams", "groups of consumers"}, name) // these cases dial the connection's remote address
 	})
 	inMemory(t, cases, func(t *testing.T, fake *redistest.Server) *redigo.Pool {
 		return newRedigo(t, "anywhere", redigo.DialContextFunc(fake.Dial))
 	})
 }
 
-// TestRueidisBlocksOnTheClock waits on a clock that the test moves.
+// TestRueidisBlocksOnTheClock checks that blocking timeouts and TTLs follow a manually advanced clock.
 func TestRueidisBlocksOnTheClock(t *testing.T) {
 	clock := redistest.NewClock(time.Time{})
 	fake := redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}})
@@ -95,7 +94,7 @@ func TestRueidisBlocksOnTheClock(t *testing.T) {
 	said(t, int64(0))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
 }
 
-// TestRedigoTimesOutInMemory has a client whose own deadline ends a call.
+// TestRedigoTimesOutInMemory checks that the client's read timeout interrupts a blocking call.
 func TestRedigoTimesOutInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := redistest.New(t, redistest.Options{})
@@ -112,8 +111,8 @@ func TestRedigoTimesOutInMemory(t *testing.T) {
 	})
 }
 
-// TestPipelineInMemory is longer than any buffer: go-redis sends all of it before it
-// reads the first reply.
+// TestPipelineInMemory sends a pipeline larger than any buffer. go-redis writes all of it before it reads the first
+// reply.
 func TestPipelineInMemory(t *testing.T) {
 	fake := redistest.New(t, redistest.Options{})
 	c := newGoRedis(t, &redis.Options{Dialer: fake.Dial})
@@ -134,7 +133,7 @@ func TestPipelineInMemory(t *testing.T) {
 	}
 }
 
-// TestGoRedisInVirtualTime sleeps for a day and more, and takes no time.
+// TestGoRedisInVirtualTime checks that more than a day of virtual time passes in a few seconds at most.
 func TestGoRedisInVirtualTime(t *testing.T) {
 	for _, proto := range []int{2, 3} {
 		t.Run(fmt.Sprintf("RESP%d", proto), func(t *testing.T) {

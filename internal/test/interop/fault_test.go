@@ -18,15 +18,15 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// client is a library of its own as tests of faults use it.
+// client adapts a client library for the fault injection tests.
 type client struct {
 	do func(words ...string) (string, error)
-	// how the library deals with an error of a server that loads, and with a read and a
-	// write whose connection ended: it tries again by itself
+	// Whether the library retries by itself after a LOADING error, and after losing the connection during a read or
+	// a write.
 	retriesLoading, retriesReads, retriesWrites bool
 }
 
-// eachClient runs f with every library on a fake of its own.
+// eachClient runs f for every client library, each with a new fake.
 func eachClient(t *testing.T, f func(t *testing.T, fake *redistest.Server, c client)) {
 	for name, open := range map[string]func(t *testing.T, fake *redistest.Server) client{"go-redis": faultyGoRedis, "rueidis": faultyRueidis, "redigo": faultyRedigo} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +55,7 @@ func faultyRueidis(t *testing.T, fake *redistest.Server) client {
 		if words[0] == "GET" {
 			build = c.B().Arbitrary(words...).ReadOnly
 		}
-		v, err := c.Do(background(t), build().Pin()).ToAny() // to recycle it after a retry is a data race in rueidis
+		v, err := c.Do(background(t), build().Pin()).ToAny() // recycling the command after a retry is a data race in rueidis
 		return fmt.Sprint(v), err
 	}, false, true, false}
 }
@@ -81,7 +81,7 @@ func faultyRedigo(t *testing.T, fake *redistest.Server) client {
 	}, false, false, false}
 }
 
-// again calls until it goes well, and returns how often it did not.
+// retry repeats a command until it succeeds, up to ten times, and returns the reply and the number of failures.
 func (c client) again(t *testing.T, words ...string) (reply string, failures int) {
 	t.Helper()
 	for failures < 10 {
@@ -110,8 +110,7 @@ func TestFaultOfAServerThatLoads(t *testing.T) {
 	})
 }
 
-// TestFaultCutsAConnection: libraries connect anew, and try again what they take to
-// be safe.
+// TestFaultCutsAConnection checks that the libraries reconnect, and retry the commands that they consider safe.
 func TestFaultCutsAConnection(t *testing.T) {
 	for _, cut := range []redistest.Cut{redistest.CutBefore, redistest.CutAfter, redistest.CutWithin} {
 		t.Run(fmt.Sprint(cut), func(t *testing.T) {
@@ -129,7 +128,8 @@ func TestFaultCutsAConnection(t *testing.T) {
 	}
 }
 
-// TestFaultAfterAWrite shows what a lost reply does to a counter.
+// TestFaultAfterAWrite checks the effect of a lost reply on a counter: clients that retry writes increment it
+// twice.
 func TestFaultAfterAWrite(t *testing.T) {
 	eachClient(t, func(t *testing.T, fake *redistest.Server, c client) {
 		fake.Fault(redistest.Fault{Command: "INCR", Cut: redistest.CutAfter, First: 1})
@@ -177,7 +177,7 @@ func TestFaultRefusesConnections(t *testing.T) {
 	require.NoError(t, err, "it dials again")
 }
 
-// TestFaultTimesOut: the client gives up, and the write happens after all.
+// TestFaultTimesOut checks that a delayed write still takes effect after the client has timed out.
 func TestFaultTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := redistest.New(t, redistest.Options{})
@@ -195,7 +195,7 @@ func TestFaultTimesOut(t *testing.T) {
 	})
 }
 
-// TestFaultSendsAClusterClientOn gives a client of a cluster two fakes for nodes.
+// TestFaultRedirectsClusterClient checks that an injected MOVED error sends a cluster client to a second fake.
 func TestFaultSendsAClusterClientOn(t *testing.T) {
 	a, b := redistest.New(t, redistest.Options{}), redistest.New(t, redistest.Options{})
 	c := redis.NewClusterClient(&redis.ClusterOptions{ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {

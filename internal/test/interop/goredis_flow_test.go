@@ -69,7 +69,7 @@ func goRedisWatch(t *testing.T, c *redis.Client) {
 	is(t, c.Get(ctx, "k"), "mine")
 }
 
-// goRedisWatchRace lets many clients add to one counter by WATCH, GET and SET.
+// goRedisWatchRace increments one counter from many goroutines with WATCH, GET and SET.
 func goRedisWatchRace(t *testing.T, c *redis.Client) {
 	ctx := background(t)
 	add := func(tx *redis.Tx) error {
@@ -149,8 +149,8 @@ func goRedisBlocking(t *testing.T, c *redis.Client) {
 	require.Equal(t, []redis.Z{{Score: 2, Member: "b"}}, <-got)
 }
 
-// goRedisContext ends calls by their contexts: the server forgets the client,
-// and the next element is not lost to it.
+// goRedisContext interrupts calls through their contexts. The server must unblock the client, so that the next
+// element pushed is not lost.
 func goRedisContext(t *testing.T, c *redis.Client) {
 	ctx := background(t)
 	ended, cancel := context.WithCancel(ctx)

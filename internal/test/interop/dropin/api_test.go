@@ -27,7 +27,7 @@ func TestSameAPI(t *testing.T) {
 	}
 }
 
-// api lists what a package exports, with types, fields, methods and the values of constants.
+// api returns a line for each exported name of a package, including types, fields, methods and constant values.
 func api(t *testing.T, path string) (lines []string) {
 	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(goTool(t, ".", nil, "list", "-export", "-f", "{{.Export}}", path))
@@ -75,7 +75,7 @@ var (
 	oneResult = regexp.MustCompile(`\) \(([^,]+)\)$`)
 )
 
-// typeString is a type without the names of parameters, and of packages outside Go's library.
+// typeString formats a type without parameter names, and without package qualifiers outside the standard library.
 func typeString(of types.Type) string {
 	text := types.TypeString(of, func(p *types.Package) string {
 		if strings.Contains(p.Path(), ".") {

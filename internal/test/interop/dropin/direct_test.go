@@ -25,18 +25,18 @@ var (
 		{"SetTTL", "number", time.Minute}, {"SetTTL", "list", time.Hour}, {"HExpire", "hash", "c", time.Minute},
 	}
 
-	// notDirect are the methods that other tests call.
+	// notDirect lists the methods that other tests cover.
 	notDirect = strings.Fields(`Addr Host Port Close Dial Restart Start StartAddr StartAddrTLS StartTLS Server DB Lock TryLock Unlock NewSubscriber
 		CommandCount CurrentConnectionCount TotalConnectionCount Dump`)
 )
 
-// fakeT is a test for the Check methods.
+// fakeT records whether a Check method reported a failure.
 type fakeT struct{ failed bool }
 
 func (*fakeT) Helper()                 {}
 func (v *fakeT) Errorf(string, ...any) { v.failed = true }
 
-// call calls a method by its name, and shows the results.
+// call calls the method of m named by line[0] with the remaining arguments, and returns its results as text.
 func call(m any, line ...any) (shown string) {
 	var in []reflect.Value
 	var test fakeT
@@ -61,7 +61,8 @@ var sentinels = []error{
 	miniredis.ErrKeyNotFound, miniredis.ErrWrongType, miniredis.ErrNotValidHllValue, miniredis.ErrIntValueError, miniredis.ErrIntValueOverflowError, miniredis.ErrFloatValueError,
 }
 
-// callFor makes a call of a method: the first string is the key, the others are the word.
+// callFor builds the arguments of call for method m. The first string parameter receives key, and the others
+// receive word.
 func callFor(m reflect.Method, key, word string) []any {
 	line := []any{m.Name}
 	for i := 1; i < m.Type.NumIn(); i++ {
@@ -79,13 +80,14 @@ func callFor(m reflect.Method, key, word string) []any {
 	return line
 }
 
-// differs reports whether the README names a call as one that does something else here.
+// differs reports whether the README documents this call as behaving differently from miniredis.
 func differs(method, key, word string) bool {
 	return method == "SRandMember" && key == "set" || method == "SetTTL" && key == "none" ||
 		method == "XAdd" && word != "" || (method == "IncrByFloat" || method == "Incrfloat") && key == "most"
 }
 
-// TestSameDirectCalls calls every method on a key of every type, and compares results and what is left.
+// TestSameDirectCalls calls every method on a key of every type, and compares the results and the final state with
+// miniredis.
 func TestSameDirectCalls(t *testing.T) {
 	methods := reflect.TypeFor[*original.Miniredis]()
 	for i := range methods.NumMethod() {
@@ -111,7 +113,7 @@ func outcome(m fake, key string, line []any) []string {
 	}
 	seen := []string{call(m, line...), call(m, "Keys"), call(m, "TTL", key), call(m, "HTTL", key, "a")}
 	for _, k := range m.Keys() {
-		if m.Type(k) == "hll" { // whose bytes differ
+		if m.Type(k) == "hll" { // the encodings differ
 			seen = append(seen, call(m, "PfCount", k), call(m, "Del", k))
 		}
 	}

@@ -1,3 +1,3 @@
-// Package dropin holds store/miniredis to the original. The tests are not in that module, as go mod tidy in
-// a project that replaces miniredis with it would follow their imports.
+// Package dropin compares store/miniredis with the original miniredis. The tests are outside that module, because
+// go mod tidy in a project that uses it as a replacement would follow their imports.
 package dropin

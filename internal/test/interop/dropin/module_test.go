@@ -16,8 +16,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestModuleInstallsFromProxy has a project take the module from a proxy, in both ways. A replace by a directory would
-// hide that one module is used for two paths.
+// TestModuleInstallsFromProxy installs the module from a file-based proxy, both under its own path and as a
+// replacement for miniredis. A directory replacement would hide the error of using one module for two paths.
 func TestModuleInstallsFromProxy(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	proxy := t.TempDir()
@@ -42,14 +42,14 @@ func TestModuleInstallsFromProxy(t *testing.T) {
 	}
 }
 
-// replaceFlags are flags that take what the module imports from where it is compiled already, which saves a minute.
-// The module itself is built from its zip.
+// replaceFlags returns "go mod edit" flags that point the module's dependencies at directories that are already
+// compiled, which saves a minute. The module itself is built from its zip file.
 func replaceFlags(t *testing.T) []string {
 	flags := goTool(t, ".", nil, "list", "-deps", "-f", "{{with .Module}}-replace={{.Path}}={{.Dir}}{{end}}", rootPath+"/store/redistest/standin")
 	return strings.Split(flags, "\n")
 }
 
-// publish puts the module in a directory into a proxy.
+// publish adds the module in dir to the file-based module proxy in the directory proxy.
 func publish(t *testing.T, proxy, module, version, dir string) {
 	var packed bytes.Buffer
 	w := zip.NewWriter(&packed)

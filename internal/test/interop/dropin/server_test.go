@@ -46,7 +46,8 @@ func TestCustomCommands(t *testing.T) {
 	require.True(t, m.DB(1).Exists("n"))
 }
 
-// TestSameCommandNamesCanBeRegistered fails for a new command until package standin has it among the spare ones.
+// TestSameCommandNamesCanBeRegistered checks that Register accepts the same names as in miniredis. It fails for a
+// new command until package standin lists that command as replaceable.
 func TestSameCommandNamesCanBeRegistered(t *testing.T) {
 	m, theirs := miniredis.RunT(t), original.RunT(t).Server()
 	names, err := dial(t, m).DoStrings("COMMAND", "LIST")
@@ -98,7 +99,7 @@ func TestHandlerSeesItsClientLeave(t *testing.T) {
 	})
 }
 
-// TestCloseLeaksNoGoroutines is in a bubble, which fails if a goroutine is left.
+// TestCloseLeaksNoGoroutines runs in a synctest bubble, which fails if a goroutine remains.
 func TestCloseLeaksNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := miniredis.NewMiniRedis()
@@ -180,7 +181,7 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// TestAdminCommands sends what is about disks and replicas to a fake, which has none.
+// TestAdminCommands checks that the fake survives persistence, replication and cluster commands.
 func TestAdminCommands(t *testing.T) {
 	m := miniredis.RunT(t)
 	c := dial(t, m)
@@ -192,7 +193,7 @@ func TestAdminCommands(t *testing.T) {
 	dial(t, m).do("PING", "+PONG")
 }
 
-// TestRunIsCheap counts allocations; internal/bench has the times.
+// TestRunIsCheap compares allocation counts with miniredis. The timings are in internal/bench.
 func TestRunIsCheap(t *testing.T) {
 	require.Less(t, testing.AllocsPerRun(20, func() { miniredis.RunT(t).Close() }), testing.AllocsPerRun(20, func() { original.RunT(t).Close() }))
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/store/miniredis/proto"
 )
 
-// fake is either side.
+// fake is implemented by both the original miniredis and Reside's replacement.
 type fake interface {
 	sync.Locker
 	Addr() string
@@ -39,7 +39,7 @@ type fake interface {
 	Type(string) string
 }
 
-// onBoth runs a test on the original, which shows that it expects the right thing, and on ours.
+// onBoth runs test on Reside's replacement and on the original miniredis, which validates the expectations.
 func onBoth(t *testing.T, test func(*testing.T, fake)) {
 	both(t, func(t *testing.T, f func(*testing.T)) { f(t) }, test)
 }
@@ -74,7 +74,7 @@ func dial(t *testing.T, m fake) client {
 
 const ok = "+OK\r\n"
 
-// do sends a command whose reply has to begin so.
+// do sends a command, checks that the raw reply starts with want, and returns the reply.
 func (c client) do(line, want string) string {
 	c.t.Helper()
 	got, err := c.Do(strings.Split(line, " ")...)

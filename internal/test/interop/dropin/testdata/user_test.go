@@ -12,7 +12,7 @@ func TestUser(t *testing.T) {
 	m := miniredis.RunT(t)
 	var s *server.Server = m.Server()
 	s.Register("MINE", func(c *server.Peer, _ string, _ []string) {
-		s.Dispatch(c, []string{"BITFIELD", "k", "SET", "u8", "0", "65"}) // which miniredis has not
+		s.Dispatch(c, []string{"BITFIELD", "k", "SET", "u8", "0", "65"}) // not supported by miniredis
 	})
 	c, err := proto.Dial(m.Addr())
 	if err != nil {
