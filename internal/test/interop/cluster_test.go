@@ -34,7 +34,7 @@ type clusterClient func(t *testing.T, addr string) (call func(words []string) st
 
 // TestClientsSeeSameRepliesFromFakeCluster compares the replies of a fake and a real cluster before, during and
 // after a slot migration.
-func TestClientsCannotTellTheCluster(t *testing.T) {
+func TestClientsSeeSameRepliesFromFakeCluster(t *testing.T) {
 	oracle := oracle.StartCluster(t, "", 3, 1)
 	fake := redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1, Ports: true})
 	for name, client := range map[string]clusterClient{
@@ -75,13 +75,13 @@ func tourCluster(t *testing.T, call func([]string) string, m oracle.Mover, tags 
 func goRedisOnCluster(proto int) clusterClient {
 	return func(t *testing.T, addr string) func([]string) string {
 		connect := func(replicas bool) *redis.ClusterClient {
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}, Protocol: proto, ReadOnly: replicas, ReadTimeout: patience})
+			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}, Protocol: proto, ReadOnly: replicas, ReadTimeout: testTimeout})
 			t.Cleanup(func() { _ = c.Close() })
 			return c
 		}
 		c := connect(false)
 		goRedisClusterFlows(t, c)
-		isNil(t, connect(true).Get(t.Context(), "nothing"))
+		requireNil(t, connect(true).Get(t.Context(), "nothing"))
 		return func(words []string) string {
 			var args []any
 			for _, w := range words {
@@ -93,7 +93,7 @@ func goRedisOnCluster(proto int) clusterClient {
 }
 
 func goRedisClusterFlows(t *testing.T, c *redis.ClusterClient) {
-	ctx := background(t)
+	ctx := testContext(t)
 	require.NoError(t, c.ForEachMaster(ctx, func(ctx context.Context, c *redis.Client) error { return c.FlushAll(ctx).Err() }))
 	p := c.Pipeline()
 	for i := range 100 {
@@ -101,12 +101,12 @@ func goRedisClusterFlows(t *testing.T, c *redis.ClusterClient) {
 	}
 	_, err := p.Exec(ctx)
 	require.NoError(t, err)
-	is(t, c.DBSize(ctx), 100)
+	requireReply(t, c.DBSize(ctx), 100)
 	require.NoError(t, c.Watch(ctx, func(tx *redis.Tx) error {
 		_, err := tx.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Incr(ctx, "k1").Err() })
 		return err
 	}, "k1"))
-	is(t, c.EvalSha(ctx, c.ScriptLoad(ctx, "return redis.call('get', KEYS[1])").Val(), []string{"k1"}), any("2"))
+	requireReply(t, c.EvalSha(ctx, c.ScriptLoad(ctx, "return redis.call('get', KEYS[1])").Val(), []string{"k1"}), any("2"))
 	for sub, publish := range map[*redis.PubSub]func(context.Context, string, any) *redis.IntCmd{c.Subscribe(ctx, "a"): c.Publish, c.SSubscribe(ctx, "a"): c.SPublish} {
 		_, err := sub.Receive(ctx)
 		require.NoError(t, err)
@@ -131,7 +131,7 @@ func rueidisOnCluster(t *testing.T, addr string) func([]string) string {
 		require.Eventually(t, func() bool {
 			got, _ := c.DoCache(t.Context(), c.B().Get().Key("a").Cache(), time.Hour).ToString()
 			return got == v
-		}, patience, time.Millisecond)
+		}, testTimeout, time.Millisecond)
 	}
 	return func(words []string) string {
 		key := slices.IndexFunc(words, func(w string) bool { return w[0] == '{' })
@@ -158,7 +158,7 @@ func converse(t *testing.T, c *exec.Cmd) func([]string) string {
 	require.NoError(t, err)
 	c.Stderr = os.Stderr
 	require.NoError(t, c.Start())
-	late := time.AfterFunc(2*patience, func() { _ = c.Process.Kill() })
+	late := time.AfterFunc(2*testTimeout, func() { _ = c.Process.Kill() })
 	t.Cleanup(func() { late.Stop(); _ = c.Wait() })
 	lines := bufio.NewScanner(out)
 	return func(words []string) string {
@@ -189,12 +189,12 @@ func TestClientsFollowAFakeClusterInVirtualTime(t *testing.T) {
 		r, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: fake.Addrs(), DialCtxFn: fake.DialCtx})
 		require.NoError(t, err)
 		defer r.Close()
-		is(t, g.Set(ctx, "b", "v", 10*time.Minute), "OK")
+		requireReply(t, g.Set(ctx, "b", "v", 10*time.Minute), "OK")
 		fake.LosePrimary(fake.ShardOf("b"))
 		// Without Pin rueidis recycles a command that it has retried, while the lost connection may still read it.
 		require.NoError(t, r.Do(ctx, r.B().Get().Key("b").Build().Pin()).Error())
 		require.Eventually(t, func() bool { return g.Get(ctx, "b").Val() == "v" }, 5*time.Minute, 10*time.Second)
 		time.Sleep(10 * time.Minute)
-		isNil(t, g.Get(ctx, "b"))
+		requireNil(t, g.Get(ctx, "b"))
 	})
 }

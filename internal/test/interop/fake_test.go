@@ -82,16 +82,16 @@ func TestRueidisBlocksOnTheClock(t *testing.T) {
 	clock := redistest.NewClock(time.Time{})
 	fake := redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}})
 	c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{"anywhere:6379"}, DialCtxFn: fake.DialCtx})
-	ctx := background(t)
+	ctx := testContext(t)
 	require.NoError(t, c.Do(ctx, c.B().Set().Key("k").Value("v").Ex(time.Hour).Build()).Error())
 	got := make(chan error, 1)
 	go func() { got <- c.Do(ctx, c.B().Blpop().Key("l").Timeout(3600).Build()).Error() }()
-	require.Eventually(t, func() bool { return fake.Store().Stats().Waiting == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return fake.Store().Stats().Waiting == 1 }, testTimeout, time.Millisecond)
 	clock.Advance(time.Hour - time.Millisecond)
-	said(t, int64(1))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
+	expect(t, int64(1))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
 	clock.Advance(time.Millisecond)
 	require.True(t, rueidis.IsRedisNil(<-got))
-	said(t, int64(0))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
+	expect(t, int64(0))(c.Do(ctx, c.B().Dbsize().Build()).AsInt64())
 }
 
 // TestRedigoTimesOutInMemory checks that the client's read timeout interrupts a blocking call.
@@ -101,7 +101,7 @@ func TestRedigoTimesOutInMemory(t *testing.T) {
 		c, err := redigo.Dial("tcp", "anywhere", redigo.DialContextFunc(fake.Dial), redigo.DialReadTimeout(time.Minute))
 		require.NoError(t, err)
 		defer func() { _ = c.Close() }()
-		said(t, "OK")(redigo.String(c.Do("SET", "k", "v")))
+		expect(t, "OK")(redigo.String(c.Do("SET", "k", "v")))
 		began := time.Now()
 		_, err = c.Do("BLPOP", "l", 0)
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
@@ -118,7 +118,7 @@ func TestPipelineInMemory(t *testing.T) {
 	c := newGoRedis(t, &redis.Options{Dialer: fake.Dial})
 	value := strings.Repeat("x", 100)
 	const n = 100_000
-	ctx := background(t)
+	ctx := testContext(t)
 	replies, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
 		for i := range n / 2 {
 			p.Set(ctx, fmt.Sprint("k", i), value, 0)
@@ -150,33 +150,33 @@ func goRedisDay(t *testing.T, proto int) {
 	fake := redistest.New(t, redistest.Options{})
 	c := newGoRedis(t, &redis.Options{Addr: "127.0.0.1:6379", Dialer: fake.Dial, Protocol: proto})
 	ctx := context.Background()
-	is(t, c.Set(ctx, "minute", "v", time.Minute), "OK")
+	requireReply(t, c.Set(ctx, "minute", "v", time.Minute), "OK")
 	time.Sleep(time.Minute - time.Millisecond)
-	is(t, c.Exists(ctx, "minute"), 1)
+	requireReply(t, c.Exists(ctx, "minute"), 1)
 	time.Sleep(time.Millisecond)
-	isNil(t, c.Get(ctx, "minute"))
+	requireNil(t, c.Get(ctx, "minute"))
 
 	began := time.Now()
-	isNil(t, c.BLPop(ctx, 90*time.Second, "list"))
+	requireNil(t, c.BLPop(ctx, 90*time.Second, "list"))
 	require.Equal(t, 90*time.Second, time.Since(began))
 	go func() {
 		time.Sleep(time.Hour)
 		c.RPush(ctx, "list", "v")
 	}()
-	is(t, c.BLPop(ctx, 0, "list"), []string{"list", "v"})
+	requireReply(t, c.BLPop(ctx, 0, "list"), []string{"list", "v"})
 	require.Equal(t, time.Hour+90*time.Second, time.Since(began))
 
 	for i := range 24 {
-		is(t, c.Set(ctx, fmt.Sprint("k", i), "v", time.Duration(i+1)*time.Hour), "OK")
+		requireReply(t, c.Set(ctx, fmt.Sprint("k", i), "v", time.Duration(i+1)*time.Hour), "OK")
 	}
 	for i := range 24 {
-		is(t, c.DBSize(ctx), 24-int64(i))
+		requireReply(t, c.DBSize(ctx), 24-int64(i))
 		time.Sleep(time.Hour + time.Second)
 	}
 	require.EqualValues(t, 25, fake.Store().Stats().Expired)
 	short, cancel := context.WithTimeout(ctx, time.Hour)
 	defer cancel()
 	began = time.Now()
-	outOfTime(t, c.BLPop(short, 0, "list").Err())
+	requireTimeout(t, c.BLPop(short, 0, "list").Err())
 	require.Equal(t, time.Hour, time.Since(began))
 }

@@ -43,7 +43,7 @@ func faultyGoRedis(t *testing.T, fake *redistest.Server) client {
 		for i, w := range words {
 			args[i] = w
 		}
-		v, err := c.Do(background(t), args...).Result()
+		v, err := c.Do(testContext(t), args...).Result()
 		return fmt.Sprint(v), err
 	}, true, true, true}
 }
@@ -55,7 +55,7 @@ func faultyRueidis(t *testing.T, fake *redistest.Server) client {
 		if words[0] == "GET" {
 			build = c.B().Arbitrary(words...).ReadOnly
 		}
-		v, err := c.Do(background(t), build().Pin()).ToAny() // recycling the command after a retry is a data race in rueidis
+		v, err := c.Do(testContext(t), build().Pin()).ToAny() // recycling the command after a retry is a data race in rueidis
 		return fmt.Sprint(v), err
 	}, false, true, false}
 }
@@ -64,7 +64,7 @@ func faultyRedigo(t *testing.T, fake *redistest.Server) client {
 	p := newRedigo(t, "fake", redigo.DialContextFunc(fake.Dial))
 	p.TestOnBorrow = nil
 	return client{func(words ...string) (string, error) {
-		c, err := p.GetContext(background(t))
+		c, err := p.GetContext(testContext(t))
 		if err != nil {
 			return "", err
 		}
@@ -82,7 +82,7 @@ func faultyRedigo(t *testing.T, fake *redistest.Server) client {
 }
 
 // retry repeats a command until it succeeds, up to ten times, and returns the reply and the number of failures.
-func (c client) again(t *testing.T, words ...string) (reply string, failures int) {
+func (c client) retry(t *testing.T, words ...string) (reply string, failures int) {
 	t.Helper()
 	for failures < 10 {
 		reply, err := c.do(words...)
@@ -95,10 +95,10 @@ func (c client) again(t *testing.T, words ...string) (reply string, failures int
 	return "", 0
 }
 
-func TestFaultOfAServerThatLoads(t *testing.T) {
+func TestFaultLoadingError(t *testing.T) {
 	eachClient(t, func(t *testing.T, fake *redistest.Server, c client) {
 		rule := fake.Fault(redistest.Fault{Command: "SET", Error: redistest.Loading, First: 2})
-		_, failures := c.again(t, "SET", "k", "v")
+		_, failures := c.retry(t, "SET", "k", "v")
 		require.Equal(t, 2, rule.Fired())
 		if c.retriesLoading {
 			require.Zero(t, failures)
@@ -117,7 +117,7 @@ func TestFaultCutsAConnection(t *testing.T) {
 			eachClient(t, func(t *testing.T, fake *redistest.Server, c client) {
 				fake.Load(t, `SET k "a value"`)
 				rule := fake.Fault(redistest.Fault{Command: "GET", Cut: cut, First: 1})
-				v, failures := c.again(t, "GET", "k")
+				v, failures := c.retry(t, "GET", "k")
 				require.Equal(t, "a value", v)
 				require.Equal(t, c.retriesReads, failures == 0)
 				require.Equal(t, 1, rule.Fired())
@@ -144,12 +144,12 @@ func TestFaultAfterAWrite(t *testing.T) {
 	})
 }
 
-func TestFaultByChance(t *testing.T) {
+func TestFaultWithProbability(t *testing.T) {
 	eachClient(t, func(t *testing.T, fake *redistest.Server, c client) {
 		rule := fake.Fault(redistest.Fault{Command: "SET", Error: redistest.Loading, Probability: 0.2, Seed: 7})
 		failures := 0
 		for i := range 100 {
-			_, n := c.again(t, "SET", fmt.Sprint(i), "v")
+			_, n := c.retry(t, "SET", fmt.Sprint(i), "v")
 			failures += n
 		}
 		require.Equal(t, 100+rule.Fired(), fake.Count("SET"))
@@ -188,21 +188,21 @@ func TestFaultTimesOut(t *testing.T) {
 		var slow net.Error
 		require.True(t, errors.As(c.Set(t.Context(), "k", "v", 0).Err(), &slow) && slow.Timeout())
 		require.Equal(t, time.Second, time.Since(start))
-		isNil(t, c.Get(t.Context(), "k"))
+		requireNil(t, c.Get(t.Context(), "k"))
 		time.Sleep(time.Second)
 		synctest.Wait()
-		is(t, c.Get(t.Context(), "k"), "v")
+		requireReply(t, c.Get(t.Context(), "k"), "v")
 	})
 }
 
 // TestFaultRedirectsClusterClient checks that an injected MOVED error sends a cluster client to a second fake.
-func TestFaultSendsAClusterClientOn(t *testing.T) {
+func TestFaultRedirectsClusterClient(t *testing.T) {
 	a, b := redistest.New(t, redistest.Options{}), redistest.New(t, redistest.Options{})
 	c := redis.NewClusterClient(&redis.ClusterOptions{ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
 		return []redis.ClusterSlot{{Start: 0, End: 16383, Nodes: []redis.ClusterNode{{Addr: a.Addr()}}}}, nil
 	}})
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
-	ctx := background(t)
+	ctx := testContext(t)
 	a.Fault(redistest.Fault{Key: "there:*", Error: redistest.Moved("there:1", b.Addr())})
 	require.NoError(t, c.Set(ctx, "here:1", "v", 0).Err())
 	require.NoError(t, c.Set(ctx, "there:1", "v", 0).Err())

@@ -19,9 +19,9 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// mutual is a TLS configuration for both ends, who show each other the same
+// mutualTLSConfig is a TLS configuration for both ends, who show each other the same
 // certificate.
-func mutual(t *testing.T) *tls.Config {
+func mutualTLSConfig(t *testing.T) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
@@ -54,11 +54,11 @@ func serveAt(t *testing.T, addr string, o resp.Options) (at net.Addr) {
 	return l.Addr()
 }
 
-// worksOver runs what a client does first, a pipeline and a blocked pop.
-func worksOver(t *testing.T, o *redis.Options) {
+// checkBasicCommands runs what a client does first, a pipeline and a blocked pop.
+func checkBasicCommands(t *testing.T, o *redis.Options) {
 	c := redis.NewClient(o)
 	defer func() { require.NoError(t, c.Close()) }()
-	ctx := background(t)
+	ctx := testContext(t)
 	require.NoError(t, c.Set(ctx, "k", "v", time.Minute).Err())
 	require.Equal(t, "v", c.Get(ctx, "k").Val())
 	_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
@@ -71,23 +71,23 @@ func worksOver(t *testing.T, o *redis.Options) {
 	require.Equal(t, "1000", c.Get(ctx, "n").Val())
 	popped := make(chan []string, 1)
 	go func() { popped <- c.BLPop(ctx, 0, "l").Val() }()
-	require.Eventually(t, func() bool { return c.RPush(ctx, "l", "x").Err() == nil && len(popped) == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return c.RPush(ctx, "l", "x").Err() == nil && len(popped) == 1 }, testTimeout, time.Millisecond)
 	require.Equal(t, []string{"l", "x"}, <-popped)
 }
 
 func TestGoRedisOverTLSWithCertificate(t *testing.T) {
-	config := mutual(t)
+	config := mutualTLSConfig(t)
 	at := serveAt(t, ":0", resp.Options{TLS: config})
-	worksOver(t, &redis.Options{Addr: at.String(), TLSConfig: config})
+	checkBasicCommands(t, &redis.Options{Addr: at.String(), TLSConfig: config})
 
 	bare := config.Clone()
 	bare.Certificates = nil
 	c := redis.NewClient(&redis.Options{Addr: at.String(), TLSConfig: bare, MaxRetries: -1})
 	defer func() { require.NoError(t, c.Close()) }()
-	require.ErrorContains(t, c.Ping(background(t)).Err(), "certificate required")
+	require.ErrorContains(t, c.Ping(testContext(t)).Err(), "certificate required")
 }
 
 func TestGoRedisOverUnixSocket(t *testing.T) {
 	at := serveAt(t, "unix:"+filepath.Join(t.TempDir(), "s"), resp.Options{})
-	worksOver(t, &redis.Options{Network: "unix", Addr: at.String()})
+	checkBasicCommands(t, &redis.Options{Network: "unix", Addr: at.String()})
 }

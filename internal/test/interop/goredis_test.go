@@ -30,7 +30,7 @@ func goRedisCases() map[string]func(t *testing.T, c *redis.Client) {
 		"streams":                 goRedisStreams,
 		"groups of streams":       goRedisGroups,
 		"keys":                    goRedisKeys,
-		"deadlines":               goRedisDeadlines,
+		"deadlines":               goRedisExpiration,
 		"sort":                    goRedisSort,
 		"scans":                   goRedisScans,
 		"pipeline":                goRedisPipeline,
@@ -38,7 +38,7 @@ func goRedisCases() map[string]func(t *testing.T, c *redis.Client) {
 		"transaction":             goRedisTransaction,
 		"watch":                   goRedisWatch,
 		"counters under watch":    goRedisWatchRace,
-		"spoiled transaction":     goRedisSpoiled,
+		"spoiled transaction":     goRedisAbortedTransaction,
 		"blocking":                goRedisBlocking,
 		"end of a context":        goRedisContext,
 		"errors":                  goRedisErrors,
@@ -67,23 +67,23 @@ func newGoRedis(t *testing.T, o *redis.Options) *redis.Client {
 	return c
 }
 
-// is holds the reply of a call to what is wanted.
-func is[T any](t *testing.T, call interface{ Result() (T, error) }, want T) {
+// requireReply holds the reply of a call to what is wanted.
+func requireReply[T any](t *testing.T, call interface{ Result() (T, error) }, want T) {
 	t.Helper()
 	got, err := call.Result()
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
 
-// holds is is for replies without an order.
-func holds(t *testing.T, call *redis.StringSliceCmd, want ...string) {
+// requireElements is is for replies without an order.
+func requireElements(t *testing.T, call *redis.StringSliceCmd, want ...string) {
 	t.Helper()
 	got, err := call.Result()
 	require.NoError(t, err)
 	require.ElementsMatch(t, want, got)
 }
 
-func isNil(t *testing.T, call redis.Cmder) {
+func requireNil(t *testing.T, call redis.Cmder) {
 	t.Helper()
 	require.ErrorIs(t, call.Err(), redis.Nil)
 }
@@ -92,11 +92,11 @@ func TestGoRedisPassword(t *testing.T) {
 	eachServer(t, "secret", func(t *testing.T, addr string) {
 		for _, proto := range []int{2, 3} {
 			t.Run(fmt.Sprintf("RESP%d", proto), func(t *testing.T) {
-				ctx := background(t)
+				ctx := testContext(t)
 				c := newGoRedis(t, &redis.Options{Addr: addr, Protocol: proto, Password: "secret", DB: 3})
-				is(t, c.Ping(ctx), "PONG")
+				requireReply(t, c.Ping(ctx), "PONG")
 				c = newGoRedis(t, &redis.Options{Addr: addr, Protocol: proto, Username: "default", Password: "secret"})
-				is(t, c.Ping(ctx), "PONG")
+				requireReply(t, c.Ping(ctx), "PONG")
 				c = newGoRedis(t, &redis.Options{Addr: addr, Protocol: proto})
 				require.True(t, redis.HasErrorPrefix(c.Ping(ctx).Err(), "NOAUTH"))
 				require.True(t, redis.IsAuthError(c.Ping(ctx).Err()))
@@ -108,8 +108,8 @@ func TestGoRedisPassword(t *testing.T) {
 }
 
 // What 7.0.15 lacks: the client tells its name and version when it connects.
-func TestGoRedisTellsItsNameToReside(t *testing.T) {
-	ctx := background(t)
+func TestGoRedisSetsClientInfo(t *testing.T) {
+	ctx := testContext(t)
 	c := newGoRedis(t, &redis.Options{Addr: startReside(t, ""), ClientName: "me"})
 	info, err := c.ClientInfo(ctx).Result()
 	require.NoError(t, err)
@@ -124,13 +124,13 @@ func TestGoRedisNewerCommandsOnReside(t *testing.T) {
 	addr := startReside(t, "")
 	for _, proto := range []int{2, 3} {
 		t.Run(fmt.Sprintf("RESP%d", proto), func(t *testing.T) {
-			ctx := background(t)
+			ctx := testContext(t)
 			c := newGoRedis(t, &redis.Options{Addr: addr, Protocol: proto})
 			require.NoError(t, c.FlushAll(ctx).Err())
 			c.ZAdd(ctx, "z", redis.Z{Score: 1, Member: "a"}, redis.Z{Score: 2.5, Member: "b"})
-			is(t, c.ZRankWithScore(ctx, "z", "b"), redis.RankScore{Rank: 1, Score: 2.5})
-			is(t, c.ZRevRankWithScore(ctx, "z", "a"), redis.RankScore{Rank: 1, Score: 1})
-			isNil(t, c.ZRankWithScore(ctx, "z", "none"))
+			requireReply(t, c.ZRankWithScore(ctx, "z", "b"), redis.RankScore{Rank: 1, Score: 2.5})
+			requireReply(t, c.ZRevRankWithScore(ctx, "z", "a"), redis.RankScore{Rank: 1, Score: 1})
+			requireNil(t, c.ZRankWithScore(ctx, "z", "none"))
 			goRedisFields(ctx, t, c)
 		})
 	}
@@ -138,16 +138,16 @@ func TestGoRedisNewerCommandsOnReside(t *testing.T) {
 
 func goRedisFields(ctx context.Context, t *testing.T, c *redis.Client) {
 	c.HSet(ctx, "h", "f", "1", "g", "2")
-	is(t, c.HExpire(ctx, "h", time.Hour, "f", "none"), []int64{1, -2})
-	is(t, c.HTTL(ctx, "h", "f", "g"), []int64{3600, -1})
-	is(t, c.HExpireWithArgs(ctx, "h", time.Minute, redis.HExpireArgs{GT: true}, "f"), []int64{0})
-	is(t, c.HPersist(ctx, "h", "f", "g"), []int64{1, -1})
+	requireReply(t, c.HExpire(ctx, "h", time.Hour, "f", "none"), []int64{1, -2})
+	requireReply(t, c.HTTL(ctx, "h", "f", "g"), []int64{3600, -1})
+	requireReply(t, c.HExpireWithArgs(ctx, "h", time.Minute, redis.HExpireArgs{GT: true}, "f"), []int64{0})
+	requireReply(t, c.HPersist(ctx, "h", "f", "g"), []int64{1, -1})
 	at := time.Now().Add(time.Hour).Truncate(time.Second)
-	is(t, c.HExpireAt(ctx, "h", at, "f"), []int64{1})
-	is(t, c.HExpireTime(ctx, "h", "f"), []int64{at.Unix()})
-	is(t, c.HPExpireTime(ctx, "h", "f"), []int64{at.UnixMilli()})
-	is(t, c.HSetEX(ctx, "h", "i", "3"), 1)
-	is(t, c.HGetEX(ctx, "h", "f", "i"), []string{"1", "3"})
-	is(t, c.HGetDel(ctx, "h", "f", "g", "i"), []string{"1", "2", "3"})
-	is(t, c.Exists(ctx, "h"), 0)
+	requireReply(t, c.HExpireAt(ctx, "h", at, "f"), []int64{1})
+	requireReply(t, c.HExpireTime(ctx, "h", "f"), []int64{at.Unix()})
+	requireReply(t, c.HPExpireTime(ctx, "h", "f"), []int64{at.UnixMilli()})
+	requireReply(t, c.HSetEX(ctx, "h", "i", "3"), 1)
+	requireReply(t, c.HGetEX(ctx, "h", "f", "i"), []string{"1", "3"})
+	requireReply(t, c.HGetDel(ctx, "h", "f", "g", "i"), []string{"1", "2", "3"})
+	requireReply(t, c.Exists(ctx, "h"), 0)
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// readers is a hook outside the library: it lets nobody write, and keeps who tried.
-type readers struct {
+// readOnlyHook is a hook outside the library: it lets nobody write, and keeps who tried.
+type readOnlyHook struct {
 	mu    sync.Mutex
 	tried []string
 }
 
-func (*readers) Connect(remote net.Addr) bool { return remote != nil }
+func (*readOnlyHook) Connect(remote net.Addr) bool { return remote != nil }
 
-func (r *readers) Command(c resp.Call) resp.Verdict {
+func (r *readOnlyHook) Command(c resp.Call) resp.Verdict {
 	const err = "READONLY You can't write against a read only replica."
 	if !c.Refusable(err) {
 		return resp.Verdict{}
@@ -33,7 +33,7 @@ func (r *readers) Command(c resp.Call) resp.Verdict {
 
 // TestHookOfAnotherModule implements resp.Hook as a user's program does.
 func TestHookOfAnotherModule(t *testing.T) {
-	hook, s := &readers{}, store.New(store.Options{})
+	hook, s := &readOnlyHook{}, store.New(store.Options{})
 	srv := resp.NewServer(s, resp.Options{Hook: hook})
 	l, err := resp.Listen(":0")
 	require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestHookOfAnotherModule(t *testing.T) {
 		require.NoError(t, s.Close())
 	})
 	c := newGoRedis(t, &redis.Options{Addr: l.Addr().String(), ClientName: "app", MaxRetries: -1})
-	isNil(t, c.Get(background(t), "k"))
-	require.True(t, redis.IsReadOnlyError(c.Set(background(t), "k", "v", 0).Err()))
+	requireNil(t, c.Get(testContext(t), "k"))
+	require.True(t, redis.IsReadOnlyError(c.Set(testContext(t), "k", "v", 0).Err()))
 	require.Equal(t, []string{"app set k"}, hook.tried)
 }

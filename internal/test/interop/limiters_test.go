@@ -14,7 +14,7 @@ import (
 )
 
 func ululeLimiter(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	store, err := ulule.NewStoreWithOptions(c, limiter.StoreOptions{Prefix: "rate"})
 	require.NoError(t, err)
 	l := limiter.New(store, limiter.Rate{Period: time.Hour, Limit: 3})
@@ -42,7 +42,7 @@ func ululeLimiter(t *testing.T, c *redis.Client) {
 }
 
 func redisRate(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	l, limit := redis_rate.NewLimiter(c), redis_rate.PerHour(10)
 	got, err := l.Allow(ctx, "user", limit)
 	require.NoError(t, err)
@@ -63,9 +63,9 @@ func redisRate(t *testing.T, c *redis.Client) {
 	require.Equal(t, 10, got.Allowed)
 }
 
-func redisRateCompany(t *testing.T, c *redis.Client) {
+func redisRateConcurrent(t *testing.T, c *redis.Client) {
 	const limit = 50
-	ctx := background(t)
+	ctx := testContext(t)
 	l := redis_rate.NewLimiter(c)
 	var allowed, failed atomic.Int64
 	var wg sync.WaitGroup

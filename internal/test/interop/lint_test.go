@@ -14,13 +14,13 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// failures is a test that keeps what fails it.
-type failures struct {
+// recordingTB is a test that keeps what fails it.
+type recordingTB struct {
 	testing.TB
 	text strings.Builder
 }
 
-func (f *failures) Errorf(format string, args ...any) { fmt.Fprintf(&f.text, format+"\n", args...) }
+func (f *recordingTB) Errorf(format string, args ...any) { fmt.Fprintf(&f.text, format+"\n", args...) }
 
 // here is the line that it is called in, as Lint tells it.
 func here() string {
@@ -28,8 +28,8 @@ func here() string {
 	return fmt.Sprintf("\n  sent at %s:%d\n", file, line)
 }
 
-func lintingFake(t *testing.T) (*redistest.Server, *failures) {
-	f := &failures{TB: t}
+func lintingFake(t *testing.T) (*redistest.Server, *recordingTB) {
+	f := &recordingTB{TB: t}
 	return redistest.New(f, redistest.Options{Lint: redistest.Lint{UndeclaredKeys: true, CrossSlot: true, Slow: true}}), f
 }
 
@@ -37,7 +37,7 @@ func lintingFake(t *testing.T) (*redistest.Server, *failures) {
 func TestLintNamesTheLine(t *testing.T) {
 	fake, failed := lintingFake(t)
 	c := newGoRedis(t, &redis.Options{Dialer: fake.Dial})
-	ctx := background(t)
+	ctx := testContext(t)
 
 	require.NoError(t, c.Keys(ctx, "*").Err())
 	at := here()
@@ -68,7 +68,7 @@ func lineBefore(at string) string {
 func TestLintWithOtherClients(t *testing.T) {
 	t.Run("redigo", func(t *testing.T) {
 		fake, failed := lintingFake(t)
-		c, err := newRedigo(t, "fake", redigo.DialContextFunc(fake.Dial)).GetContext(background(t))
+		c, err := newRedigo(t, "fake", redigo.DialContextFunc(fake.Dial)).GetContext(testContext(t))
 		require.NoError(t, err)
 		_, err = c.Do("KEYS", "*")
 		at := here()
@@ -79,16 +79,16 @@ func TestLintWithOtherClients(t *testing.T) {
 	t.Run("rueidis", func(t *testing.T) { // which writes from a goroutine of its own, at times
 		fake, failed := lintingFake(t)
 		c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{"fake"}, DialCtxFn: fake.DialCtx, DisableCache: true})
-		require.NoError(t, c.Do(background(t), c.B().Keys().Pattern("*").Build()).Error())
+		require.NoError(t, c.Do(testContext(t), c.B().Keys().Pattern("*").Build()).Error())
 		require.Contains(t, failed.text.String(), "KEYS is slow")
 		require.NotContains(t, failed.text.String(), "rueidis@")
 	})
 }
 
-// TestLintIsSilentAboutClients who do nothing but connect, and use what is right.
-func TestLintIsSilentAboutClients(t *testing.T) {
+// TestLintAcceptsValidClientTraffic who do nothing but connect, and use what is right.
+func TestLintAcceptsValidClientTraffic(t *testing.T) {
 	fake, failed := lintingFake(t)
-	ctx := background(t)
+	ctx := testContext(t)
 	g := newGoRedis(t, &redis.Options{Dialer: fake.Dial})
 	require.NoError(t, g.Set(ctx, "a", 1, 0).Err())
 	require.NoError(t, redis.NewScript("return redis.call('GET', KEYS[1])").Run(ctx, g, []string{"a"}).Err())

@@ -19,20 +19,20 @@ import (
 func scriptCases() map[string]func(t *testing.T, c *redis.Client) {
 	return map[string]func(t *testing.T, c *redis.Client){
 		"redsync":               redsyncLock,
-		"redsync in company":    redsyncCompany,
+		"redsync in company":    redsyncConcurrent,
 		"redislock":             redislockLock,
-		"redislock in company":  redislockCompany,
+		"redislock in company":  redislockConcurrent,
 		"ulule/limiter":         ululeLimiter,
 		"redis_rate":            redisRate,
-		"redis_rate in company": redisRateCompany,
-		"as asynq":              taskLife,
-		"as asynq in company":   taskCompany,
+		"redis_rate in company": redisRateConcurrent,
+		"as asynq":              taskLifecycle,
+		"as asynq in company":   taskConcurrent,
 		"as asynq, cancelled":   taskCancelled,
 		"as taskq":              streamQueue,
 	}
 }
 
-func TestLibrariesOfScripts(t *testing.T) {
+func TestScriptBasedLibraries(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
 		for _, proto := range []int{2, 3} {
 			t.Run(fmt.Sprintf("RESP%d", proto), func(t *testing.T) {
@@ -42,18 +42,18 @@ func TestLibrariesOfScripts(t *testing.T) {
 	})
 }
 
-func TestLibrariesOfScriptsInMemory(t *testing.T) {
+func TestScriptBasedLibrariesInMemory(t *testing.T) {
 	inMemory(t, scriptCases(), func(t *testing.T, fake *redistest.Server) *redis.Client {
 		return newGoRedis(t, &redis.Options{Addr: fake.Addr(), Dialer: fake.Dial})
 	})
 }
 
 func redsyncLock(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	locks := redsync.New(redsyncpool.NewPool(c))
 	mine := locks.NewMutex("lock", redsync.WithExpiry(time.Minute))
 	require.NoError(t, mine.LockContext(ctx))
-	is(t, c.Get(ctx, "lock"), mine.Value())
+	requireReply(t, c.Get(ctx, "lock"), mine.Value())
 
 	theirs := locks.NewMutex("lock", redsync.WithExpiry(time.Minute))
 	var taken *redsync.ErrTaken
@@ -70,7 +70,7 @@ func redsyncLock(t *testing.T, c *redis.Client) {
 	ok, err = mine.UnlockContext(ctx)
 	require.NoError(t, err)
 	require.True(t, ok)
-	is(t, c.Exists(ctx, "lock"), 0)
+	requireReply(t, c.Exists(ctx, "lock"), 0)
 
 	_, err = mine.UnlockContext(ctx)
 	require.ErrorIs(t, err, redsync.ErrLockAlreadyExpired)
@@ -78,22 +78,22 @@ func redsyncLock(t *testing.T, c *redis.Client) {
 	require.ErrorAs(t, err, &taken)
 }
 
-func redsyncCompany(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+func redsyncConcurrent(t *testing.T, c *redis.Client) {
+	ctx := testContext(t)
 	locks := redsync.New(redsyncpool.NewPool(c))
-	inCompany(t, c, func() (release func() error, err error) {
+	checkMutualExclusion(t, c, func() (release func() error, err error) {
 		m := locks.NewMutex("lock", redsync.WithExpiry(time.Minute), redsync.WithTries(1e6), redsync.WithRetryDelay(time.Millisecond))
 		return func() error { _, err := m.UnlockContext(ctx); return err }, m.LockContext(ctx)
 	})
 }
 
 func redislockLock(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	locks := redislock.New(c)
 	mine, err := locks.Obtain(ctx, "lock", time.Minute, &redislock.Options{Metadata: everyByte()})
 	require.NoError(t, err)
 	require.Equal(t, everyByte(), mine.Metadata())
-	is(t, c.Get(ctx, "lock"), mine.Token()+everyByte())
+	requireReply(t, c.Get(ctx, "lock"), mine.Token()+everyByte())
 	_, err = locks.Obtain(ctx, "lock", time.Minute, nil)
 	require.ErrorIs(t, err, redislock.ErrNotObtained)
 	again, err := locks.Obtain(ctx, "lock", time.Minute, &redislock.Options{Token: mine.Token(), Metadata: everyByte()})
@@ -111,26 +111,26 @@ func redislockLock(t *testing.T, c *redis.Client) {
 	require.Zero(t, left)
 }
 
-func redislockCompany(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+func redislockConcurrent(t *testing.T, c *redis.Client) {
+	ctx := testContext(t)
 	retry := &redislock.Options{RetryStrategy: redislock.LinearBackoff(time.Millisecond)}
-	inCompany(t, c, func() (release func() error, err error) {
+	checkMutualExclusion(t, c, func() (release func() error, err error) {
 		l, err := redislock.Obtain(ctx, c, "lock", time.Minute, retry)
 		return func() error { return l.Release(ctx) }, err
 	})
 }
 
-// inCompany lets goroutines add to a counter by GET and SET, which loses nothing if the lock holds.
-func inCompany(t *testing.T, c *redis.Client, lock func() (release func() error, err error)) {
+// checkMutualExclusion lets goroutines add to a counter by GET and SET, which loses nothing if the lock holds.
+func checkMutualExclusion(t *testing.T, c *redis.Client, lock func() (release func() error, err error)) {
 	const workers, rounds = 8, 10
-	ctx := background(t)
+	ctx := testContext(t)
 	require.NoError(t, c.Set(ctx, "n", 0, 0).Err())
 	var wg sync.WaitGroup
 	errs := make([]error, workers)
 	for i := range workers {
 		wg.Go(func() {
 			for range rounds {
-				if errs[i] = addAlone(t, c, lock); errs[i] != nil {
+				if errs[i] = incrUnderLock(t, c, lock); errs[i] != nil {
 					return
 				}
 			}
@@ -140,10 +140,10 @@ func inCompany(t *testing.T, c *redis.Client, lock func() (release func() error,
 	for _, err := range errs {
 		require.NoError(t, err)
 	}
-	is(t, c.Get(ctx, "n"), fmt.Sprint(workers*rounds))
+	requireReply(t, c.Get(ctx, "n"), fmt.Sprint(workers*rounds))
 }
 
-func addAlone(t *testing.T, c *redis.Client, lock func() (release func() error, err error)) error {
+func incrUnderLock(t *testing.T, c *redis.Client, lock func() (release func() error, err error)) error {
 	release, err := lock()
 	if err != nil {
 		return err

@@ -130,7 +130,7 @@ func build(t *testing.T, source string) {
 // TestMigrationPageKnowsTheCommands holds the lists of commands that one side has and
 // the other has not to what both say.
 func TestMigrationPageKnowsTheCommands(t *testing.T) {
-	there, here := commandsOfMiniredis(t), commandsHere(t)
+	there, here := commandsOfMiniredis(t), commandsOfReside(t)
 	text := readPage(t)
 	want := withList(t, text, "Supported only by miniredis: ", without(there, here))
 	want = withList(t, want, "Supported only by Reside: ", without(here, there))
@@ -160,7 +160,7 @@ func without(a, b map[string]bool) string {
 	return strings.Join(names, ", ")
 }
 
-func commandsHere(t *testing.T) map[string]bool {
+func commandsOfReside(t *testing.T) map[string]bool {
 	c, err := oracle.Dial(redistest.New(t, redistest.Options{}).Addr(), 2)
 	require.NoError(t, err)
 	defer c.Close()

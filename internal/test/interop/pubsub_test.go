@@ -15,7 +15,7 @@ import (
 )
 
 func goRedisPubSub(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	sub := c.Subscribe(ctx, "news")
 	defer func() { require.NoError(t, sub.Close()) }()
 	next := func(want any) {
@@ -27,10 +27,10 @@ func goRedisPubSub(t *testing.T, c *redis.Client) {
 	next(&redis.Subscription{Kind: "subscribe", Channel: "news", Count: 1})
 	require.NoError(t, sub.PSubscribe(ctx, "n*"))
 	next(&redis.Subscription{Kind: "psubscribe", Channel: "n*", Count: 2})
-	is(t, c.Publish(ctx, "news", "it rains"), int64(2))
+	requireReply(t, c.Publish(ctx, "news", "it rains"), int64(2))
 	next(&redis.Message{Channel: "news", Payload: "it rains"})
 	next(&redis.Message{Channel: "news", Pattern: "n*", Payload: "it rains"})
-	is(t, c.PubSubNumSub(ctx, "news", "none"), map[string]int64{"news": 1, "none": 0})
+	requireReply(t, c.PubSubNumSub(ctx, "news", "none"), map[string]int64{"news": 1, "none": 0})
 	require.NoError(t, sub.Ping(ctx, "there?"))
 	next(&redis.Pong{Payload: "there?"})
 	require.NoError(t, sub.Unsubscribe(ctx, "news"))
@@ -41,12 +41,12 @@ func goRedisPubSub(t *testing.T, c *redis.Client) {
 	_, err := shard.Receive(ctx)
 	require.NoError(t, err)
 	messages := shard.Channel()
-	is(t, c.SPublish(ctx, "shard", "hello"), int64(1))
+	requireReply(t, c.SPublish(ctx, "shard", "hello"), int64(1))
 	require.Equal(t, "hello", (<-messages).Payload)
 }
 
 func rueidisPubSub(t *testing.T, c rueidis.Client) {
-	ctx, stop := context.WithCancel(background(t))
+	ctx, stop := context.WithCancel(testContext(t))
 	defer stop()
 	heard, ended := make(chan rueidis.PubSubMessage, 9), make(chan error, 2)
 	go func() {
@@ -60,7 +60,7 @@ func rueidisPubSub(t *testing.T, c rueidis.Client) {
 		require.Eventually(t, func() bool {
 			n, err := c.Do(ctx, c.B().Publish().Channel(channel).Message(text).Build()).AsInt64()
 			return err == nil && n == 1
-		}, patience, time.Millisecond)
+		}, testTimeout, time.Millisecond)
 	}
 	publish("news", "it rains")
 	require.Equal(t, rueidis.PubSubMessage{Channel: "news", Message: "it rains"}, <-heard)
@@ -78,7 +78,7 @@ func redigoPubSub(t *testing.T, p *redigo.Pool) {
 	require.Equal(t, redigo.Subscription{Kind: "subscribe", Channel: "news", Count: 1}, sub.Receive())
 	require.NoError(t, sub.PSubscribe("n*"))
 	require.Equal(t, redigo.Subscription{Kind: "psubscribe", Channel: "n*", Count: 2}, sub.Receive())
-	said(t, 2)(redigo.Int(c.Do("PUBLISH", "news", "it rains")))
+	expect(t, 2)(redigo.Int(c.Do("PUBLISH", "news", "it rains")))
 	require.Equal(t, redigo.Message{Channel: "news", Data: []byte("it rains")}, sub.Receive())
 	require.Equal(t, redigo.Message{Channel: "news", Pattern: "n*", Data: []byte("it rains")}, sub.Receive())
 	require.NoError(t, sub.Ping("there?"))
@@ -86,20 +86,20 @@ func redigoPubSub(t *testing.T, p *redigo.Pool) {
 	require.NoError(t, sub.Unsubscribe())
 	require.Equal(t, redigo.Subscription{Kind: "unsubscribe", Channel: "news", Count: 1}, sub.Receive())
 	require.NoError(t, sub.Conn.Close(), "which ends the other subscription, for whoever has the connection next")
-	said(t, 0)(redigo.Int(c.Do("PUBLISH", "news", "late")))
-	said(t, "PONG")(redigo.String(redigoConn(t, p).Do("PING")))
+	expect(t, 0)(redigo.Int(c.Do("PUBLISH", "news", "late")))
+	expect(t, "PONG")(redigo.String(redigoConn(t, p).Do("PING")))
 }
 
-// TestProgramAndClientsHearEachOther: a topic is the channel of its name.
-func TestProgramAndClientsHearEachOther(t *testing.T) {
-	ctx, fake := background(t), redistest.New(t, redistest.Options{})
+// TestTopicsShareChannelsWithClients: a topic is the channel of its name.
+func TestTopicsShareChannelsWithClients(t *testing.T) {
+	ctx, fake := testContext(t), redistest.New(t, redistest.Options{})
 	c := newGoRedis(t, &redis.Options{Addr: fake.Addr()})
 	answers := c.Subscribe(ctx, "answers")
 	defer func() { require.NoError(t, answers.Close()) }()
 	_, err := answers.Receive(ctx)
 	require.NoError(t, err)
 	questions := types.NewTopic[int](fake.Store(), "questions").Subscribe(ctx)
-	is(t, c.Publish(ctx, "questions", 21), 1)
+	requireReply(t, c.Publish(ctx, "questions", 21), 1)
 	for n, err := range questions {
 		require.NoError(t, err)
 		_, err = types.NewTopic[int](fake.Store(), "answers").Publish(ctx, 2*n)

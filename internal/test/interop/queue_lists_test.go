@@ -54,45 +54,45 @@ func taskScript(body string) func(t *testing.T, c *redis.Client, args ...any) *r
 		local function unique(body) return '{q}unique:' .. redis.sha1hex(body) end
 		` + body)
 	return func(t *testing.T, c *redis.Client, args ...any) *redis.Cmd {
-		return s.Run(background(t), c, []string{"{q}ready", "{q}active", "{q}leases", "{q}later", "{q}paused", "{q}ended"}, args...)
+		return s.Run(testContext(t), c, []string{"{q}ready", "{q}active", "{q}leases", "{q}later", "{q}paused", "{q}ended"}, args...)
 	}
 }
 
-// taskLife: tasks are unique, wait for their time and for a pause, have leases, and are tried again.
-func taskLife(t *testing.T, c *redis.Client) {
-	ctx := background(t)
-	is[any](t, addTask(t, c, "a", everyByte()), "added")
-	is[any](t, addTask(t, c, "a", "other"), "known")
-	is[any](t, addTask(t, c, "b", everyByte()), "twice")
-	is[any](t, addTask(t, c, "b", "other", 100), "added")
-	is[any](t, inspectTasks(t, c, 0), "1 ready, 1 later, 0 overdue, weighed: true")
+// taskLifecycle: tasks are unique, wait for their time and for a pause, have leases, and are tried again.
+func taskLifecycle(t *testing.T, c *redis.Client) {
+	ctx := testContext(t)
+	requireReply[any](t, addTask(t, c, "a", everyByte()), "added")
+	requireReply[any](t, addTask(t, c, "a", "other"), "known")
+	requireReply[any](t, addTask(t, c, "b", everyByte()), "twice")
+	requireReply[any](t, addTask(t, c, "b", "other", 100), "added")
+	requireReply[any](t, inspectTasks(t, c, 0), "1 ready, 1 later, 0 overdue, weighed: true")
 
-	is(t, c.Set(ctx, "{q}paused", 1, 0), "OK")
-	isNil(t, takeTask(t, c, 30))
-	is(t, c.Del(ctx, "{q}paused"), 1)
-	is[any](t, takeTask(t, c, 30), []any{"a", everyByte()})
-	isNil(t, takeTask(t, c, 30))
+	requireReply(t, c.Set(ctx, "{q}paused", 1, 0), "OK")
+	requireNil(t, takeTask(t, c, 30))
+	requireReply(t, c.Del(ctx, "{q}paused"), 1)
+	requireReply[any](t, takeTask(t, c, 30), []any{"a", everyByte()})
+	requireNil(t, takeTask(t, c, 30))
 
-	is(t, c.ZAddXX(ctx, "{q}leases", redis.Z{Member: "a", Score: 60}), 0)
-	is[any](t, inspectTasks(t, c, 59), "0 ready, 1 later, 0 overdue, weighed: false")
-	is[any](t, inspectTasks(t, c, 60), "0 ready, 1 later, 1 overdue, weighed: false")
-	is[any](t, endTask(t, c, "a", 200), "OK")
+	requireReply(t, c.ZAddXX(ctx, "{q}leases", redis.Z{Member: "a", Score: 60}), 0)
+	requireReply[any](t, inspectTasks(t, c, 59), "0 ready, 1 later, 0 overdue, weighed: false")
+	requireReply[any](t, inspectTasks(t, c, 60), "0 ready, 1 later, 1 overdue, weighed: false")
+	requireReply[any](t, endTask(t, c, "a", 200), "OK")
 	require.EqualError(t, endTask(t, c, "a").Err(), "NOT ACTIVE")
 
-	is[any](t, forwardTasks(t, c, 99), int64(0))
-	is[any](t, forwardTasks(t, c, 200), int64(2))
+	requireReply[any](t, forwardTasks(t, c, 99), int64(0))
+	requireReply[any](t, forwardTasks(t, c, 200), int64(2))
 	for _, task := range [][]any{{"b", "other"}, {"a", everyByte()}} {
-		is[any](t, takeTask(t, c, 300), task)
-		is[any](t, endTask(t, c, task[0]), "OK")
+		requireReply[any](t, takeTask(t, c, 300), task)
+		requireReply[any](t, endTask(t, c, task[0]), "OK")
 	}
-	holds(t, c.Keys(ctx, "*"), "{q}ended")
+	requireElements(t, c.Keys(ctx, "*"), "{q}ended")
 	require.Positive(t, c.TTL(ctx, "{q}ended").Val())
 }
 
-// taskCompany: each task goes to one worker. Every worker adds one before it takes one, so none waits.
-func taskCompany(t *testing.T, c *redis.Client) {
+// taskConcurrent: each task goes to one worker. Every worker adds one before it takes one, so none waits.
+func taskConcurrent(t *testing.T, c *redis.Client) {
 	const workers, each = 6, 30
-	ctx := background(t)
+	ctx := testContext(t)
 	var all errgroup.Group
 	for w := range workers {
 		all.Go(func() error {
@@ -110,13 +110,13 @@ func taskCompany(t *testing.T, c *redis.Client) {
 		})
 	}
 	require.NoError(t, all.Wait())
-	holds(t, c.Keys(ctx, "*"), "{q}ended")
-	is(t, c.Get(ctx, "{q}ended"), strconv.Itoa(workers*each))
+	requireElements(t, c.Keys(ctx, "*"), "{q}ended")
+	requireReply(t, c.Get(ctx, "{q}ended"), strconv.Itoa(workers*each))
 }
 
 // taskCancelled: workers hear on a channel which task is to stop.
 func taskCancelled(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	worker := c.Subscribe(ctx, "cancel")
 	defer func() { _ = worker.Close() }()
 	_, err := worker.Receive(ctx)

@@ -12,20 +12,20 @@ import (
 // streamQueue is a queue of the kind that taskq has, without its code: a stream with a group, and a sorted set of
 // delayed jobs. Whoever has a lock moves those that are due, and those of dead workers, to the stream's end.
 func streamQueue(t *testing.T, c *redis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	reserve := func(worker string) *redis.XStreamSliceCmd {
 		return c.XReadGroup(ctx, &redis.XReadGroupArgs{Streams: []string{"jobs", ">"}, Group: "all", Consumer: worker, Count: 10, Block: time.Second})
 	}
 	job := func(body any) *redis.XAddArgs { return &redis.XAddArgs{Stream: "jobs", Values: []any{"body", body}} }
 	require.ErrorContains(t, reserve("dead").Err(), "NOGROUP")
-	is(t, c.XGroupCreateMkStream(ctx, "jobs", "all", "0"), "OK")
+	requireReply(t, c.XGroupCreateMkStream(ctx, "jobs", "all", "0"), "OK")
 	require.NoError(t, c.XAdd(ctx, job(everyByte())).Err())
-	is(t, c.ZAdd(ctx, "delayed", redis.Z{Member: "soon", Score: 10}, redis.Z{Member: "late", Score: 99}), 2)
+	requireReply(t, c.ZAdd(ctx, "delayed", redis.Z{Member: "soon", Score: 10}, redis.Z{Member: "late", Score: 99}), 2)
 	require.NoError(t, reserve("dead").Err())
 
 	lock, err := redislock.Obtain(ctx, c, "scheduler", time.Hour, nil)
 	require.NoError(t, err)
-	holds(t, c.ZRangeArgs(ctx, redis.ZRangeArgs{Key: "delayed", ByScore: true, Start: "-inf", Stop: 10, Count: 100}), "soon")
+	requireElements(t, c.ZRangeArgs(ctx, redis.ZRangeArgs{Key: "delayed", ByScore: true, Start: "-inf", Stop: 10, Count: 100}), "soon")
 	pending := c.XPendingExt(ctx, &redis.XPendingExtArgs{Stream: "jobs", Group: "all", Start: "-", End: "+", Count: 100}).Val()
 	require.Len(t, pending, 1)
 	lost := c.XRangeN(ctx, "jobs", pending[0].ID, pending[0].ID, 1).Val()
@@ -38,7 +38,7 @@ func streamQueue(t *testing.T, c *redis.Client) {
 	tx.XAdd(ctx, job(lost[0].Values["body"]))
 	_, err = tx.Exec(ctx)
 	require.NoError(t, err)
-	is(t, c.XGroupDelConsumer(ctx, "jobs", "all", "dead"), 0)
+	requireReply(t, c.XGroupDelConsumer(ctx, "jobs", "all", "dead"), 0)
 	require.NoError(t, lock.Release(ctx))
 
 	got, err := reserve("alive").Result()
@@ -46,9 +46,9 @@ func streamQueue(t *testing.T, c *redis.Client) {
 	var bodies []any
 	for _, m := range got[0].Messages {
 		bodies = append(bodies, m.Values["body"])
-		is(t, c.XAck(ctx, "jobs", "all", m.ID), 1)
-		is(t, c.XDel(ctx, "jobs", m.ID), 1)
+		requireReply(t, c.XAck(ctx, "jobs", "all", m.ID), 1)
+		requireReply(t, c.XDel(ctx, "jobs", m.ID), 1)
 	}
 	require.Equal(t, []any{"soon", everyByte()}, bodies)
-	is(t, c.XLen(ctx, "jobs"), 0)
+	requireReply(t, c.XLen(ctx, "jobs"), 0)
 }

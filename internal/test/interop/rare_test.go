@@ -49,6 +49,6 @@ func redigoRare(t *testing.T, p *redis.Pool) {
 
 func rueidisRare(t *testing.T, c rueidis.Client) {
 	rareCalls(t, func(words []string) (any, error) {
-		return c.Do(background(t), c.B().Arbitrary(words...).Build()).ToAny()
+		return c.Do(testContext(t), c.B().Arbitrary(words...).Build()).ToAny()
 	})
 }

@@ -46,7 +46,7 @@ func TestRedigo(t *testing.T) {
 
 func newRedigo(t *testing.T, addr string, o ...redis.DialOption) *redis.Pool {
 	p := &redis.Pool{MaxActive: 8, MaxIdle: 8, Wait: true, DialContext: func(ctx context.Context) (redis.Conn, error) {
-		return redis.DialContext(ctx, "tcp", addr, append(o, redis.DialReadTimeout(patience))...)
+		return redis.DialContext(ctx, "tcp", addr, append(o, redis.DialReadTimeout(testTimeout))...)
 	}, TestOnBorrow: func(c redis.Conn, _ time.Time) error {
 		_, err := c.Do("PING")
 		return err
@@ -68,7 +68,7 @@ func TestRedigoPassword(t *testing.T) {
 		c, err := redis.Dial("tcp", addr, redis.DialPassword("secret"), redis.DialDatabase(4), redis.DialClientName("me"))
 		require.NoError(t, err)
 		defer func() { require.NoError(t, c.Close()) }()
-		said(t, "me")(redis.String(c.Do("CLIENT", "GETNAME")))
+		expect(t, "me")(redis.String(c.Do("CLIENT", "GETNAME")))
 		_, err = redis.Dial("tcp", addr, redis.DialPassword("wrong"))
 		require.ErrorContains(t, err, "WRONGPASS")
 		named, err := redis.Dial("tcp", addr, redis.DialUsername("default"), redis.DialPassword("secret"))
@@ -81,43 +81,43 @@ func redigoStrings(t *testing.T, p *redis.Pool) {
 	c := redigoConn(t, p)
 	_, err := redis.String(c.Do("GET", "k"))
 	require.ErrorIs(t, err, redis.ErrNil)
-	said(t, "OK")(redis.String(c.Do("SET", "k", "v", "EX", 100)))
-	said(t, "v")(redis.String(c.Do("GET", "k")))
-	said(t, 100)(redis.Int(c.Do("TTL", "k")))
-	said(t, 1)(redis.Int(c.Do("PFADD", "seen", "x", 1)))
-	said(t, 2)(redis.Int(c.Do("PFCOUNT", "seen")))
-	said(t, 1)(redis.Int(c.Do("BITOP", "NOT", "not", "k")))
-	said(t, []int{0x89, 1})(redis.Ints(c.Do("BITFIELD", "not", "GET", "u8", 0, "INCRBY", "u4", "#2", 1)))
-	said(t, 6)(redis.Int(c.Do("INCRBY", "n", 6)))
-	said(t, 6.5)(redis.Float64(c.Do("INCRBYFLOAT", "n", 0.5)))
-	said(t, []string{"v", "", "6.5"})(redis.Strings(c.Do("MGET", "k", "none", "n")))
-	said(t, true)(redis.Bool(c.Do("EXISTS", "k")))
+	expect(t, "OK")(redis.String(c.Do("SET", "k", "v", "EX", 100)))
+	expect(t, "v")(redis.String(c.Do("GET", "k")))
+	expect(t, 100)(redis.Int(c.Do("TTL", "k")))
+	expect(t, 1)(redis.Int(c.Do("PFADD", "seen", "x", 1)))
+	expect(t, 2)(redis.Int(c.Do("PFCOUNT", "seen")))
+	expect(t, 1)(redis.Int(c.Do("BITOP", "NOT", "not", "k")))
+	expect(t, []int{0x89, 1})(redis.Ints(c.Do("BITFIELD", "not", "GET", "u8", 0, "INCRBY", "u4", "#2", 1)))
+	expect(t, 6)(redis.Int(c.Do("INCRBY", "n", 6)))
+	expect(t, 6.5)(redis.Float64(c.Do("INCRBYFLOAT", "n", 0.5)))
+	expect(t, []string{"v", "", "6.5"})(redis.Strings(c.Do("MGET", "k", "none", "n")))
+	expect(t, true)(redis.Bool(c.Do("EXISTS", "k")))
 }
 
 func redigoListsAndSets(t *testing.T, p *redis.Pool) {
 	c := redigoConn(t, p)
-	said(t, 3)(redis.Int(c.Do("RPUSH", redis.Args{}.Add("l").AddFlat([]string{"a", "b", "c"})...)))
-	said(t, []string{"a", "b", "c"})(redis.Strings(c.Do("LRANGE", "l", 0, -1)))
-	said(t, "c")(redis.String(c.Do("RPOP", "l")))
-	said(t, 3)(redis.Int(c.Do("SADD", "s", 1, 2, 3)))
-	said(t, []int{1, 2, 3})(redis.Ints(c.Do("SMEMBERS", "s")))
-	said(t, []int{})(redis.Ints(c.Do("SINTER", "s", "none")))
+	expect(t, 3)(redis.Int(c.Do("RPUSH", redis.Args{}.Add("l").AddFlat([]string{"a", "b", "c"})...)))
+	expect(t, []string{"a", "b", "c"})(redis.Strings(c.Do("LRANGE", "l", 0, -1)))
+	expect(t, "c")(redis.String(c.Do("RPOP", "l")))
+	expect(t, 3)(redis.Int(c.Do("SADD", "s", 1, 2, 3)))
+	expect(t, []int{1, 2, 3})(redis.Ints(c.Do("SMEMBERS", "s")))
+	expect(t, []int{})(redis.Ints(c.Do("SINTER", "s", "none")))
 }
 
 func redigoZSets(t *testing.T, p *redis.Pool) {
 	c := redigoConn(t, p)
-	said(t, 2)(redis.Int(c.Do("ZADD", "z", 1, "a", 2.5, "b")))
-	said(t, map[string]float64{"a": 1, "b": 2.5})(redis.Float64Map(c.Do("ZRANGE", "z", 0, -1, "WITHSCORES")))
-	said(t, 2.5)(redis.Float64(c.Do("ZSCORE", "z", "b")))
-	said(t, []string{"b", "2.5"})(redis.Strings(c.Do("ZPOPMAX", "z")))
+	expect(t, 2)(redis.Int(c.Do("ZADD", "z", 1, "a", 2.5, "b")))
+	expect(t, map[string]float64{"a": 1, "b": 2.5})(redis.Float64Map(c.Do("ZRANGE", "z", 0, -1, "WITHSCORES")))
+	expect(t, 2.5)(redis.Float64(c.Do("ZSCORE", "z", "b")))
+	expect(t, []string{"b", "2.5"})(redis.Strings(c.Do("ZPOPMAX", "z")))
 }
 
 func redigoGeo(t *testing.T, p *redis.Pool) {
 	c := redigoConn(t, p)
-	said(t, 2)(redis.Int(c.Do("GEOADD", "g", 13.361389, 38.115556, "Palermo", 15.087269, 37.502669, "Catania")))
-	said(t, 166.2742)(redis.Float64(c.Do("GEODIST", "g", "Palermo", "Catania", "km")))
-	said(t, []string{"Catania", "Palermo"})(redis.Strings(c.Do("GEOSEARCH", "g", "FROMLONLAT", 15, 37, "BYRADIUS", 200, "km", "ASC")))
-	said(t, []string{"Palermo", "Catania"})(redis.Strings(c.Do("GEORADIUS", "g", 15, 37, 200, "km", "DESC")))
+	expect(t, 2)(redis.Int(c.Do("GEOADD", "g", 13.361389, 38.115556, "Palermo", 15.087269, 37.502669, "Catania")))
+	expect(t, 166.2742)(redis.Float64(c.Do("GEODIST", "g", "Palermo", "Catania", "km")))
+	expect(t, []string{"Catania", "Palermo"})(redis.Strings(c.Do("GEOSEARCH", "g", "FROMLONLAT", 15, 37, "BYRADIUS", 200, "km", "ASC")))
+	expect(t, []string{"Palermo", "Catania"})(redis.Strings(c.Do("GEORADIUS", "g", 15, 37, 200, "km", "DESC")))
 	at, err := redis.Positions(c.Do("GEOPOS", "g", "none", "Palermo"))
 	require.NoError(t, err)
 	require.Nil(t, at[0])
@@ -131,8 +131,8 @@ func redigoHashes(t *testing.T, p *redis.Pool) {
 		Born int    `redis:"born"`
 	}
 	ada := person{"Ada", 1815}
-	said(t, 2)(redis.Int(c.Do("HSET", redis.Args{}.Add("h").AddFlat(&ada)...)))
-	said(t, map[string]string{"name": "Ada", "born": "1815"})(redis.StringMap(c.Do("HGETALL", "h")))
+	expect(t, 2)(redis.Int(c.Do("HSET", redis.Args{}.Add("h").AddFlat(&ada)...)))
+	expect(t, map[string]string{"name": "Ada", "born": "1815"})(redis.StringMap(c.Do("HGETALL", "h")))
 	pairs, err := redis.Values(c.Do("HGETALL", "h"))
 	require.NoError(t, err)
 	var got person
@@ -171,18 +171,18 @@ func redigoPipeline(t *testing.T, p *redis.Pool) {
 	require.NoError(t, c.Send("LPUSH", "k", "v"))
 	require.NoError(t, c.Send("GET", "k"))
 	require.NoError(t, c.Flush())
-	said(t, "OK")(redis.String(c.Receive()))
+	expect(t, "OK")(redis.String(c.Receive()))
 	_, err := c.Receive()
 	require.ErrorContains(t, err, "WRONGTYPE")
-	said(t, "v")(redis.String(c.Receive()))
+	expect(t, "v")(redis.String(c.Receive()))
 }
 
 func redigoTransaction(t *testing.T, p *redis.Pool) {
 	c, other := redigoConn(t, p), redigoConn(t, p)
 	exec := func(interfere bool) (any, error) {
-		said(t, "OK")(redis.String(c.Do("WATCH", "k")))
+		expect(t, "OK")(redis.String(c.Do("WATCH", "k")))
 		if interfere {
-			said(t, "OK")(redis.String(other.Do("SET", "k", "other")))
+			expect(t, "OK")(redis.String(other.Do("SET", "k", "other")))
 		}
 		require.NoError(t, c.Send("MULTI"))
 		require.NoError(t, c.Send("SET", "k", "mine"))
@@ -191,9 +191,9 @@ func redigoTransaction(t *testing.T, p *redis.Pool) {
 	}
 	_, err := redis.Values(exec(true))
 	require.ErrorIs(t, err, redis.ErrNil)
-	said(t, "other")(redis.String(c.Do("GET", "k")))
-	said(t, []any{"OK", int64(4)})(redis.Values(exec(false)))
-	said(t, "OK")(redis.String(c.Do("MULTI")))
+	expect(t, "other")(redis.String(c.Do("GET", "k")))
+	expect(t, []any{"OK", int64(4)})(redis.Values(exec(false)))
+	expect(t, "OK")(redis.String(c.Do("MULTI")))
 	_, err = c.Do("SET", "k")
 	require.ErrorContains(t, err, "ERR wrong number of arguments")
 	_, err = c.Do("EXEC")
@@ -207,9 +207,9 @@ func redigoBlocking(t *testing.T, p *redis.Pool) {
 	require.NoError(t, c.Send("BRPOP", "l", "m", 0))
 	require.NoError(t, c.Flush())
 	awaitBlocked(t, redigoAddr(t, p), 1)
-	said(t, 2)(redis.Int(other.Do("RPUSH", "m", "1", "2")))
-	said(t, []string{"m", "2"})(redis.Strings(c.Receive()))
-	said(t, []string{"1"})(redis.Strings(other.Do("LRANGE", "m", 0, -1)))
+	expect(t, 2)(redis.Int(other.Do("RPUSH", "m", "1", "2")))
+	expect(t, []string{"m", "2"})(redis.Strings(c.Receive()))
+	expect(t, []string{"1"})(redis.Strings(other.Do("LRANGE", "m", 0, -1)))
 }
 
 // redigoAddr asks a connection which server it has reached.
@@ -228,17 +228,17 @@ func redigoContext(t *testing.T, p *redis.Pool) {
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	_, err = redis.DoContext(c, short, "BLPOP", "l", 0)
-	outOfTime(t, err)
+	requireTimeout(t, err)
 	_ = c.Close()
 	awaitBlocked(t, addr, 0)
-	said(t, 1)(redis.Int(redigoConn(t, p).Do("RPUSH", "l", "v")))
-	said(t, 1)(redis.Int(redigoConn(t, p).Do("LLEN", "l")))
+	expect(t, 1)(redis.Int(redigoConn(t, p).Do("RPUSH", "l", "v")))
+	expect(t, 1)(redis.Int(redigoConn(t, p).Do("LLEN", "l")))
 }
 
 func redigoErrors(t *testing.T, p *redis.Pool) {
 	c := redigoConn(t, p)
-	said(t, "OK")(redis.String(c.Do("SET", "k", "v")))
-	said(t, 1)(redis.Int(c.Do("HSET", "h", "f", "x")))
+	expect(t, "OK")(redis.String(c.Do("SET", "k", "v")))
+	expect(t, 1)(redis.Int(c.Do("HSET", "h", "f", "x")))
 	for want, words := range map[string][]any{
 		"WRONGTYPE Operation against a key holding the wrong kind of value": {"HGET", "k", "f"},
 		"ERR wrong number of arguments for 'get' command":                   {"GET"},
@@ -255,10 +255,10 @@ func redigoErrors(t *testing.T, p *redis.Pool) {
 func redigoBinary(t *testing.T, p *redis.Pool) {
 	c := redigoConn(t, p)
 	large := strings.Repeat(everyByte(), 16<<10) // 4 MiB
-	said(t, "OK")(redis.String(c.Do("SET", everyByte(), large)))
+	expect(t, "OK")(redis.String(c.Do("SET", everyByte(), large)))
 	got, err := redis.String(c.Do("GET", everyByte()))
 	require.NoError(t, err)
-	sameLarge(t, large, got)
+	requireEqualLarge(t, large, got)
 }
 
 func redigoPool(t *testing.T, p *redis.Pool) {
@@ -273,6 +273,6 @@ func redigoPool(t *testing.T, p *redis.Pool) {
 		})
 	}
 	all.Wait()
-	said(t, 300)(redis.Int(redigoConn(t, p).Do("GET", "n")))
+	expect(t, 300)(redis.Int(redigoConn(t, p).Do("GET", "n")))
 	require.LessOrEqual(t, p.ActiveCount(), 8)
 }

@@ -48,25 +48,25 @@ func TestSpeedOfRemote(t *testing.T) {
 		return func(k string) error { _, _, err := types.NewString[string](s, k).Get(ctx); return err }
 	}
 	for _, goroutines := range []int{1, 50} {
-		takeTurns(t, "SET", goroutines, 1000,
+		compareRates(t, "SET", goroutines, 1000,
 			caller{"handles", func(k string) error { return types.NewString[string](far, k).Set(ctx, value) }},
 			caller{"rueidis", func(k string) error { return r.Do(ctx, r.B().Set().Key(k).Value(value).Build()).Error() }},
 			caller{"go-redis", func(k string) error { return g.Set(ctx, k, value, 0).Err() }})
-		takeTurns(t, "GET", goroutines, 1000, caller{"handles", get(far)},
+		compareRates(t, "GET", goroutines, 1000, caller{"handles", get(far)},
 			caller{"rueidis", func(k string) error { _, err := r.Do(ctx, r.B().Get().Key(k).Build()).ToString(); return err }},
 			caller{"rueidis, one link", func(k string) error { _, err := one.Do(ctx, one.B().Get().Key(k).Build()).ToString(); return err }},
 			caller{"go-redis", func(k string) error { return g.Get(ctx, k).Err() }})
 	}
 	require.NoError(t, remote.Copy(ctx, here, far, remote.CopyOptions{}))
-	takeTurns(t, "hit", 1, 200000, caller{"near cache", get(near)}, caller{"local store", get(here)},
+	compareRates(t, "hit", 1, 200000, caller{"near cache", get(near)}, caller{"local store", get(here)},
 		caller{"rueidis's cache", func(k string) error { return r.DoCache(ctx, r.B().Get().Key(k).Cache(), time.Hour).Error() }})
 }
 
 // remoteFloors say how many times as fast as a peer the handles are at least, by the number of goroutines.
 var remoteFloors = map[int]map[string]float64{1: {"rueidis": 0.8, "local store": 0.8}, 50: {"rueidis": 0.95, "go-redis": 1.5}}
 
-// takeTurns prints, of each peer, the median of its rates and of how many times as fast the first one was in a turn.
-func takeTurns(t *testing.T, what string, goroutines, calls int, peers ...caller) {
+// compareRates prints, of each peer, the median of its rates and of how many times as fast the first one was in a turn.
+func compareRates(t *testing.T, what string, goroutines, calls int, peers ...caller) {
 	keys := make([]string, 1000)
 	for i := range keys {
 		keys[i] = fmt.Sprint("key:", i)

@@ -14,17 +14,17 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// cached is a client as rueidis makes it by default, with a cache that the server
+// cachingClient is a client as rueidis makes it by default, with a cache that the server
 // invalidates, beside a plain one.
-type cached struct {
+type cachingClient struct {
 	rueidis.Client
-	t     *testing.T
-	plain *oracle.Client
-	told  chan string // keys that were invalidated, "*" for all
+	t           *testing.T
+	plain       *oracle.Client
+	invalidated chan string // keys that were invalidated, "*" for all
 }
 
-func newCached(t *testing.T, addr string) *cached {
-	c := &cached{t: t, told: make(chan string, 1000)}
+func newCachingClient(t *testing.T, addr string) *cachingClient {
+	c := &cachingClient{t: t, invalidated: make(chan string, 1000)}
 	var err error
 	c.plain, err = oracle.Dial(addr, 2)
 	require.NoError(t, err)
@@ -32,48 +32,48 @@ func newCached(t *testing.T, addr string) *cached {
 	c.Client = newRueidis(t, rueidis.ClientOption{InitAddress: []string{addr}, OnInvalidations: func(keys []rueidis.RedisMessage) {
 		for _, k := range keys {
 			name, _ := k.ToString()
-			c.told <- name
+			c.invalidated <- name
 		}
 		if keys == nil {
-			c.told <- "*"
+			c.invalidated <- "*"
 		}
 	}})
 	return c
 }
 
-// another sends a command from the other client.
-func (c *cached) another(words ...string) {
+// doPlain sends a command from the other client.
+func (c *cachingClient) doPlain(words ...string) {
 	c.t.Helper()
 	v, err := c.plain.Do(words...)
 	require.NoError(c.t, err)
 	require.NotEqual(c.t, byte('-'), v.Kind, "%v", v)
 }
 
-// awaits waits until a key was invalidated.
-func (c *cached) awaits(key string) {
+// awaitInvalidation waits until a key was invalidated.
+func (c *cachingClient) awaitInvalidation(key string) {
 	c.t.Helper()
 	select {
-	case got := <-c.told:
+	case got := <-c.invalidated:
 		require.Equal(c.t, key, got)
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		require.Fail(c.t, key+" is not invalidated")
 	}
 }
 
 // tracking is how many connections the client has: by default several.
-func (c *cached) tracking() int {
+func (c *cachingClient) tracking() int {
 	c.t.Helper()
 	return c.info("clients", `tracking_clients:(\d+)`)
 }
 
 // calls is how many calls of a command the server has counted.
-func (c *cached) calls(command string) int {
+func (c *cachingClient) calls(command string) int {
 	c.t.Helper()
 	return c.info("commandstats", `cmdstat_`+command+`:calls=(\d+)`)
 }
 
 // info is a number in a section of INFO, 0 if it is not there.
-func (c *cached) info(section, pattern string) int {
+func (c *cachingClient) info(section, pattern string) int {
 	c.t.Helper()
 	v, err := c.plain.Do("INFO", section)
 	require.NoError(c.t, err)
@@ -87,9 +87,9 @@ func (c *cached) info(section, pattern string) int {
 }
 
 // get reads through the cache; hit is what is expected.
-func (c *cached) get(key, want string, hit bool) {
+func (c *cachingClient) get(key, want string, hit bool) {
 	c.t.Helper()
-	got := c.DoCache(background(c.t), c.B().Get().Key(key).Cache(), time.Hour)
+	got := c.DoCache(testContext(c.t), c.B().Get().Key(key).Cache(), time.Hour)
 	require.Equal(c.t, hit, got.IsCacheHit())
 	value, err := got.ToString()
 	if want == "" {
@@ -102,38 +102,38 @@ func (c *cached) get(key, want string, hit bool) {
 
 func TestRueidisCache(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
-		c := newCached(t, addr)
-		c.another("SET", "k", "v")
+		c := newCachingClient(t, addr)
+		c.doPlain("SET", "k", "v")
 		c.get("k", "v", false)
 		for range 1000 {
 			c.get("k", "v", true)
 		}
 		require.Equal(t, 1, c.calls("get"))
 
-		c.another("SET", "k", "w")
-		c.awaits("k")
+		c.doPlain("SET", "k", "w")
+		c.awaitInvalidation("k")
 		c.get("k", "w", false)
 		c.get("k", "w", true)
 		require.Equal(t, 2, c.calls("get"))
-		require.NoError(t, c.Do(background(t), c.B().Set().Key("k").Value("x").Build()).Error())
-		c.awaits("k")
+		require.NoError(t, c.Do(testContext(t), c.B().Set().Key("k").Value("x").Build()).Error())
+		c.awaitInvalidation("k")
 		c.get("k", "x", false)
 		require.Equal(t, 3, c.calls("get"))
 
 		// A missing key is cached as well.
 		c.get("none", "", false)
 		c.get("none", "", true)
-		c.another("MSET", "none", "1", "other", "2")
-		c.awaits("none")
+		c.doPlain("MSET", "none", "1", "other", "2")
+		c.awaitInvalidation("none")
 		c.get("none", "1", false)
-		c.another("FLUSHALL")
+		c.doPlain("FLUSHALL")
 		for range c.tracking() {
-			c.awaits("*")
+			c.awaitInvalidation("*")
 		}
 		c.get("k", "", false)
 		c.get("none", "", false)
 		require.Equal(t, 7, c.calls("get"))
-		require.Empty(t, c.told)
+		require.Empty(t, c.invalidated)
 	})
 }
 
@@ -141,28 +141,28 @@ func TestRueidisCache(t *testing.T) {
 // tells it nevertheless.
 func TestRueidisCacheOfExpiringKeys(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
-		c := newCached(t, addr)
-		c.another("SET", "k", "v", "PX", "200")
+		c := newCachingClient(t, addr)
+		c.doPlain("SET", "k", "v", "PX", "200")
 		c.get("k", "v", false)
 		c.get("k", "v", true)
-		c.awaits("k")
+		c.awaitInvalidation("k")
 		c.get("k", "", false)
-		c.another("SET", "k", "v")
-		c.awaits("k")
+		c.doPlain("SET", "k", "v")
+		c.awaitInvalidation("k")
 		c.get("k", "v", false)
-		c.another("PEXPIRE", "k", "50")
-		c.awaits("k")
+		c.doPlain("PEXPIRE", "k", "50")
+		c.awaitInvalidation("k")
 		require.Equal(t, 3, c.calls("get"))
 	})
 }
 
 func TestRueidisCacheOfCollections(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
-		c := newCached(t, addr)
-		ctx := background(t)
-		c.another("HSET", "h", "f", "1", "g", "2")
-		c.another("ZADD", "z", "1.5", "m")
-		c.another("MSET", "a", "1", "b", "2")
+		c := newCachingClient(t, addr)
+		ctx := testContext(t)
+		c.doPlain("HSET", "h", "f", "1", "g", "2")
+		c.doPlain("ZADD", "z", "1.5", "m")
+		c.doPlain("MSET", "a", "1", "b", "2")
 		all := func(hit bool) {
 			t.Helper()
 			replies := c.DoMultiCache(ctx, rueidis.CT(c.B().Hgetall().Key("h").Cache(), time.Hour), rueidis.CT(c.B().Zscore().Key("z").Member("m").Cache(), time.Hour))
@@ -170,36 +170,36 @@ func TestRueidisCacheOfCollections(t *testing.T) {
 				require.NoError(t, r.Error())
 				require.Equal(t, hit, r.IsCacheHit())
 			}
-			said(t, map[string]string{"f": "1", "g": "2"})(replies[0].AsStrMap())
-			said(t, 1.5)(replies[1].AsFloat64())
+			expect(t, map[string]string{"f": "1", "g": "2"})(replies[0].AsStrMap())
+			expect(t, 1.5)(replies[1].AsFloat64())
 		}
 		all(false)
 		all(true)
 		many, err := rueidis.MGetCache(c, ctx, time.Hour, []string{"a", "b", "c"})
 		require.NoError(t, err)
 		require.Len(t, many, 3)
-		c.another("ZADD", "z", "1.5", "n")
-		c.awaits("z")
-		c.another("HINCRBY", "h", "f", "0")
-		c.awaits("h")
+		c.doPlain("ZADD", "z", "1.5", "n")
+		c.awaitInvalidation("z")
+		c.doPlain("HINCRBY", "h", "f", "0")
+		c.awaitInvalidation("h")
 		all(false)
 		require.Equal(t, 2, c.calls("hgetall"))
-		c.another("DEL", "a")
-		c.awaits("a")
+		c.doPlain("DEL", "a")
+		c.awaitInvalidation("a")
 	})
 }
 
 // TestRueidisCacheOfEvictedKeys: a key that was let go for room is let go by caches.
 func TestRueidisCacheOfEvictedKeys(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
-		c := newCached(t, addr)
-		c.another("SET", "k", "v")
+		c := newCachingClient(t, addr)
+		c.doPlain("SET", "k", "v")
 		c.get("k", "v", false)
-		c.another("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1")
+		c.doPlain("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1")
 		_, err := c.plain.Do("SET", "l", "v")
 		require.NoError(t, err)
-		c.awaits("k")
-		c.another("CONFIG", "SET", "maxmemory", "0")
+		c.awaitInvalidation("k")
+		c.doPlain("CONFIG", "SET", "maxmemory", "0")
 		c.get("k", "", false)
 	})
 }

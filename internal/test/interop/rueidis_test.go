@@ -64,8 +64,8 @@ func newRueidis(t *testing.T, o rueidis.ClientOption) rueidis.Client {
 	return c
 }
 
-// said holds what a call returned to what is wanted: said(t, want)(reply, err).
-func said[T any](t *testing.T, want T) func(T, error) {
+// expect holds what a call returned to what is wanted: said(t, want)(reply, err).
+func expect[T any](t *testing.T, want T) func(T, error) {
 	return func(got T, err error) {
 		t.Helper()
 		require.NoError(t, err)
@@ -79,7 +79,7 @@ func TestRueidisPassword(t *testing.T) {
 			t.Run(protocol(two), func(t *testing.T) {
 				o := rueidis.ClientOption{InitAddress: []string{addr}, AlwaysRESP2: two, DisableCache: two, Password: "secret", SelectDB: 3}
 				c := newRueidis(t, o)
-				said(t, "PONG")(c.Do(background(t), c.B().Ping().Build()).ToString())
+				expect(t, "PONG")(c.Do(testContext(t), c.B().Ping().Build()).ToString())
 				o.Password = "wrong"
 				_, err := rueidis.NewClient(o)
 				require.ErrorContains(t, err, "WRONGPASS")
@@ -92,12 +92,12 @@ func TestRueidisPassword(t *testing.T) {
 }
 
 // What 7.0.15 lacks: the client tells its name and version when it connects.
-func TestRueidisTellsItsNameToReside(t *testing.T) {
+func TestRueidisSetsClientInfo(t *testing.T) {
 	addr := startReside(t, "")
 	for _, two := range []bool{true, false} {
 		t.Run(protocol(two), func(t *testing.T) {
 			c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{addr}, ClientName: "me", AlwaysRESP2: two})
-			info, err := c.Do(background(t), c.B().ClientInfo().Build()).ToString()
+			info, err := c.Do(testContext(t), c.B().ClientInfo().Build()).ToString()
 			require.NoError(t, err)
 			require.Contains(t, info, " name=me ")
 			require.Contains(t, info, " lib-name="+rueidis.LibName+" lib-ver="+rueidis.LibVer)
@@ -107,7 +107,7 @@ func TestRueidisTellsItsNameToReside(t *testing.T) {
 
 // rueidisKinds looks at the bare replies, whose kinds differ by protocol.
 func rueidisKinds(t *testing.T, c rueidis.Client) {
-	ctx := background(t)
+	ctx := testContext(t)
 	reply := func(words ...string) rueidis.RedisMessage {
 		m, err := c.Do(ctx, c.B().Arbitrary(words...).Build()).ToMessage()
 		require.NoError(t, err)
@@ -115,7 +115,7 @@ func rueidisKinds(t *testing.T, c rueidis.Client) {
 	}
 	for _, words := range [][]string{{"HSET", "h", "f", "v"}, {"SADD", "s", "m"}, {"ZADD", "z", "1.5", "m"}} {
 		added := reply(words...)
-		said(t, int64(1))(added.AsInt64())
+		expect(t, int64(1))(added.AsInt64())
 	}
 	hello := reply("HELLO")
 	hash, set, score := reply("HGETALL", "h"), reply("SMEMBERS", "s"), reply("ZSCORE", "z", "m")

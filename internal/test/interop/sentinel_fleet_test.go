@@ -36,22 +36,22 @@ type member struct {
 // A fleet is three nodes of one server program, and a sentinel. The sentinel runs only during settle, so that it does
 // not race with the operator's actions.
 type fleet struct {
-	t        *testing.T
-	nodes    []*member
-	sentinel *process
-	primary  *member   // the node that sentinel monitors
-	hurried  bool      // sentinel's down-after-milliseconds is short
-	repaired time.Time // when sentinel last had nothing to do
+	t            *testing.T
+	nodes        []*member
+	sentinel     *process
+	primary      *member   // the node that sentinel monitors
+	shortTimeout bool      // sentinel's down-after-milliseconds is short
+	repaired     time.Time // when sentinel last had nothing to do
 }
 
 // startFleet starts a fleet whose first node is the primary. Distinct priorities make sentinel's choice predictable.
 func startFleet(t *testing.T, program []string, storages []storage) *fleet {
 	f, root := &fleet{t: t, repaired: time.Now()}, t.TempDir()
-	f.sentinel = &process{addr: lastingAddr(t), words: []string{oracle.LookPath(t, "redis-sentinel"), filepath.Join(root, "sentinel.conf")}}
+	f.sentinel = &process{addr: stableAddr(t), args: []string{oracle.LookPath(t, "redis-sentinel"), filepath.Join(root, "sentinel.conf")}}
 	for i, s := range storages {
-		n := &member{process: process{addr: lastingAddr(t)}, name: fmt.Sprint("node", i), storage: s}
+		n := &member{process: process{addr: stableAddr(t)}, name: fmt.Sprint("node", i), storage: s}
 		n.dir = filepath.Join(root, n.name)
-		n.words = append(slices.Clone(program), n.dir+".conf")
+		n.args = append(slices.Clone(program), n.dir+".conf")
 		conf := fmt.Sprintf("bind %s\ndir %s\n%s\nreplica-priority %d\n", strings.Replace(n.addr, ":", "\nport ", 1), n.dir, s, 10+i) +
 			"repl-diskless-sync-delay 0\nrepl-ping-replica-period 1\nrepl-timeout 10\n"
 		if i > 0 {
@@ -118,8 +118,8 @@ func (n *member) keys() (keys []string) {
 
 func (n *member) healthy() bool { return n.running && n.do("PING").Text == "PONG" }
 
-// holds reports whether the node's data-loss guard holds.
-func (n *member) holds() bool { return n.running && n.info()["master_behind_replica"] == "1" }
+// guardActive reports whether the node's data-loss guard holds.
+func (n *member) guardActive() bool { return n.running && n.info()["master_behind_replica"] == "1" }
 
 // follow makes n a replica of primary, or a primary if that is nil, as sentinel would.
 func (n *member) follow(primary *member) {
@@ -158,7 +158,7 @@ func (f *fleet) upstream(n *member) *member {
 // serves reports whether n, and each node above it, is able to serve a replica.
 func (f *fleet) serves(n *member) bool {
 	for range f.nodes {
-		if !n.running || n.holds() {
+		if !n.running || n.guardActive() {
 			return false
 		}
 		if n = f.upstream(n); n == nil {
@@ -194,10 +194,10 @@ func (f *fleet) startSentinel(fresh bool) {
 			conf += fmt.Sprintf("sentinel known-replica %s %s\n", groupName, spaced(n.addr))
 		}
 	}
-	require.NoError(f.t, os.WriteFile(f.sentinel.words[1], []byte(conf), 0o600))
+	require.NoError(f.t, os.WriteFile(f.sentinel.args[1], []byte(conf), 0o600))
 	f.sentinel.start(f.t)
 	f.sentinel.Must("SENTINEL DEBUG info-period 250 publish-period 100 tilt-period 1000")
-	f.hurried = false
+	f.shortTimeout = false
 }
 
 func (f *fleet) stopSentinel() {
@@ -217,8 +217,8 @@ func (f *fleet) settled() bool {
 	}
 	failing := !f.primary.healthy() || f.upstream(f.primary) != nil
 	busy := strings.Contains(f.sentinel.Ask("SENTINEL master", groupName), "failover_in_progress")
-	if hurry := failing || busy && f.hurried; hurry != f.hurried {
-		f.hurried = hurry
+	if hurry := failing || busy && f.shortTimeout; hurry != f.shortTimeout {
+		f.shortTimeout = hurry
 		timeout := 10 * time.Minute
 		if hurry { // sentinel skips a replica whose link was down for ten timeouts before the primary failed
 			timeout = max(1500*time.Millisecond, time.Since(f.repaired)/8)
@@ -248,7 +248,7 @@ func await(what string, met func(*fleet) bool, fleets ...*fleet) {
 }
 
 func (f *fleet) String() string {
-	s := fmt.Sprintf("%s, whose primary is %s\n", f.nodes[0].words[0], f.primary.name)
+	s := fmt.Sprintf("%s, whose primary is %s\n", f.nodes[0].args[0], f.primary.name)
 	for _, n := range f.running() {
 		s += fmt.Sprintf("%s at %s: %s %q\n", n.name, n.addr, n.keys(), n.do("INFO", "replication").Text)
 	}

@@ -22,14 +22,14 @@ import (
 // process is a server that a test kills, and starts again.
 type process struct {
 	*oracle.Node
-	t     *testing.T
-	addr  string
-	words []string
-	cmd   *exec.Cmd
+	t    *testing.T
+	addr string
+	args []string
+	cmd  *exec.Cmd
 }
 
-// lastingAddr is a free address below the ports that the system hands out, so it stays free while its server is down.
-func lastingAddr(t *testing.T) string {
+// stableAddr is a free address below the ports that the system hands out, so it stays free while its server is down.
+func stableAddr(t *testing.T) string {
 	for {
 		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10000+rand.IntN(20000))); err == nil {
 			require.NoError(t, l.Close())
@@ -39,7 +39,7 @@ func lastingAddr(t *testing.T) string {
 }
 
 func (p *process) start(t *testing.T) {
-	p.cmd = exec.Command(p.words[0], p.words[1:]...)
+	p.cmd = exec.Command(p.args[0], p.args[1:]...)
 	require.NoError(t, p.cmd.Start())
 	t.Cleanup(p.kill)
 	require.Eventually(t, func() bool {
@@ -75,23 +75,23 @@ func serverProgram(t *testing.T) string {
 func startGroup(t *testing.T, program string, kept ...int) *group {
 	g, sentinel, dir := new(group), oracle.LookPath(t, "redis-sentinel"), t.TempDir()
 	for i := range 3 {
-		p, at := &process{addr: lastingAddr(t)}, filepath.Join(dir, fmt.Sprint("node", i))
-		p.words = []string{program, "-addr", p.addr, "-config", at + ".conf"}
+		p, at := &process{addr: stableAddr(t)}, filepath.Join(dir, fmt.Sprint("node", i))
+		p.args = []string{program, "-addr", p.addr, "-config", at + ".conf"}
 		if i > 0 {
-			p.words = append(p.words, "-replicaof", g.nodes[0].addr)
+			p.args = append(p.args, "-replicaof", g.nodes[0].addr)
 		}
 		if slices.Contains(kept, i) {
-			p.words = append(p.words, "-dir", at)
+			p.args = append(p.args, "-dir", at)
 		}
 		p.start(t)
 		g.nodes = append(g.nodes, p)
 	}
 	g.nodes[0].Await("slave1", "online")
 	for i := range 3 {
-		p := &process{addr: lastingAddr(t), words: []string{sentinel, filepath.Join(dir, fmt.Sprint("sentinel", i))}}
+		p := &process{addr: stableAddr(t), args: []string{sentinel, filepath.Join(dir, fmt.Sprint("sentinel", i))}}
 		conf := fmt.Sprintf("bind %s\nsentinel monitor %s %s 2\nsentinel down-after-milliseconds %[2]s 1000\nsentinel failover-timeout %[2]s 4000\n",
 			strings.Replace(p.addr, ":", "\nport ", 1), groupName, strings.Replace(g.nodes[0].addr, ":", " ", 1))
-		require.NoError(t, os.WriteFile(p.words[1], []byte(conf), 0o600))
+		require.NoError(t, os.WriteFile(p.args[1], []byte(conf), 0o600))
 		p.start(t)
 		g.sentinels = append(g.sentinels, p)
 	}

@@ -132,7 +132,7 @@ func (c *comparison) step(s step) {
 		}
 	}
 	before := c.reside.primary
-	held := before.holds()
+	held := before.guardActive()
 	c.settle(s.fresh)
 	if c.reside.primary != before {
 		c.promoted(c.reside.primary)
@@ -220,7 +220,7 @@ func (c *comparison) link() (holds bool) {
 	await("the replicas sync", (*fleet).linked, c.fleets()...)
 	for _, n := range c.reside.running() {
 		m, p := c.models[n], c.reside.upstream(n)
-		if n.holds() {
+		if n.guardActive() {
 			holds = true
 			c.checkHold(n)
 			continue

@@ -52,14 +52,14 @@ func (w *writer) members() []string {
 	return w.acked
 }
 
-func (w *writer) goesOn(at *oracle.Node) {
+func (w *writer) awaitProgress(at *oracle.Node) {
 	before := len(w.members())
 	at.Until(w.key+" goes on", func() bool { return len(w.members()) > before+10 })
 }
 
 // lost is how many of them a server does not have, once the writer has been heard of again.
 func (w *writer) lost(t *testing.T, at *oracle.Node) (n int) {
-	w.goesOn(at)
+	w.awaitProgress(at)
 	v, err := at.Do(append([]string{"SMISMEMBER", w.key}, w.members()...)...)
 	require.NoError(t, err)
 	require.NotEmpty(t, v.Elems)
@@ -142,7 +142,7 @@ func TestSentinelPromotes(t *testing.T) {
 				p.kill()
 				require.Eventually(t, func() bool { now := g.primary(); return now != nil && now != p }, time.Minute, 50*time.Millisecond)
 				took[i] = time.Since(began)
-				hasty.goesOn(g.sentinels[0].Node) // or else it could write to the old one, which takes itself for the primary at first
+				hasty.awaitProgress(g.sentinels[0].Node) // or else it could write to the old one, which takes itself for the primary at first
 				p.start(t)
 				p = g.settle()
 				require.Zero(t, careful.lost(t, p.Node)+handles.lost(t, p.Node))
@@ -157,8 +157,8 @@ func TestSentinelPromotes(t *testing.T) {
 	}
 }
 
-// TestRestartOfEverything: all are killed, sentinels too, and the group starts from the one node that has a directory.
-func TestRestartOfEverything(t *testing.T) {
+// TestSentinelGroupRecoversFromFullRestart: all are killed, sentinels too, and the group starts from the one node that has a directory.
+func TestSentinelGroupRecoversFromFullRestart(t *testing.T) {
 	t.Parallel()
 	program := serverProgram(t)
 	for name, kept := range map[string]int{"the primary": 0, "a replica": 2} {

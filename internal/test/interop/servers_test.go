@@ -63,18 +63,18 @@ func runCases[C any](t *testing.T, addr string, client C, cases map[string]func(
 	}
 }
 
-// patience ends a case that hangs. It covers the whole case, so it allows for a busy machine.
-const patience = 2 * time.Minute
+// testTimeout ends a case that hangs. It covers the whole case, so it allows for a busy machine.
+const testTimeout = 2 * time.Minute
 
-func background(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func testContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// outOfTime holds that a context's deadline ended a call: clients hand it to the
+// requireTimeout holds that a context's deadline ended a call: clients hand it to the
 // connection too, which may be the first to notice.
-func outOfTime(t *testing.T, err error) {
+func requireTimeout(t *testing.T, err error) {
 	t.Helper()
 	require.True(t, errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded), "%v", err)
 }
@@ -88,11 +88,11 @@ func awaitBlocked(t *testing.T, addr string, n int) {
 	require.Eventually(t, func() bool {
 		now, err := c.Blocked()
 		return err == nil && now == n
-	}, patience, time.Millisecond)
+	}, testTimeout, time.Millisecond)
 }
 
-// sameLarge holds values together that are too long to be printed.
-func sameLarge(t *testing.T, want, got string) {
+// requireEqualLarge holds values together that are too long to be printed.
+func requireEqualLarge(t *testing.T, want, got string) {
 	t.Helper()
 	if got != want {
 		t.Fatalf("%d bytes came back as %d others", len(want), len(got))

@@ -42,7 +42,7 @@ func toAnys(words []string) (args []any) {
 }
 
 func goRedisPipeliner(t *testing.T, addr string) pipeliner {
-	c := goredis.NewClient(&goredis.Options{Addr: addr, DialTimeout: patience, ReadTimeout: patience, WriteTimeout: patience, MaxRetries: -1})
+	c := goredis.NewClient(&goredis.Options{Addr: addr, DialTimeout: testTimeout, ReadTimeout: testTimeout, WriteTimeout: testTimeout, MaxRetries: -1})
 	t.Cleanup(func() { _ = c.Close() })
 	return func(ctx context.Context, commands ...[]string) ([]string, error) {
 		p, calls := c.Pipeline(), []*goredis.Cmd{}
@@ -60,7 +60,7 @@ func goRedisPipeliner(t *testing.T, addr string) pipeliner {
 }
 
 func rueidisPipeliner(t *testing.T, addr string) pipeliner {
-	c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true, DisableRetry: true, ConnWriteTimeout: patience})
+	c, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true, DisableRetry: true, ConnWriteTimeout: testTimeout})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return func(ctx context.Context, commands ...[]string) ([]string, error) {
@@ -82,7 +82,7 @@ func rueidisPipeliner(t *testing.T, addr string) pipeliner {
 // redigoPipeliner opens a connection for each pipeline now and then, as the pool keeps only one.
 func redigoPipeliner(t *testing.T, addr string) pipeliner {
 	pool := &redis.Pool{MaxIdle: 1, Dial: func() (redis.Conn, error) {
-		return redis.Dial("tcp", addr, redis.DialReadTimeout(patience), redis.DialWriteTimeout(patience))
+		return redis.Dial("tcp", addr, redis.DialReadTimeout(testTimeout), redis.DialWriteTimeout(testTimeout))
 	}}
 	t.Cleanup(func() { _ = pool.Close() })
 	return func(_ context.Context, commands ...[]string) ([]string, error) {

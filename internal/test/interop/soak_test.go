@@ -225,7 +225,7 @@ func TestSoak(t *testing.T) {
 		require.Eventually(t, func() bool {
 			status := psync.StatusOf(replica)
 			return status.Phase == psync.Following && status.Offset >= offset
-		}, patience, time.Millisecond)
+		}, testTimeout, time.Millisecond)
 		want = digestOf(t, primary)
 		require.Equal(t, want, digestOf(t, replica), "digest of the replica")
 	})
@@ -241,5 +241,5 @@ func TestSoak(t *testing.T) {
 	require.NoError(t, reopened.Close())
 	require.Zero(t, log.Count("level=ERROR"), "%s", &log)
 	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= goroutines+1 }, // Eventually starts one
-		patience, 10*time.Millisecond, "goroutines are left")
+		testTimeout, 10*time.Millisecond, "goroutines are left")
 }

@@ -28,7 +28,7 @@ func TestSuitesOfLibraries(t *testing.T) {
 	}{
 		{"github.com/bsm/redislock", "redislock_test.go", "127.0.0.1:6379", server},
 		{"github.com/ulule/limiter/v3", "drivers/store/redis/store_test.go", "localhost:6379", server},
-		{"github.com/go-redis/redis_rate/v10", "rate_test.go", ":6379", startStillFake},
+		{"github.com/go-redis/redis_rate/v10", "rate_test.go", ":6379", startFrozenFake},
 	} {
 		t.Run(suite.module, func(t *testing.T) {
 			t.Parallel()
@@ -39,9 +39,9 @@ func TestSuitesOfLibraries(t *testing.T) {
 	}
 }
 
-// startStillFake serves a fake whose clock stands still. The tests of redis_rate allow 10 ms
+// startFrozenFake serves a fake whose clock stands still. The tests of redis_rate allow 10 ms
 // for several calls, which a busy machine does not keep.
-func startStillFake(t *testing.T) (addr string) {
+func startFrozenFake(t *testing.T) (addr string) {
 	clock := redistest.NewClock(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
 	return redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}}).Addr()
 }

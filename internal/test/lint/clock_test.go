@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// doors are the files through which time and chance come in, with the reason why
+// clockExceptions are the files through which time and chance come in, with the reason why
 // each may.
-func doors() map[string]string {
+func clockExceptions() map[string]string {
 	return map[string]string{
 		"store/redistest/check.go":                "how long what is left of a closed fake may take to end",
 		"store/redistest/clock.go":                "for how long nobody has moved a test's clock",
@@ -23,21 +23,21 @@ func doors() map[string]string {
 	}
 }
 
-// timeless matches the packages that must behave the same when they are replayed.
-var timeless = regexp.MustCompile(`^(internal/(command|engine|ds|effect|base/glob)|store|types)(/|$)|^internal/wire$`)
+// deterministicPackages matches the packages that must behave the same when they are replayed.
+var deterministicPackages = regexp.MustCompile(`^(internal/(command|engine|ds|effect|base/glob)|store|types)(/|$)|^internal/wire$`)
 
-// tellsTime and tellsChance match what hides a clock or a generator that is
+// clockFuncs and randFuncs match what hides a clock or a generator that is
 // common to the whole program.
 var (
-	tellsTime   = regexp.MustCompile(`^(Now|Since|Until|Sleep|After|AfterFunc|Tick|NewTicker|NewTimer)$`)
-	tellsChance = regexp.MustCompile(`^(Int|Uint|Float|Norm|Exp|Perm|Shuffle|N$|Read$|Seed$)`)
+	clockFuncs = regexp.MustCompile(`^(Now|Since|Until|Sleep|After|AfterFunc|Tick|NewTicker|NewTimer)$`)
+	randFuncs  = regexp.MustCompile(`^(Int|Uint|Float|Norm|Exp|Perm|Shuffle|N$|Read$|Seed$)`)
 )
 
 // clockRule keeps clocks and the common random generator out of what is to be
 // deterministic, and time.Sleep out of tests: these wait for a condition, or run
 // in virtual time.
 var clockRule = each(func(f *file) (findings []string) {
-	if _, ok := doors()[f.path]; ok {
+	if _, ok := clockExceptions()[f.path]; ok {
 		return nil
 	}
 	names := importNames(f)
@@ -55,11 +55,11 @@ var clockRule = each(func(f *file) (findings []string) {
 		switch pkg := names[x.Name]; {
 		case pkg == "time" && f.isTest():
 			bad = s.Sel.Name == "Sleep" && !virtual
-		case f.isTest() || !timeless.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a client of servers, which is never replayed
+		case f.isTest() || !deterministicPackages.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a client of servers, which is never replayed
 		case pkg == "time":
-			bad = tellsTime.MatchString(s.Sel.Name)
+			bad = clockFuncs.MatchString(s.Sel.Name)
 		case strings.HasPrefix(pkg, "math/rand"):
-			bad = tellsChance.MatchString(s.Sel.Name)
+			bad = randFuncs.MatchString(s.Sel.Name)
 		}
 		if bad {
 			findings = append(findings, f.at(s.Pos(), "%s.%s: time and chance come from the engine", strings.TrimSuffix(path.Base(names[x.Name]), "/v2"), s.Sel.Name))
@@ -69,15 +69,15 @@ var clockRule = each(func(f *file) (findings []string) {
 	return findings
 })
 
-// drawsASeed matches the ways in which a test would get a seed that nobody can give it again.
-var drawsASeed = regexp.MustCompile(`\brand\.(Uint64|Int64)\(\)|(?i:seed|NewPCG).*time\.Now\(\)`)
+// unrepeatableSeed matches the ways in which a test would get a seed that nobody can give it again.
+var unrepeatableSeed = regexp.MustCompile(`\brand\.(Uint64|Int64)\(\)|(?i:seed|NewPCG).*time\.Now\(\)`)
 
 // seedRule has tests take their seeds from package testenv.
 var seedRule = each(func(f *file) (findings []string) {
 	if !f.isTest() || f.dir() == "internal/test/lint" {
 		return nil
 	}
-	for _, at := range drawsASeed.FindAllStringIndex(f.text, -1) {
+	for _, at := range unrepeatableSeed.FindAllStringIndex(f.text, -1) {
 		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[0]), "a seed comes from testenv.Seed, so that the run can be repeated"))
 	}
 	return findings

@@ -26,8 +26,8 @@ func TestCommandPage(t *testing.T) {
 	missing := commandGroups(t, oracle.StartRedis(t))
 	maps.DeleteFunc(missing, func(name, _ string) bool { return here[name] != "" })
 	text := readFile(t, commandPage)
-	want := between(t, text, "commands", commandTable(here))
-	want = between(t, want, "missing", commandTable(missing))
+	want := replaceSection(t, text, "commands", commandTable(here))
+	want = replaceSection(t, want, "missing", commandTable(missing))
 	if *update {
 		require.NoError(t, os.WriteFile(filepath.Join(root, commandPage), []byte(want), 0o600))
 		return
@@ -70,8 +70,8 @@ func commandTable(groups map[string]string) string {
 	return b.String()
 }
 
-// between puts a part between its marks in a document.
-func between(t *testing.T, text, name, part string) string {
+// replaceSection puts a part between its marks in a document.
+func replaceSection(t *testing.T, text, name, part string) string {
 	begin, end := "<!-- "+name+", generated -->\n", "<!-- end of "+name+", generated -->"
 	before, rest, ok := strings.Cut(text, begin)
 	require.True(t, ok, begin)

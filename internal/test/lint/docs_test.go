@@ -22,7 +22,7 @@ func docsRule(all []*file) (findings []string) {
 		}
 		described[f.dir()] = described[f.dir()] || f.ast.Doc != nil
 		for _, d := range f.ast.Decls {
-			findings = append(findings, bare(f, d)...)
+			findings = append(findings, undocumented(f, d)...)
 		}
 	}
 	for dir, f := range first {
@@ -33,8 +33,8 @@ func docsRule(all []*file) (findings []string) {
 	return findings
 }
 
-// bare lists what a declaration exports without a comment.
-func bare(f *file, d ast.Decl) (findings []string) {
+// undocumented lists what a declaration exports without a comment.
+func undocumented(f *file, d ast.Decl) (findings []string) {
 	switch x := d.(type) {
 	case *ast.FuncDecl:
 		if name := exportedName(x); name != "" && x.Doc == nil {
@@ -42,7 +42,7 @@ func bare(f *file, d ast.Decl) (findings []string) {
 		}
 	case *ast.GenDecl:
 		for _, s := range x.Specs {
-			for _, id := range bareNames(x, s) {
+			for _, id := range undocumentedNames(x, s) {
 				findings = append(findings, f.at(id.Pos(), "%s is exported without a comment", id.Name))
 			}
 		}
@@ -82,9 +82,9 @@ func receiver(e ast.Expr) string {
 	return ""
 }
 
-// bareNames are the exported names of a part of a declaration that has no comment,
+// undocumentedNames are the exported names of a part of a declaration that has no comment,
 // where the declaration has none for all.
-func bareNames(g *ast.GenDecl, s ast.Spec) (bare []*ast.Ident) {
+func undocumentedNames(g *ast.GenDecl, s ast.Spec) (bare []*ast.Ident) {
 	var names []*ast.Ident
 	var said bool
 	switch x := s.(type) {
@@ -108,10 +108,10 @@ func public(dir string) bool {
 	return slices.Contains([]string{"store", "types", "persist", "replicate"}, first) && !strings.Contains(dir, "/internal/")
 }
 
-// wordsRule: go doc shows what every name of a public package is. A constant or variable
+// memberDocsRule: go doc shows what every name of a public package is. A constant or variable
 // of a group, a field, and a method of an interface has a comment of its own, or is named
 // in that of the group, the type or another field.
-var wordsRule = each(func(f *file) (findings []string) {
+var memberDocsRule = each(func(f *file) (findings []string) {
 	if f.isTest() || !public(f.dir()) {
 		return nil
 	}
@@ -123,10 +123,10 @@ var wordsRule = each(func(f *file) (findings []string) {
 		for _, s := range g.Specs {
 			switch x := s.(type) {
 			case *ast.ValueSpec:
-				findings = append(findings, unsaid(f, "", x.Names, g.Doc.Text(), x.Doc.Text()+x.Comment.Text())...)
+				findings = append(findings, undescribedNames(f, "", x.Names, g.Doc.Text(), x.Doc.Text()+x.Comment.Text())...)
 			case *ast.TypeSpec:
 				if x.Name.IsExported() {
-					findings = append(findings, unsaidParts(f, x, g.Doc.Text()+x.Doc.Text())...)
+					findings = append(findings, undescribedMembers(f, x, g.Doc.Text()+x.Doc.Text())...)
 				}
 			}
 		}
@@ -134,9 +134,9 @@ var wordsRule = each(func(f *file) (findings []string) {
 	return findings
 })
 
-// unsaidParts are the fields of a struct, or the methods of an interface, of which nothing
+// undescribedMembers are the fields of a struct, or the methods of an interface, of which nothing
 // is said.
-func unsaidParts(f *file, t *ast.TypeSpec, said string) (findings []string) {
+func undescribedMembers(f *file, t *ast.TypeSpec, said string) (findings []string) {
 	var parts *ast.FieldList
 	switch x := t.Type.(type) {
 	case *ast.StructType:
@@ -150,13 +150,13 @@ func unsaidParts(f *file, t *ast.TypeSpec, said string) (findings []string) {
 		said += p.Doc.Text() + p.Comment.Text()
 	}
 	for _, p := range parts.List {
-		findings = append(findings, unsaid(f, t.Name.Name+".", p.Names, said, p.Doc.Text()+p.Comment.Text())...)
+		findings = append(findings, undescribedNames(f, t.Name.Name+".", p.Names, said, p.Doc.Text()+p.Comment.Text())...)
 	}
 	return findings
 }
 
-// unsaid are the exported names without words of their own that no other comment names.
-func unsaid(f *file, of string, names []*ast.Ident, others, own string) (findings []string) {
+// undescribedNames are the exported names without words of their own that no other comment names.
+func undescribedNames(f *file, of string, names []*ast.Ident, others, own string) (findings []string) {
 	for _, id := range names {
 		if id.IsExported() && own == "" && !hasWord(others, id.Name) {
 			findings = append(findings, f.at(id.Pos(), "nothing says what %s%s is", of, id.Name))
@@ -185,7 +185,7 @@ func aliasRule(all []*file) (findings []string) {
 				t := s.(*ast.TypeSpec)
 				dir, name := aliased(f, t)
 				said := strings.Join(strings.Fields(g.Doc.Text()+t.Doc.Text()), " ") + " "
-				for _, part := range partsOf(all, dir, name) {
+				for _, part := range membersOf(all, dir, name) {
 					if !strings.Contains(said, part) {
 						findings = append(findings, f.at(t.Pos(), "the comment of %s, which is %s.%s, has no %q", t.Name, dir, name, part))
 					}
@@ -209,8 +209,8 @@ func aliased(f *file, t *ast.TypeSpec) (dir, name string) {
 	return dir, s.Sel.Name
 }
 
-// partsOf are the exported fields and methods of a type, as a comment shows them.
-func partsOf(all []*file, dir, name string) (parts []string) {
+// membersOf are the exported fields and methods of a type, as a comment shows them.
+func membersOf(all []*file, dir, name string) (parts []string) {
 	for _, f := range all {
 		if f.isTest() || f.dir() != dir {
 			continue
@@ -224,7 +224,7 @@ func partsOf(all []*file, dir, name string) (parts []string) {
 			case *ast.GenDecl:
 				for _, s := range x.Specs {
 					if t, ok := s.(*ast.TypeSpec); ok && t.Name.Name == name {
-						parts = append(parts, declaredParts(t.Type)...)
+						parts = append(parts, declaredMembers(t.Type)...)
 					}
 				}
 			}
@@ -233,8 +233,8 @@ func partsOf(all []*file, dir, name string) (parts []string) {
 	return parts
 }
 
-// declaredParts are the exported fields of a struct and the methods of an interface.
-func declaredParts(t ast.Expr) (parts []string) {
+// declaredMembers are the exported fields of a struct and the methods of an interface.
+func declaredMembers(t ast.Expr) (parts []string) {
 	switch x := t.(type) {
 	case *ast.StructType:
 		for _, p := range x.Fields.List {

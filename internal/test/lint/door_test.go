@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// insiders begin transactions themselves: the engine, what runs all others, and what
+// runnerExceptions begin transactions themselves: the engine, what runs all others, and what
 // replaces or follows a whole store.
-func insiders() []string {
+func runnerExceptions() []string {
 	return []string{"internal/engine", "internal/engine/runner", "internal/repl/changefeed", "internal/durable",
 		"internal/repl/replinfo.go", // the last one is written when the engine is closed
 		"store/import_aof.go",       // of an engine that nobody else has
@@ -16,10 +16,10 @@ func insiders() []string {
 	}
 }
 
-// doorRule: whoever wants a transaction goes through package runner, which knows whether a
+// runnerRule: whoever wants a transaction goes through package runner, which knows whether a
 // call may start.
-var doorRule = each(func(f *file) (findings []string) {
-	if f.isTest() || slices.ContainsFunc(insiders(), func(p string) bool { return strings.HasPrefix(f.path, p) }) {
+var runnerRule = each(func(f *file) (findings []string) {
+	if f.isTest() || slices.ContainsFunc(runnerExceptions(), func(p string) bool { return strings.HasPrefix(f.path, p) }) {
 		return nil
 	}
 	ast.Inspect(f.ast, func(n ast.Node) bool {

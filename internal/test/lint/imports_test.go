@@ -14,8 +14,8 @@ import (
 // modules. A name that ends in "..." is a folder with all below it; the longest
 // row that fits a package is its row. Packages of one row may import each other.
 type row struct {
-	pkg string
-	may []string
+	pkg     string
+	allowed []string
 }
 
 // layers is the table, from the ground up: a row names rows above it in the list
@@ -100,19 +100,19 @@ func layers() []row {
 	}
 }
 
-// TestLayersHaveNoCircle holds the table to its own order.
-func TestLayersHaveNoCircle(t *testing.T) {
+// TestLayersHaveNoCycle holds the table to its own order.
+func TestLayersHaveNoCycle(t *testing.T) {
 	known := []string{"*", "internal/..."}
 	for _, r := range layers() {
-		for _, name := range r.may {
-			require.True(t, isOther(name) || slices.Contains(known, name), "%s may import %s, which is not above it", r.pkg, name)
+		for _, name := range r.allowed {
+			require.True(t, isExternal(name) || slices.Contains(known, name), "%s may import %s, which is not above it", r.pkg, name)
 		}
 		known = append(known, r.pkg)
 	}
 }
 
-// isOther reports whether the path is of another module: its first part has a dot.
-func isOther(name string) bool {
+// isExternal reports whether the path is of another module: its first part has a dot.
+func isExternal(name string) bool {
 	first, _, _ := strings.Cut(name, "/")
 	return strings.Contains(first, ".") && first != "..."
 }
@@ -122,7 +122,7 @@ func matches(pattern, pkg string) bool {
 	if folder, ok := strings.CutSuffix(pattern, "/..."); ok {
 		return pkg == folder || strings.HasPrefix(pkg, folder+"/")
 	}
-	return pattern == pkg || pattern == "*" && isOther(pkg)
+	return pattern == pkg || pattern == "*" && isExternal(pkg)
 }
 
 // rowOf is the longest row that fits, the last one of them.
@@ -146,7 +146,7 @@ func importsRule(all []*file) (findings []string) {
 			continue
 		}
 		for _, i := range f.ast.Imports {
-			if pkg, ok := concerns(i.Path.Value); ok && !r.allows(pkg) {
+			if pkg, ok := tableName(i.Path.Value); ok && !r.allows(pkg) {
 				findings = append(findings, f.at(i.Pos(), "%s must not import %s", f.dir(), pkg))
 			}
 		}
@@ -154,16 +154,16 @@ func importsRule(all []*file) (findings []string) {
 	return findings
 }
 
-// concerns is the imported package as the table names it; ok is false for the
+// tableName is the imported package as the table names it; ok is false for the
 // standard library.
-func concerns(quoted string) (pkg string, ok bool) {
+func tableName(quoted string) (pkg string, ok bool) {
 	pkg, _ = strconv.Unquote(quoted)
 	if own, ok := strings.CutPrefix(pkg, module+"/"); ok {
 		return own, true
 	}
-	return path.Clean(pkg), isOther(pkg)
+	return path.Clean(pkg), isExternal(pkg)
 }
 
 func (r row) allows(pkg string) bool {
-	return pkg == "internal/base/invariants" || pkg == "internal/base/asynclog" || matches(r.pkg, pkg) || slices.ContainsFunc(r.may, func(may string) bool { return matches(may, pkg) })
+	return pkg == "internal/base/invariants" || pkg == "internal/base/asynclog" || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
 }

@@ -25,7 +25,7 @@ var (
 	printed = regexp.MustCompile(`(?m)^\s*fmt\.Print.*?\) +// (.*)$`)
 )
 
-const screen = 48 // lines
+const maxExampleLines = 48 // lines
 
 // documents calls fn for every Markdown file of the repository.
 func documents(t *testing.T, fn func(name, text string)) {
@@ -52,7 +52,7 @@ func TestPrograms(t *testing.T) {
 				formatted, err := format.Source([]byte(source))
 				require.NoError(t, err)
 				require.Equal(t, string(formatted), source, "by gofmt")
-				require.LessOrEqual(t, strings.Count(source, "\n"), screen)
+				require.LessOrEqual(t, strings.Count(source, "\n"), maxExampleLines)
 				testenv.SkipShort(t, "runs the go command")
 				t.Parallel()
 				if strings.HasPrefix(source, "package main\n") {

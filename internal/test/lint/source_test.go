@@ -102,8 +102,8 @@ func each(look func(f *file) []string) rule {
 // TestRules holds the whole repository to the rules.
 func TestRules(t *testing.T) {
 	all := load(t)
-	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": doorRule,
-		"words": wordsRule, "seeds": seedRule, "aliases": aliasRule,
+	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
+		"words": memberDocsRule, "seeds": seedRule, "aliases": aliasRule,
 		"headers": headerRule, "size": sizeRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
@@ -173,17 +173,17 @@ func brokenRules() []brokenRule {
 		{"constants with a comment for all", docsRule, one("store/x.go", "// Package store is one.\npackage store\n// What they are.\nconst (\n\tC = 1\n\tD = 2\n)\n"), ""},
 		{"package without a comment", docsRule, one("store/x.go", "package store\n"), "package store"},
 
-		{"field of which nothing is said", wordsRule, one("store/x.go", "package store\n// T is one.\ntype T struct{ Size int }\n"), "T.Size"},
-		{"fields of which one comment speaks", wordsRule, one("store/x.go", "package store\n// T is one.\ntype T struct {\n\t// A and B are bytes.\n\tA int\n\tB int\n}\n"), ""},
-		{"method of which nothing is said", wordsRule, one("types/x.go", "package types\n// I is one.\ntype I interface{ M() }\n"), "I.M"},
-		{"constant of which its group says nothing", wordsRule, one("persist/x.go", "package persist\n// What there is.\nconst (\n\tA = 1 // one\n\tB = 2\n)\n"), "what B is"},
-		{"field of an internal type", wordsRule, one("internal/x.go", "package x\n// T is one.\ntype T struct{ Size int }\n"), ""},
+		{"field of which nothing is said", memberDocsRule, one("store/x.go", "package store\n// T is one.\ntype T struct{ Size int }\n"), "T.Size"},
+		{"fields of which one comment speaks", memberDocsRule, one("store/x.go", "package store\n// T is one.\ntype T struct {\n\t// A and B are bytes.\n\tA int\n\tB int\n}\n"), ""},
+		{"method of which nothing is said", memberDocsRule, one("types/x.go", "package types\n// I is one.\ntype I interface{ M() }\n"), "I.M"},
+		{"constant of which its group says nothing", memberDocsRule, one("persist/x.go", "package persist\n// What there is.\nconst (\n\tA = 1 // one\n\tB = 2\n)\n"), "what B is"},
+		{"field of an internal type", memberDocsRule, one("internal/x.go", "package x\n// T is one.\ntype T struct{ Size int }\n"), ""},
 		{"alias without a field", aliasRule, alias("// T is one. Size int64 is its bytes."), "\"Size int \""},
 		{"alias without a method", aliasRule, alias("// T is one. Size int is its bytes."), "\"Close(\""},
 		{"alias that says all", aliasRule, alias("// T is one:\n//\n//\tSize   int // bytes\n//\n// Close() ends it."), ""},
 
-		{"transaction past the runner", doorRule, one("internal/server/x.go", "package server\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), "BeginKey"},
-		{"transaction of the runner", doorRule, one("internal/engine/runner/x.go", "package runner\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), ""},
+		{"transaction past the runner", runnerRule, one("internal/server/x.go", "package server\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), "BeginKey"},
+		{"transaction of the runner", runnerRule, one("internal/engine/runner/x.go", "package runner\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), ""},
 
 		{"long file", sizeRule, one("store/x.go", "package store\n"+strings.Repeat("\n", 501)), "502 lines"},
 		{"long function", sizeRule, one("store/x.go", "package store\nfunc f() {\n"+strings.Repeat("\n", 120)+"}\n"), "f has 122 lines"},

@@ -58,8 +58,8 @@ func foreign() []string {
 	return list
 }
 
-// TestWords reads every file: the project speaks of itself alone.
-func TestWords(t *testing.T) {
+// TestNoEnvironmentReferences reads every file: the project speaks of itself alone.
+func TestNoEnvironmentReferences(t *testing.T) {
 	walkTree(t, func(name string) {
 		for _, finding := range foreignWords(name, readFile(t, name)) {
 			t.Error(finding)
@@ -79,18 +79,18 @@ func foreignWords(name, text string) (findings []string) {
 	return findings
 }
 
-// named matches a path in code within a document.
-var named = regexp.MustCompile("(?:^|[ `])((?:\\./)?(?:internal|examples|store|types|persist|replicate)/[\\w./*-]+)")
+// repoPath matches a path in code within a document.
+var repoPath = regexp.MustCompile("(?:^|[ `])((?:\\./)?(?:internal|examples|store|types|persist|replicate)/[\\w./*-]+)")
 
-// TestDocuments holds what documents name to what is there: a command that a reader
+// TestDocumentPathsExist holds what documents name to what is there: a command that a reader
 // copies works.
-func TestDocuments(t *testing.T) {
+func TestDocumentPathsExist(t *testing.T) {
 	documents(t, func(name, text string) {
-		for _, m := range named.FindAllStringSubmatch(text, -1) {
+		for _, m := range repoPath.FindAllStringSubmatch(text, -1) {
 			found, err := filepath.Glob(filepath.Join(root, strings.TrimRight(m[1], "/.")))
 			require.NoError(t, err)
 			require.NotEmpty(t, found, "%s names %s", name, m[1])
 		}
 	})
-	require.Regexp(t, named, "go run ./examples/none")
+	require.Regexp(t, repoPath, "go run ./examples/none")
 }
