@@ -21,7 +21,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-var update = flag.Bool("update", false, "write the lists of commands anew")
+var update = flag.Bool("update", false, "regenerate the command lists")
 
 // page is what users of miniredis read.
 const page = "../../../store/redistest/MIGRATION.md"

@@ -19,7 +19,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-var remoteTurns = flag.Int("remote.turns", 0, "of each peer in TestSpeedOfRemote, 0 to skip it")
+var remoteTurns = flag.Int("remote.turns", 0, "number of runs of each client in TestSpeedOfRemote; 0 skips the test")
 
 // caller is a way to do something with a key.
 type caller struct {

@@ -23,7 +23,7 @@ import (
 
 var (
 	promotions = flag.Int("promotions", 1, "how often TestSentinelPromotes kills the primary of a group")
-	groups     = flag.Int("groups", 1, "how many groups it has, which -parallel lets run at once")
+	groups     = flag.Int("groups", 1, "number of groups in TestSentinelPromotes; -parallel limits how many run concurrently")
 )
 
 // writer adds numbers to a set, and remembers those that were acknowledged.

@@ -13,13 +13,13 @@ import (
 // each may.
 func clockExceptions() map[string]string {
 	return map[string]string{
-		"store/redistest/check.go":                "how long what is left of a closed fake may take to end",
-		"store/redistest/clock.go":                "for how long nobody has moved a test's clock",
+		"store/redistest/check.go":                "timeout for the goroutines of a closed fake to exit",
+		"store/redistest/clock.go":                "measures how long a test's clock has not been advanced",
 		"internal/command/scripting/evaluator.go": "how long a script has run; only its effects are replicated",
-		"internal/engine/clock.go":                "the clock that a program has unless it gives another",
-		"internal/engine/engine.go":               "the seed of a stripe's generator, unless a test gives one",
-		"internal/engine/evict.go":                "where the search for a key to evict begins: what is evicted is recorded",
-		"internal/engine/evict_access.go":         "the logarithmic counter of uses, which is chance by design and is not replicated",
+		"internal/engine/clock.go":                "the default clock",
+		"internal/engine/engine.go":               "the default seed of a stripe's random source",
+		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
+		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 	}
 }
 
@@ -62,7 +62,7 @@ var clockRule = each(func(f *file) (findings []string) {
 			bad = randFuncs.MatchString(s.Sel.Name)
 		}
 		if bad {
-			findings = append(findings, f.at(s.Pos(), "%s.%s: time and chance come from the engine", strings.TrimSuffix(path.Base(names[x.Name]), "/v2"), s.Sel.Name))
+			findings = append(findings, f.at(s.Pos(), "%s.%s is not allowed here: use the engine's clock or random source, or synctest in tests", strings.TrimSuffix(path.Base(names[x.Name]), "/v2"), s.Sel.Name))
 		}
 		return true
 	})
@@ -78,7 +78,7 @@ var seedRule = each(func(f *file) (findings []string) {
 		return nil
 	}
 	for _, at := range unrepeatableSeed.FindAllStringIndex(f.text, -1) {
-		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[0]), "a seed comes from testenv.Seed, so that the run can be repeated"))
+		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[0]), "a seed must come from testenv.Seed, so that the run can be repeated"))
 	}
 	return findings
 })

@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-var update = flag.Bool("update", false, "write the lists of commands anew")
+var update = flag.Bool("update", false, "regenerate the command lists")
 
 // commandPage lists the commands that are there, and those of redis-server that are not.
 const commandPage = "store/resp/README.md"

@@ -159,7 +159,7 @@ func undescribedMembers(f *file, t *ast.TypeSpec, said string) (findings []strin
 func undescribedNames(f *file, of string, names []*ast.Ident, others, own string) (findings []string) {
 	for _, id := range names {
 		if id.IsExported() && own == "" && !hasWord(others, id.Name) {
-			findings = append(findings, f.at(id.Pos(), "nothing says what %s%s is", of, id.Name))
+			findings = append(findings, f.at(id.Pos(), "%s%s is exported, but no comment describes it", of, id.Name))
 		}
 	}
 	return findings
@@ -187,7 +187,7 @@ func aliasRule(all []*file) (findings []string) {
 				said := strings.Join(strings.Fields(g.Doc.Text()+t.Doc.Text()), " ") + " "
 				for _, part := range membersOf(all, dir, name) {
 					if !strings.Contains(said, part) {
-						findings = append(findings, f.at(t.Pos(), "the comment of %s, which is %s.%s, has no %q", t.Name, dir, name, part))
+						findings = append(findings, f.at(t.Pos(), "the comment of %s, an alias of %s.%s, must list %q", t.Name, dir, name, part))
 					}
 				}
 			}
@@ -259,7 +259,7 @@ var headerRule = each(func(f *file) (findings []string) {
 	for _, g := range f.ast.Comments {
 		text := strings.ToLower(g.Text())
 		if g.Pos() < f.ast.Package && (strings.Contains(text, "copyright") || strings.Contains(text, "spdx") || strings.Contains(text, "licensed under")) {
-			findings = append(findings, f.at(g.Pos(), "a licence header"))
+			findings = append(findings, f.at(g.Pos(), "remove the license header: the license is in LICENSE"))
 		}
 	}
 	return findings

@@ -33,7 +33,7 @@ var runnerRule = each(func(f *file) (findings []string) {
 		}
 		switch name := s.Sel.Name; {
 		case name == "Begin" && len(call.Args) == 3, slices.Contains([]string{"BeginKey", "BeginKeyCtx", "BeginCtx", "ReadKeyCtx", "Lease"}, name):
-			findings = append(findings, f.at(n.Pos(), "%s: transactions begin by way of package runner", name))
+			findings = append(findings, f.at(n.Pos(), "direct call of %s: begin transactions through package runner", name))
 		}
 		return true
 	})

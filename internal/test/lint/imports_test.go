@@ -142,7 +142,7 @@ func importsRule(all []*file) (findings []string) {
 		}
 		r := rowOf(f.dir())
 		if r.pkg == "" {
-			findings = append(findings, f.at(1, "package %s has no row in the table of imports", f.dir()))
+			findings = append(findings, f.at(1, "package %s has no row in the layers table: add one in imports_test.go", f.dir()))
 			continue
 		}
 		for _, i := range f.ast.Imports {

@@ -11,7 +11,7 @@ const (
 
 var sizeRule = each(func(f *file) (findings []string) {
 	if n := f.lines(); n > maxFile {
-		findings = append(findings, f.at(1, "the file has %d lines, more than %d: does it hold one thing?", n, maxFile))
+		findings = append(findings, f.at(1, "the file has %d lines, more than %d: split it by subject", n, maxFile))
 	}
 	for _, d := range f.ast.Decls {
 		if fn, ok := d.(*ast.FuncDecl); ok && !f.isTest() && linesOf(f, fn) > maxFunction {

@@ -176,7 +176,7 @@ func brokenRules() []brokenRule {
 		{"field of which nothing is said", memberDocsRule, one("store/x.go", "package store\n// T is one.\ntype T struct{ Size int }\n"), "T.Size"},
 		{"fields of which one comment speaks", memberDocsRule, one("store/x.go", "package store\n// T is one.\ntype T struct {\n\t// A and B are bytes.\n\tA int\n\tB int\n}\n"), ""},
 		{"method of which nothing is said", memberDocsRule, one("types/x.go", "package types\n// I is one.\ntype I interface{ M() }\n"), "I.M"},
-		{"constant of which its group says nothing", memberDocsRule, one("persist/x.go", "package persist\n// What there is.\nconst (\n\tA = 1 // one\n\tB = 2\n)\n"), "what B is"},
+		{"constant of which its group says nothing", memberDocsRule, one("persist/x.go", "package persist\n// What there is.\nconst (\n\tA = 1 // one\n\tB = 2\n)\n"), "B is exported, but no comment"},
 		{"field of an internal type", memberDocsRule, one("internal/x.go", "package x\n// T is one.\ntype T struct{ Size int }\n"), ""},
 		{"alias without a field", aliasRule, alias("// T is one. Size int64 is its bytes."), "\"Size int \""},
 		{"alias without a method", aliasRule, alias("// T is one. Size int is its bytes."), "\"Close(\""},
