@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// addSicily puts two cities and a mountain into g.
+// addSicily adds three locations in Sicily to the geospatial index "g".
 func addSicily(t *testing.T, c *redis.Client) {
 	requireReply(t, c.GeoAdd(t.Context(), "g", &redis.GeoLocation{Name: "Palermo", Longitude: 13.361389, Latitude: 38.115556},
 		&redis.GeoLocation{Name: "Catania", Longitude: 15.087269, Latitude: 37.502669}, &redis.GeoLocation{Name: "Etna", Longitude: 14.9934, Latitude: 37.751}), 3)

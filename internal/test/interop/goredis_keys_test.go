@@ -69,7 +69,7 @@ func goRedisSort(t *testing.T, c *redis.Client) {
 	requireReply(t, c.LRange(ctx, "sorted", 0, -1), []string{"1", "2", "3"})
 }
 
-// goRedisScans reads what is more than one reply of each kind of scan can hold.
+// goRedisScans runs each SCAN variant over more elements than fit in one reply.
 func goRedisScans(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
 	const n = 1000
@@ -99,7 +99,7 @@ func goRedisScans(t *testing.T, c *redis.Client) {
 	require.Equal(t, want, dedup(keys(drain(t, c.ZScan(ctx, "a-zset", 0, "", 50)))))
 }
 
-// drain follows the cursor to its end.
+// drain follows a scan's cursor to the end and returns all elements.
 func drain(t *testing.T, first *redis.ScanCmd) (all []string) {
 	t.Helper()
 	it := first.Iterator()
@@ -115,7 +115,7 @@ func scanned(t *testing.T, first *redis.ScanCmd) []string {
 	return dedup(drain(t, first))
 }
 
-// dedup puts into order what a scan may return more than once.
+// dedup sorts s and removes duplicates, which a scan may return.
 func dedup(s []string) []string {
 	slices.Sort(s)
 	return slices.Compact(s)

@@ -19,8 +19,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// mutualTLSConfig is a TLS configuration for both ends, who show each other the same
-// certificate.
+// mutualTLSConfig returns a mutual TLS configuration in which client and server present the same certificate.
 func mutualTLSConfig(t *testing.T) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -37,7 +36,7 @@ func mutualTLSConfig(t *testing.T) *tls.Config {
 		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
 }
 
-// serveAt serves an empty store at an address until the test ends.
+// serveAt serves an empty store at addr until the test ends, and returns the listener's address.
 func serveAt(t *testing.T, addr string, o resp.Options) (at net.Addr) {
 	t.Helper()
 	s := store.New(store.Options{})
@@ -54,7 +53,7 @@ func serveAt(t *testing.T, addr string, o resp.Options) (at net.Addr) {
 	return l.Addr()
 }
 
-// checkBasicCommands runs what a client does first, a pipeline and a blocked pop.
+// checkBasicCommands connects with o and runs SET, GET, a pipeline and a blocking pop.
 func checkBasicCommands(t *testing.T, o *redis.Options) {
 	c := redis.NewClient(o)
 	defer func() { require.NoError(t, c.Close()) }()

@@ -8,12 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// entry is an entry with one field.
+// entry returns a stream entry with the single field "f".
 func entry(id, value string) redis.XMessage {
 	return redis.XMessage{ID: id, Values: map[string]any{"f": value}}
 }
 
-// fill puts three entries into s.
+// fill adds three entries to the stream "s".
 func fill(t *testing.T, c *redis.Client) {
 	requireReply(t, c.XAdd(t.Context(), &redis.XAddArgs{Stream: "s", ID: "1-1", Values: []string{"f", "a"}}), "1-1")
 	requireReply(t, c.XAdd(t.Context(), &redis.XAddArgs{Stream: "s", ID: "1-2", Values: map[string]any{"f": "b"}}), "1-2")

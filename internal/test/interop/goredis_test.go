@@ -10,8 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// goRedisCases are the calls that go-redis makes, by family. Each case finds an
-// empty server.
+// goRedisCases returns the go-redis test cases by command family. Each case starts with an empty server.
 func goRedisCases() map[string]func(t *testing.T, c *redis.Client) {
 	return map[string]func(t *testing.T, c *redis.Client){
 		"strings":                 goRedisStrings,
@@ -67,7 +66,7 @@ func newGoRedis(t *testing.T, o *redis.Options) *redis.Client {
 	return c
 }
 
-// requireReply holds the reply of a call to what is wanted.
+// requireReply checks that call succeeded and returned want.
 func requireReply[T any](t *testing.T, call interface{ Result() (T, error) }, want T) {
 	t.Helper()
 	got, err := call.Result()
@@ -75,7 +74,7 @@ func requireReply[T any](t *testing.T, call interface{ Result() (T, error) }, wa
 	require.Equal(t, want, got)
 }
 
-// requireElements is is for replies without an order.
+// requireElements checks that call succeeded and returned the elements of want in any order.
 func requireElements(t *testing.T, call *redis.StringSliceCmd, want ...string) {
 	t.Helper()
 	got, err := call.Result()
@@ -107,7 +106,7 @@ func TestGoRedisPassword(t *testing.T) {
 	})
 }
 
-// What 7.0.15 lacks: the client tells its name and version when it connects.
+// TestGoRedisSetsClientInfo checks CLIENT SETINFO, on Reside only because Redis 7.0 lacks it.
 func TestGoRedisSetsClientInfo(t *testing.T) {
 	ctx := testContext(t)
 	c := newGoRedis(t, &redis.Options{Addr: startReside(t, ""), ClientName: "me"})
@@ -119,7 +118,8 @@ func TestGoRedisSetsClientInfo(t *testing.T) {
 	require.Equal(t, 3, info.Resp)
 }
 
-// What 7.0.15 lacks: WITHSCORE of 7.2, and the hash-field commands of 7.4 and 8.0.
+// TestGoRedisNewerCommandsOnReside covers commands that Redis 7.0 lacks: WITHSCORE (7.2) and the hash field
+// commands of 7.4 and 8.0.
 func TestGoRedisNewerCommandsOnReside(t *testing.T) {
 	addr := startReside(t, "")
 	for _, proto := range []int{2, 3} {

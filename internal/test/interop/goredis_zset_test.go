@@ -37,7 +37,7 @@ func goRedisZSets(t *testing.T, c *redis.Client) {
 	require.Equal(t, []redis.Z{{Score: 2, Member: "b"}}, got)
 }
 
-// addLetters puts five members into z, with their places as scores.
+// addLetters adds the members "a" to "e" to the sorted set "z", with scores 1 to 5.
 func addLetters(t *testing.T, c *redis.Client) {
 	for i, m := range []string{"a", "b", "c", "d", "e"} {
 		require.NoError(t, c.ZAdd(t.Context(), "z", redis.Z{Score: float64(i + 1), Member: m}).Err())

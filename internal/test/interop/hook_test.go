@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// readOnlyHook is a hook outside the library: it lets nobody write, and keeps who tried.
+// readOnlyHook is a user-defined resp.Hook that rejects writes and records each attempt.
 type readOnlyHook struct {
 	mu    sync.Mutex
 	tried []string

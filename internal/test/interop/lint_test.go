@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// recordingTB is a test that keeps what fails it.
+// recordingTB is a testing.TB that records Errorf messages instead of failing the test.
 type recordingTB struct {
 	testing.TB
 	text strings.Builder
@@ -22,7 +22,7 @@ type recordingTB struct {
 
 func (f *recordingTB) Errorf(format string, args ...any) { fmt.Fprintf(&f.text, format+"\n", args...) }
 
-// here is the line that it is called in, as Lint tells it.
+// here returns the caller's file and line in the format of a Lint report.
 func here() string {
 	_, file, line, _ := runtime.Caller(1)
 	return fmt.Sprintf("\n  sent at %s:%d\n", file, line)
@@ -33,7 +33,8 @@ func lintingFake(t *testing.T) (*redistest.Server, *recordingTB) {
 	return redistest.New(f, redistest.Options{Lint: redistest.Lint{UndeclaredKeys: true, CrossSlot: true, Slow: true}}), f
 }
 
-// TestLintNamesTheLine that has called go-redis, whatever way the command takes there.
+// TestLintNamesTheLine checks that a report names the line that called go-redis, for plain commands, scripts and
+// pipelines.
 func TestLintNamesTheLine(t *testing.T) {
 	fake, failed := lintingFake(t)
 	c := newGoRedis(t, &redis.Options{Dialer: fake.Dial})
@@ -57,7 +58,7 @@ func TestLintNamesTheLine(t *testing.T) {
 	require.Contains(t, failed.text.String(), lineBefore(at))
 }
 
-// lineBefore is the line before a place.
+// lineBefore returns the source location at with its line number decreased by one.
 func lineBefore(at string) string {
 	i := strings.LastIndexByte(at, ':')
 	var n int
@@ -76,7 +77,7 @@ func TestLintWithOtherClients(t *testing.T) {
 		require.NoError(t, c.Close())
 		require.Contains(t, failed.text.String(), "client 1: KEYS *"+lineBefore(at))
 	})
-	t.Run("rueidis", func(t *testing.T) { // which writes from a goroutine of its own, at times
+	t.Run("rueidis", func(t *testing.T) { // rueidis sometimes writes from a background goroutine
 		fake, failed := lintingFake(t)
 		c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{"fake"}, DialCtxFn: fake.DialCtx, DisableCache: true})
 		require.NoError(t, c.Do(testContext(t), c.B().Keys().Pattern("*").Build()).Error())
@@ -85,7 +86,7 @@ func TestLintWithOtherClients(t *testing.T) {
 	})
 }
 
-// TestLintAcceptsValidClientTraffic who do nothing but connect, and use what is right.
+// TestLintAcceptsValidClientTraffic checks that connection handshakes and correct commands cause no reports.
 func TestLintAcceptsValidClientTraffic(t *testing.T) {
 	fake, failed := lintingFake(t)
 	ctx := testContext(t)

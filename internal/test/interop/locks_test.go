@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// scriptCases are libraries that are scripts at heart: locks, rate limiters and queues.
+// scriptCases returns test cases for libraries built on Lua scripts: locks, rate limiters and queues.
 func scriptCases() map[string]func(t *testing.T, c *redis.Client) {
 	return map[string]func(t *testing.T, c *redis.Client){
 		"redsync":               redsyncLock,
@@ -120,7 +120,8 @@ func redislockConcurrent(t *testing.T, c *redis.Client) {
 	})
 }
 
-// checkMutualExclusion lets goroutines add to a counter by GET and SET, which loses nothing if the lock holds.
+// checkMutualExclusion increments a counter from several goroutines with GET and SET under lock, and checks that no
+// update is lost.
 func checkMutualExclusion(t *testing.T, c *redis.Client, lock func() (release func() error, err error)) {
 	const workers, rounds = 8, 10
 	ctx := testContext(t)

@@ -23,7 +23,7 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the command lists")
 
-// page is what users of miniredis read.
+// page is the path of the migration guide for miniredis users.
 const page = "../../../store/redistest/MIGRATION.md"
 
 func readPage(t *testing.T) string {
@@ -33,11 +33,10 @@ func readPage(t *testing.T) string {
 	return string(b)
 }
 
-// code matches what stands in backquotes.
+// code matches a Markdown code span.
 var code = regexp.MustCompile("`([^`]+)`")
 
-// rows are the lines of the page's tables: what stands in backquotes in the first
-// column, and in the second.
+// rows parses the guide's tables. It maps each code span in the first column to the code spans in the second.
 func rows(t *testing.T) (here map[string][]string) {
 	t.Helper()
 	here = map[string][]string{}
@@ -57,8 +56,7 @@ func rows(t *testing.T) (here map[string][]string) {
 	return here
 }
 
-// TestMigrationPageHasEveryMethod holds the page to the real method sets: none is
-// forgotten, none is invented.
+// TestMigrationPageHasEveryMethod checks that the guide lists exactly the methods of miniredis.
 func TestMigrationPageHasEveryMethod(t *testing.T) {
 	var real []string
 	for of, v := range map[string]any{"": &miniredis.Miniredis{}, "RedisDB.": &miniredis.RedisDB{}, "Subscriber.": &miniredis.Subscriber{}} {
@@ -73,14 +71,13 @@ func TestMigrationPageHasEveryMethod(t *testing.T) {
 	require.ElementsMatch(t, real, slices.Collect(maps.Keys(rows(t))))
 }
 
-// has reports whether a type has a method.
+// has reports whether type T has the named method.
 func has[T any](name string) bool {
 	_, ok := reflect.TypeFor[T]().MethodByName(name)
 	return ok
 }
 
-// TestMigrationPageCompiles puts every piece of Go of the second column into a
-// function and has it compiled.
+// TestMigrationPageCompiles compiles every Go snippet in the second column of the guide's tables.
 func TestMigrationPageCompiles(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	var b strings.Builder
@@ -114,7 +111,7 @@ func migrated(t *testing.T, ctx context.Context, fake *redistest.Server, clock *
 	build(t, b.String())
 }
 
-// build compiles a file as if it were in this package.
+// build compiles source as if it were a file of this package.
 func build(t *testing.T, source string) {
 	t.Helper()
 	here, err := os.Getwd()
@@ -127,8 +124,8 @@ func build(t *testing.T, source string) {
 	require.NoError(t, err, "%s\n%s", out, source)
 }
 
-// TestMigrationPageKnowsTheCommands holds the lists of commands that one side has and
-// the other has not to what both say.
+// TestMigrationPageKnowsTheCommands checks the guide's lists of commands that only miniredis or only Reside
+// supports.
 func TestMigrationPageKnowsTheCommands(t *testing.T) {
 	there, here := commandsOfMiniredis(t), commandsOfReside(t)
 	text := readPage(t)
@@ -141,7 +138,7 @@ func TestMigrationPageKnowsTheCommands(t *testing.T) {
 	require.Equal(t, want, text, "run go test ./internal/test/interop -run TestMigrationPageKnowsTheCommands -update")
 }
 
-// withList puts a list into the line that begins so.
+// withList replaces the rest of the line of text that starts with begin by list.
 func withList(t *testing.T, text, begin, list string) string {
 	before, rest, ok := strings.Cut(text, "\n"+begin)
 	require.True(t, ok, begin)
@@ -149,7 +146,7 @@ func withList(t *testing.T, text, begin, list string) string {
 	return before + "\n" + begin + list + ".\n" + after
 }
 
-// without lists the commands of a that b has not.
+// without returns a sorted, comma-separated list of the commands that are in a but not in b.
 func without(a, b map[string]bool) string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(a)) {
@@ -175,7 +172,8 @@ func commandsOfReside(t *testing.T) map[string]bool {
 	return names
 }
 
-// commandsOfMiniredis reads its table: its reply to COMMAND is that of a real server.
+// commandsOfMiniredis reads miniredis's command table by reflection, because its COMMAND reply is copied from a
+// real server.
 func commandsOfMiniredis(t *testing.T) map[string]bool {
 	names := map[string]bool{}
 	for _, k := range reflect.ValueOf(miniredis.RunT(t).Server()).Elem().FieldByName("cmds").MapKeys() {

@@ -90,7 +90,8 @@ func redigoPubSub(t *testing.T, p *redigo.Pool) {
 	expect(t, "PONG")(redigo.String(redigoConn(t, p).Do("PING")))
 }
 
-// TestTopicsShareChannelsWithClients: a topic is the channel of its name.
+// TestTopicsShareChannelsWithClients checks that a types.Topic and the pub/sub channel of the same name are
+// interchangeable.
 func TestTopicsShareChannelsWithClients(t *testing.T) {
 	ctx, fake := testContext(t), redistest.New(t, redistest.Options{})
 	c := newGoRedis(t, &redis.Options{Addr: fake.Addr()})

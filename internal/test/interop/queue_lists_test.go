@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// These scripts are a queue of the kind that asynq has; they are not its own. A task is a hash, whose
-// id moves through lists and sorted sets. Its key is put together in the script, and so is not declared.
+// These scripts implement a queue in the style of asynq, without using its code. A task is a hash whose ID moves
+// through lists and sorted sets. The scripts build the task's key themselves, so it is not declared in KEYS.
 var (
 	addTask = taskScript(`local id, body, due = unpack(ARGV)
 		if redis.call('EXISTS', task(id)) == 1 then return 'known' end
@@ -58,7 +58,7 @@ func taskScript(body string) func(t *testing.T, c *redis.Client, args ...any) *r
 	}
 }
 
-// taskLifecycle: tasks are unique, wait for their time and for a pause, have leases, and are tried again.
+// taskLifecycle checks unique tasks, delays, pausing, leases and retries.
 func taskLifecycle(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
 	requireReply[any](t, addTask(t, c, "a", everyByte()), "added")
@@ -89,7 +89,8 @@ func taskLifecycle(t *testing.T, c *redis.Client) {
 	require.Positive(t, c.TTL(ctx, "{q}ended").Val())
 }
 
-// taskConcurrent: each task goes to one worker. Every worker adds one before it takes one, so none waits.
+// taskConcurrent checks that each task is delivered to one worker. Every worker adds a task before it takes one, so
+// the queue is never empty.
 func taskConcurrent(t *testing.T, c *redis.Client) {
 	const workers, each = 6, 30
 	ctx := testContext(t)
@@ -114,7 +115,7 @@ func taskConcurrent(t *testing.T, c *redis.Client) {
 	requireReply(t, c.Get(ctx, "{q}ended"), strconv.Itoa(workers*each))
 }
 
-// taskCancelled: workers hear on a channel which task is to stop.
+// taskCancelled checks that a worker receives the ID of a canceled task over pub/sub.
 func taskCancelled(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
 	worker := c.Subscribe(ctx, "cancel")

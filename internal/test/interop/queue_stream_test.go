@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// streamQueue is a queue of the kind that taskq has, without its code: a stream with a group, and a sorted set of
-// delayed jobs. Whoever has a lock moves those that are due, and those of dead workers, to the stream's end.
+// streamQueue exercises a queue in the style of taskq, without using its code: a stream with a consumer group, and
+// a sorted set of delayed jobs. The holder of a lock appends the jobs that are due, and those of dead workers, to
+// the stream.
 func streamQueue(t *testing.T, c *redis.Client) {
 	ctx := testContext(t)
 	reserve := func(worker string) *redis.XStreamSliceCmd {

@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// rareCalls sends the commands of streams, bitmaps, HyperLogLog and places that programs seldom need.
+// rareCalls uses do to send rarely used stream, bitmap, HyperLogLog and geospatial commands, and checks the
+// replies.
 func rareCalls(t *testing.T, do func(words []string) (any, error)) {
 	for _, c := range [][2]string{
 		{"GEOADD g 13.361389 38.115556 Palermo 15.087269 37.502669 Catania", "2"},

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// redigoEntry is an entry with one field, as the client has it.
+// redigoEntry returns a stream entry with the single field "f", in redigo's representation.
 func redigoEntry(id, value string) any {
 	return []any{[]byte(id), []any{[]byte("f"), []byte(value)}}
 }

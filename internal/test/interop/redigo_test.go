@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// redigoCases are the calls that redigo makes, by family; it speaks RESP2 only.
-// Each case finds an empty server.
+// redigoCases returns the redigo test cases by command family. Each case starts with an empty server. Redigo
+// supports only RESP2.
 func redigoCases() map[string]func(t *testing.T, p *redis.Pool) {
 	return map[string]func(t *testing.T, p *redis.Pool){
 		"strings":                 redigoStrings,
@@ -55,7 +55,7 @@ func newRedigo(t *testing.T, addr string, o ...redis.DialOption) *redis.Pool {
 	return p
 }
 
-// redigoConn lends a connection until the case ends.
+// redigoConn takes a connection from p and releases it when the test ends.
 func redigoConn(t *testing.T, p *redis.Pool) redis.Conn {
 	c, err := p.GetContext(t.Context())
 	require.NoError(t, err)
@@ -212,7 +212,7 @@ func redigoBlocking(t *testing.T, p *redis.Pool) {
 	expect(t, []string{"1"})(redis.Strings(other.Do("LRANGE", "m", 0, -1)))
 }
 
-// redigoAddr asks a connection which server it has reached.
+// redigoAddr returns the address of the server that p connects to.
 func redigoAddr(t *testing.T, p *redis.Pool) string {
 	info, err := redis.String(redigoConn(t, p).Do("CLIENT", "LIST"))
 	require.NoError(t, err)

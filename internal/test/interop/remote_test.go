@@ -21,14 +21,14 @@ import (
 
 var remoteTurns = flag.Int("remote.turns", 0, "number of runs of each client in TestSpeedOfRemote; 0 skips the test")
 
-// caller is a way to do something with a key.
+// caller is a named client operation on a key.
 type caller struct {
 	name string
 	call func(key string) error
 }
 
-// TestSpeedOfRemote compares handles on a redis-server with clients that are used by hand, and hits of a near cache
-// with reads of a store in the process.
+// TestSpeedOfRemote compares handles on a remote redis-server with direct use of client libraries, and near cache
+// hits with reads of an in-process store.
 func TestSpeedOfRemote(t *testing.T) {
 	if *remoteTurns == 0 {
 		t.Skip("it measures: give -remote.turns")
@@ -62,10 +62,11 @@ func TestSpeedOfRemote(t *testing.T) {
 		caller{"rueidis's cache", func(k string) error { return r.DoCache(ctx, r.B().Get().Key(k).Cache(), time.Hour).Error() }})
 }
 
-// remoteFloors say how many times as fast as a peer the handles are at least, by the number of goroutines.
+// remoteFloors holds the minimum throughput of handles relative to each peer, by number of goroutines.
 var remoteFloors = map[int]map[string]float64{1: {"rueidis": 0.8, "local store": 0.8}, 50: {"rueidis": 0.95, "go-redis": 1.5}}
 
-// compareRates prints, of each peer, the median of its rates and of how many times as fast the first one was in a turn.
+// compareRates measures the peers in interleaved runs. It logs each peer's median rate and the first peer's speedup
+// over it, and checks remoteFloors.
 func compareRates(t *testing.T, what string, goroutines, calls int, peers ...caller) {
 	keys := make([]string, 1000)
 	for i := range keys {

@@ -14,13 +14,12 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// cachingClient is a client as rueidis makes it by default, with a cache that the server
-// invalidates, beside a plain one.
+// cachingClient is a rueidis client with its default client-side cache, plus a plain connection to the same server.
 type cachingClient struct {
 	rueidis.Client
 	t           *testing.T
 	plain       *oracle.Client
-	invalidated chan string // keys that were invalidated, "*" for all
+	invalidated chan string // receives invalidated keys; "*" means all keys
 }
 
 func newCachingClient(t *testing.T, addr string) *cachingClient {
@@ -41,7 +40,7 @@ func newCachingClient(t *testing.T, addr string) *cachingClient {
 	return c
 }
 
-// doPlain sends a command from the other client.
+// doPlain sends a command on the plain connection. An error reply fails the test.
 func (c *cachingClient) doPlain(words ...string) {
 	c.t.Helper()
 	v, err := c.plain.Do(words...)
@@ -49,7 +48,7 @@ func (c *cachingClient) doPlain(words ...string) {
 	require.NotEqual(c.t, byte('-'), v.Kind, "%v", v)
 }
 
-// awaitInvalidation waits until a key was invalidated.
+// awaitInvalidation waits for the next invalidation and checks that it is for key.
 func (c *cachingClient) awaitInvalidation(key string) {
 	c.t.Helper()
 	select {
@@ -60,19 +59,19 @@ func (c *cachingClient) awaitInvalidation(key string) {
 	}
 }
 
-// tracking is how many connections the client has: by default several.
+// tracking returns the number of connections with tracking enabled. By default rueidis opens several.
 func (c *cachingClient) tracking() int {
 	c.t.Helper()
 	return c.info("clients", `tracking_clients:(\d+)`)
 }
 
-// calls is how many calls of a command the server has counted.
+// calls returns the server's call count for command.
 func (c *cachingClient) calls(command string) int {
 	c.t.Helper()
 	return c.info("commandstats", `cmdstat_`+command+`:calls=(\d+)`)
 }
 
-// info is a number in a section of INFO, 0 if it is not there.
+// info returns the number that pattern captures in a section of INFO, or 0 if it does not match.
 func (c *cachingClient) info(section, pattern string) int {
 	c.t.Helper()
 	v, err := c.plain.Do("INFO", section)
@@ -86,7 +85,7 @@ func (c *cachingClient) info(section, pattern string) int {
 	return n
 }
 
-// get reads through the cache; hit is what is expected.
+// get reads key through the cache and checks the value ("" for a missing key) and whether it was a cache hit.
 func (c *cachingClient) get(key, want string, hit bool) {
 	c.t.Helper()
 	got := c.DoCache(testContext(c.t), c.B().Get().Key(key).Cache(), time.Hour)
@@ -137,8 +136,8 @@ func TestRueidisCache(t *testing.T) {
 	})
 }
 
-// TestRueidisCacheOfExpiringKeys: the client knows when a key expires, the server
-// tells it nevertheless.
+// TestRueidisCacheOfExpiringKeys checks that the server invalidates an expired key, although the client already
+// knows its TTL.
 func TestRueidisCacheOfExpiringKeys(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
 		c := newCachingClient(t, addr)
@@ -189,7 +188,7 @@ func TestRueidisCacheOfCollections(t *testing.T) {
 	})
 }
 
-// TestRueidisCacheOfEvictedKeys: a key that was let go for room is let go by caches.
+// TestRueidisCacheOfEvictedKeys checks that eviction invalidates the key in client caches.
 func TestRueidisCacheOfEvictedKeys(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
 		c := newCachingClient(t, addr)
@@ -204,14 +203,14 @@ func TestRueidisCacheOfEvictedKeys(t *testing.T) {
 	})
 }
 
-// TestRueidisCacheOnVirtualTime: the fake's connections in memory take pushes too, and
-// keys that expire while nobody asks are told of.
+// TestRueidisCacheOnVirtualTime checks that in-memory connections receive pushes, and that a key is invalidated
+// when it expires without being accessed.
 func TestRueidisCacheOnVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := redistest.New(t, redistest.Options{})
 		told := make(chan string, 10)
 		c := newRueidis(t, rueidis.ClientOption{InitAddress: []string{"fake"}, DialCtxFn: fake.DialCtx, OnInvalidations: func(keys []rueidis.RedisMessage) {
-			for _, k := range keys { // none when the client closes
+			for _, k := range keys { // empty when the client closes
 				name, _ := k.ToString()
 				told <- name
 			}

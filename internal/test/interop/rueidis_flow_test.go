@@ -23,7 +23,7 @@ func rueidisPipeline(t *testing.T, c rueidis.Client) {
 	expect(t, "v")(replies[3].ToString())
 }
 
-// rueidisAutoPipeline lets many goroutines share the client's one connection.
+// rueidisAutoPipeline sends commands from many goroutines, which rueidis pipelines automatically.
 func rueidisAutoPipeline(t *testing.T, c rueidis.Client) {
 	ctx := testContext(t)
 	const goroutines, times = 16, 200
@@ -95,7 +95,7 @@ func rueidisBlocking(t *testing.T, c rueidis.Client) {
 	expect(t, rueidis.KeyZScores{Key: "z", Values: []rueidis.ZScore{{Member: "a", Score: 1}}})(served.AsZMPop())
 }
 
-// rueidisAddr is where the client is connected to.
+// rueidisAddr returns the address of the server that c is connected to.
 func rueidisAddr(t *testing.T, c rueidis.Client) string {
 	for addr := range c.Nodes() {
 		return addr

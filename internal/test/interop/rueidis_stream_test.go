@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// rueidisEntry is an entry with one field.
+// rueidisEntry returns a stream entry with the single field "f".
 func rueidisEntry(id, value string) rueidis.XRangeEntry {
 	return rueidis.XRangeEntry{ID: id, FieldValues: map[string]string{"f": value}}
 }

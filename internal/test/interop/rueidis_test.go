@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// rueidisCases are the calls that rueidis makes, by family. Each case finds an
-// empty server.
+// rueidisCases returns the rueidis test cases by command family. Each case starts with an empty server.
 func rueidisCases() map[string]func(t *testing.T, c rueidis.Client) {
 	return map[string]func(t *testing.T, c rueidis.Client){
 		"strings":                 rueidisStrings,
@@ -64,7 +63,8 @@ func newRueidis(t *testing.T, o rueidis.ClientOption) rueidis.Client {
 	return c
 }
 
-// expect holds what a call returned to what is wanted: said(t, want)(reply, err).
+// expect returns a function that checks that a call succeeded and returned want. Use it as expect(t, want)(reply,
+// err).
 func expect[T any](t *testing.T, want T) func(T, error) {
 	return func(got T, err error) {
 		t.Helper()
@@ -91,7 +91,7 @@ func TestRueidisPassword(t *testing.T) {
 	})
 }
 
-// What 7.0.15 lacks: the client tells its name and version when it connects.
+// TestRueidisSetsClientInfo checks CLIENT SETINFO, on Reside only because Redis 7.0 lacks it.
 func TestRueidisSetsClientInfo(t *testing.T) {
 	addr := startReside(t, "")
 	for _, two := range []bool{true, false} {
@@ -105,7 +105,7 @@ func TestRueidisSetsClientInfo(t *testing.T) {
 	}
 }
 
-// rueidisKinds looks at the bare replies, whose kinds differ by protocol.
+// rueidisKinds checks the raw reply types, which differ between RESP2 and RESP3.
 func rueidisKinds(t *testing.T, c rueidis.Client) {
 	ctx := testContext(t)
 	reply := func(words ...string) rueidis.RedisMessage {

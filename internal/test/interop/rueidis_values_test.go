@@ -28,7 +28,7 @@ func rueidisStrings(t *testing.T, c rueidis.Client) {
 	expect(t, map[string]string{"a": "1", "b": "2"})(rueidisMGet(t, c, "a", "b"))
 }
 
-// rueidisMGet uses the client's helper, which sends one command a slot.
+// rueidisMGet reads keys with rueidis.MGet, which sends one command per cluster slot.
 func rueidisMGet(t *testing.T, c rueidis.Client, keys ...string) (map[string]string, error) {
 	got, err := rueidis.MGet(c, testContext(t), keys)
 	all := map[string]string{}

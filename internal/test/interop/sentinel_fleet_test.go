@@ -41,7 +41,7 @@ type fleet struct {
 	sentinel     *process
 	primary      *member   // the node that sentinel monitors
 	shortTimeout bool      // sentinel's down-after-milliseconds is short
-	repaired     time.Time // when sentinel last had nothing to do
+	repaired     time.Time // when sentinel last finished its work
 }
 
 // startFleet starts a fleet whose first node is the primary. Distinct priorities make sentinel's choice predictable.
@@ -74,7 +74,8 @@ func (f *fleet) start(n *member) {
 	n.Until("it has loaded its data", func() bool { return n.info()["loading"] == "0" })
 }
 
-// stop ends a node by a signal. A node without persistence loses the dump file of its last full sync too.
+// stop sends signal to n and waits for it to exit. A node without persistence also loses the RDB file of its last
+// full sync.
 func (f *fleet) stop(n *member, signal syscall.Signal) {
 	require.NoError(f.t, n.cmd.Process.Signal(signal))
 	_ = n.cmd.Wait()
@@ -118,10 +119,10 @@ func (n *member) keys() (keys []string) {
 
 func (n *member) healthy() bool { return n.running && n.do("PING").Text == "PONG" }
 
-// guardActive reports whether the node's data-loss guard holds.
+// guardActive reports whether the node's data-loss guard is active, because a replica has data that the node lacks.
 func (n *member) guardActive() bool { return n.running && n.info()["master_behind_replica"] == "1" }
 
-// follow makes n a replica of primary, or a primary if that is nil, as sentinel would.
+// follow makes n a replica of primary, as sentinel would. If primary is nil, it promotes n instead.
 func (n *member) follow(primary *member) {
 	target := "NO ONE"
 	if primary != nil {
@@ -155,7 +156,7 @@ func (f *fleet) upstream(n *member) *member {
 	return nil
 }
 
-// serves reports whether n, and each node above it, is able to serve a replica.
+// serves reports whether n and all nodes upstream of it are able to serve a replica.
 func (f *fleet) serves(n *member) bool {
 	for range f.nodes {
 		if !n.running || n.guardActive() {
@@ -168,13 +169,13 @@ func (f *fleet) serves(n *member) bool {
 	return false // the nodes form a cycle
 }
 
-// inSync reports whether n has all that its primary p has.
+// inSync reports whether replica n has reached the replication offset of its primary p.
 func inSync(n, p *member) bool {
 	want, got := p.info(), n.info()
 	return got["master_link_status"] == "up" && got["master_replid"] == want["master_replid"] && got["slave_repl_offset"] == want["master_repl_offset"]
 }
 
-// linked reports whether every replica has synced or is unable to, and all of its data is on disk.
+// linked reports whether every replica that can sync has done so, and no AOF rewrite is pending.
 func (f *fleet) linked() bool {
 	return !slices.ContainsFunc(f.running(), func(n *member) bool {
 		if p := f.upstream(n); p != nil && f.serves(p) && !inSync(n, p) {
@@ -185,7 +186,8 @@ func (f *fleet) linked() bool {
 	})
 }
 
-// startSentinel starts sentinel with a new configuration, which lists the replicas unless it is fresh.
+// startSentinel starts sentinel with a new configuration. Unless fresh is set, the configuration lists the known
+// replicas.
 func (f *fleet) startSentinel(fresh bool) {
 	conf := fmt.Sprintf("bind %s\nsentinel monitor %s %s 1\nsentinel down-after-milliseconds %[2]s 600000\nsentinel failover-timeout %[2]s 3000\n",
 		strings.Replace(f.sentinel.addr, ":", "\nport ", 1), groupName, spaced(f.primary.addr))
@@ -233,12 +235,13 @@ func (f *fleet) settled() bool {
 	}) && f.primary.healthy()
 }
 
-// promotable reports whether sentinel could choose n. It also chooses a node that is a primary already.
+// promotable reports whether sentinel could choose n as the new primary. Sentinel also considers nodes that already
+// are primaries.
 func (f *fleet) promotable(n *member) bool {
 	return n != f.primary && n.info()["slave_priority"] != "0"
 }
 
-// await polls a condition on each fleet until all meet it.
+// await polls met until it is true for every fleet. On timeout it fails the test with a message that includes what.
 func await(what string, met func(*fleet) bool, fleets ...*fleet) {
 	for end := time.Now().Add(3 * time.Minute); len(fleets) > 0; <-time.After(25 * time.Millisecond) {
 		if fleets = slices.DeleteFunc(fleets, met); len(fleets) > 0 && time.Now().After(end) {

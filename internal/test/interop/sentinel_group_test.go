@@ -19,7 +19,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// process is a server that a test kills, and starts again.
+// process is a server process that a test can kill and restart.
 type process struct {
 	*oracle.Node
 	t    *testing.T
@@ -28,7 +28,7 @@ type process struct {
 	cmd  *exec.Cmd
 }
 
-// stableAddr is a free address below the ports that the system hands out, so it stays free while its server is down.
+// stableAddr returns a free address below the ephemeral port range, so that it stays free while its server is down.
 func stableAddr(t *testing.T) string {
 	for {
 		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10000+rand.IntN(20000))); err == nil {
@@ -49,7 +49,7 @@ func (p *process) start(t *testing.T) {
 	p.t, p.Node = t, oracle.NodeAt(t, p.addr)
 }
 
-// reconnect is needed after a sentinel has changed the role, as it cuts all clients off then.
+// reconnect opens a new connection. Sentinel disconnects all clients of a node when it changes the node's role.
 func (p *process) reconnect() {
 	p.Close()
 	p.Node = oracle.NodeAt(p.t, p.addr)
@@ -57,7 +57,7 @@ func (p *process) reconnect() {
 
 func (p *process) kill() { _, _ = p.cmd.Process.Kill(), p.cmd.Wait() }
 
-// group is three nodes of examples/server, and three redis-sentinel that watch them.
+// group is three examples/server nodes and three redis-sentinel processes that monitor them.
 type group struct {
 	nodes, sentinels []*process
 }
@@ -71,7 +71,8 @@ func serverProgram(t *testing.T) string {
 	return path
 }
 
-// startGroup starts one whose first node is the primary. The nodes with these numbers keep their data on disk.
+// startGroup starts a group whose first node is the primary. The nodes whose indexes are in kept persist their
+// data.
 func startGroup(t *testing.T, program string, kept ...int) *group {
 	g, sentinel, dir := new(group), oracle.LookPath(t, "redis-sentinel"), t.TempDir()
 	for i := range 3 {
@@ -103,7 +104,7 @@ func (g *group) sentinelAddrs() []string {
 	return []string{g.sentinels[0].addr, g.sentinels[1].addr, g.sentinels[2].addr}
 }
 
-// primary is the node that all sentinels name, nil while they do not agree.
+// primary returns the node that all sentinels report as the primary, or nil if they disagree.
 func (g *group) primary() *process {
 	for _, n := range g.nodes {
 		want := `["` + strings.Replace(n.addr, ":", `" "`, 1) + `"]`
@@ -114,10 +115,12 @@ func (g *group) primary() *process {
 	return nil
 }
 
-// knowsAll allows for a live copy, which sentinels list though they cannot reach it.
+// knowsAll matches a sentinel that knows all replicas and sentinels. It allows a third replica for the live copy,
+// which sentinels list but cannot reach.
 var knowsAll = regexp.MustCompile(`"num-slaves" "[23]" "num-other-sentinels" "2"`)
 
-// settle waits until the primary has two replicas, and the sentinels know of all and have nothing to do.
+// settle waits until the primary has two replicas and all sentinels know the whole group and are idle. It returns
+// the primary.
 func (g *group) settle() (p *process) {
 	busy := func(s *process) bool {
 		of := s.Ask("SENTINEL master", groupName)

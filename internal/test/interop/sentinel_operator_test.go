@@ -215,7 +215,8 @@ func (c *comparison) pointed(n, to *member) {
 	}
 }
 
-// link waits for the replicas, checks the guard against the model, and reports whether it holds on any node.
+// link waits for the replicas to sync, checks the data-loss guard against the model, and reports whether the guard
+// is active on any node.
 func (c *comparison) link() (holds bool) {
 	await("the replicas sync", (*fleet).linked, c.fleets()...)
 	for _, n := range c.reside.running() {
@@ -283,7 +284,8 @@ func (c *comparison) settle(fresh bool) {
 	c.t.Logf("settled: Reside's primary is %s, Redis's is %s", c.reside.primary.name, c.redis.primary.name)
 }
 
-// compare checks the settled fleets. before is the primary that sentinel started with.
+// compare checks the settled fleets against each other. The argument before is the primary that sentinel started
+// with, and held reports whether its data-loss guard was active.
 func (c *comparison) compare(before *member, held bool) {
 	got, want := c.reside.primary, c.redis.primary
 	if !want.healthy() {

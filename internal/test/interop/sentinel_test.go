@@ -57,7 +57,8 @@ func (w *writer) awaitProgress(at *oracle.Node) {
 	at.Until(w.key+" goes on", func() bool { return len(w.members()) > before+10 })
 }
 
-// lost is how many of them a server does not have, once the writer has been heard of again.
+// lost waits until the writer makes progress, then returns the number of acknowledged members that the server at
+// lacks.
 func (w *writer) lost(t *testing.T, at *oracle.Node) (n int) {
 	w.awaitProgress(at)
 	v, err := at.Do(append([]string{"SMISMEMBER", w.key}, w.members()...)...)
@@ -66,7 +67,8 @@ func (w *writer) lost(t *testing.T, at *oracle.Node) (n int) {
 	return len(slices.DeleteFunc(v.Elems, func(is oracle.Value) bool { return is.Text == "1" }))
 }
 
-// load has go-redis write with WAIT 2, and rueidis without, and a store follow: all find the primary by sentinels.
+// load starts a go-redis writer that uses WAIT 2, a rueidis writer that does not wait, and a follower store. All
+// three find the primary through the sentinels.
 func (g *group) load(t *testing.T) (careful, hasty *writer, copied *store.Store) {
 	ctx := t.Context()
 	careful, hasty, copied = &writer{key: "careful"}, &writer{key: "hasty"}, store.New(store.Options{Follower: true})
@@ -87,7 +89,7 @@ func (g *group) load(t *testing.T) (careful, hasty *writer, copied *store.Store)
 			return b.Do(ctx, b.B().Sadd().Key(hasty.key).Member(member).Build()).Error() == nil
 		})
 	})
-	work.Go(func() { // a part, which WAIT does not count
+	work.Go(func() { // a partial replica, which WAIT does not count
 		_ = psync.Follow(ctx, copied, psync.Options{Sentinel: psync.Sentinel{Name: groupName, Addresses: g.sentinelAddrs()}, Patterns: []string{"round"}})
 	})
 	t.Cleanup(func() {
@@ -98,7 +100,8 @@ func (g *group) load(t *testing.T) (careful, hasty *writer, copied *store.Store)
 	return careful, hasty, copied
 }
 
-// loadByHandles writes with WAIT 2 through a remote store, which has no error but that of an unknown outcome.
+// loadByHandles starts a writer that uses a remote store with WAIT 2. Any error other than remote.ErrUnknown fails
+// the test.
 func (g *group) loadByHandles(t *testing.T) *writer {
 	w, s := &writer{key: "handles"}, remote.New(remote.Options{Addresses: g.sentinelAddrs(), Sentinel: groupName, Wait: 2, Patience: time.Minute})
 	var work sync.WaitGroup
@@ -118,8 +121,8 @@ func (g *group) loadByHandles(t *testing.T) *writer {
 	return w
 }
 
-// TestSentinelPromotes kills primaries under load. What WAIT has acknowledged is there, clients go on by themselves,
-// and the old primary comes back as a replica.
+// TestSentinelPromotes kills primaries under load. Writes acknowledged by WAIT must survive, clients must recover
+// by themselves, and the old primary must rejoin as a replica.
 func TestSentinelPromotes(t *testing.T) {
 	t.Parallel()
 	program, took := serverProgram(t), make([]time.Duration, *groups**promotions)
@@ -142,7 +145,7 @@ func TestSentinelPromotes(t *testing.T) {
 				p.kill()
 				require.Eventually(t, func() bool { now := g.primary(); return now != nil && now != p }, time.Minute, 50*time.Millisecond)
 				took[i] = time.Since(began)
-				hasty.awaitProgress(g.sentinels[0].Node) // or else it could write to the old one, which takes itself for the primary at first
+				hasty.awaitProgress(g.sentinels[0].Node) // otherwise it could write to the old primary before that is demoted
 				p.start(t)
 				p = g.settle()
 				require.Zero(t, careful.lost(t, p.Node)+handles.lost(t, p.Node))
@@ -157,7 +160,8 @@ func TestSentinelPromotes(t *testing.T) {
 	}
 }
 
-// TestSentinelGroupRecoversFromFullRestart: all are killed, sentinels too, and the group starts from the one node that has a directory.
+// TestSentinelGroupRecoversFromFullRestart kills all nodes and sentinels, and checks that the group recovers from
+// the only persistent node.
 func TestSentinelGroupRecoversFromFullRestart(t *testing.T) {
 	t.Parallel()
 	program := serverProgram(t)

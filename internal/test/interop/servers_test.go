@@ -17,8 +17,7 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// eachServer runs f against Reside and against a real redis-server. Clients have
-// to give the password, if there is one.
+// eachServer runs f against Reside and against a real redis-server. Both require password unless it is empty.
 func eachServer(t *testing.T, password string, f func(t *testing.T, addr string)) {
 	t.Run("Reside", func(t *testing.T) { f(t, startReside(t, password)) })
 	t.Run("Redis", func(t *testing.T) {
@@ -63,7 +62,7 @@ func runCases[C any](t *testing.T, addr string, client C, cases map[string]func(
 	}
 }
 
-// testTimeout ends a case that hangs. It covers the whole case, so it allows for a busy machine.
+// testTimeout bounds a case that hangs. It covers the whole case, so it allows for a busy machine.
 const testTimeout = 2 * time.Minute
 
 func testContext(t *testing.T) context.Context {
@@ -72,8 +71,8 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-// requireTimeout holds that a context's deadline ended a call: clients hand it to the
-// connection too, which may be the first to notice.
+// requireTimeout checks that err is a context or I/O deadline error. Clients copy the context's deadline to the
+// connection, so either may fire first.
 func requireTimeout(t *testing.T, err error) {
 	t.Helper()
 	require.True(t, errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded), "%v", err)
@@ -91,7 +90,7 @@ func awaitBlocked(t *testing.T, addr string, n int) {
 	}, testTimeout, time.Millisecond)
 }
 
-// requireEqualLarge holds values together that are too long to be printed.
+// requireEqualLarge compares two values that are too long to print.
 func requireEqualLarge(t *testing.T, want, got string) {
 	t.Helper()
 	if got != want {
@@ -99,7 +98,7 @@ func requireEqualLarge(t *testing.T, want, got string) {
 	}
 }
 
-// everyByte is a value that only a binary-safe server keeps.
+// everyByte returns a string of all 256 byte values, to test binary safety.
 func everyByte() string {
 	b := make([]byte, 256)
 	for i := range b {

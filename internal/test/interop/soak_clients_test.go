@@ -79,7 +79,8 @@ func rueidisPipeliner(t *testing.T, addr string) pipeliner {
 	}
 }
 
-// redigoPipeliner opens a connection for each pipeline now and then, as the pool keeps only one.
+// redigoPipeliner returns a pipeliner that uses redigo. Its pool keeps only one idle connection, so it often opens
+// new ones.
 func redigoPipeliner(t *testing.T, addr string) pipeliner {
 	pool := &redis.Pool{MaxIdle: 1, Dial: func() (redis.Conn, error) {
 		return redis.Dial("tcp", addr, redis.DialReadTimeout(testTimeout), redis.DialWriteTimeout(testTimeout))

@@ -18,7 +18,8 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// TestSuitesOfLibraries runs tests that libraries ship, as they are but for the server's address.
+// TestSuitesOfLibraries runs the test suites of third-party libraries against Reside, changing only the server
+// address.
 func TestSuitesOfLibraries(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	server := func(t *testing.T) string { return startReside(t, "") }
@@ -39,15 +40,15 @@ func TestSuitesOfLibraries(t *testing.T) {
 	}
 }
 
-// startFrozenFake serves a fake whose clock stands still. The tests of redis_rate allow 10 ms
-// for several calls, which a busy machine does not keep.
+// startFrozenFake starts a fake whose clock is stopped, and returns its address. The tests of redis_rate allow only
+// 10 ms for several calls, which is too little on a busy machine.
 func startFrozenFake(t *testing.T) (addr string) {
 	clock := redistest.NewClock(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
 	return redistest.New(t, redistest.Options{Store: store.Options{Clock: clock}}).Addr()
 }
 
-// TestSuiteOfRedsync runs its tests of mutexes on up to eight fakes, in virtual time: they sleep for seconds, and
-// give a server 25 ms to answer. They are inside its package, which is copied for them.
+// TestSuiteOfRedsync runs redsync's mutex tests on up to eight fakes. It uses virtual time, because the tests sleep
+// for seconds and give a server 25 ms to reply. The tests are internal to redsync, so its source is copied.
 func TestSuiteOfRedsync(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	dir := moduleDir(t, "github.com/go-redsync/redsync/v4")
@@ -67,15 +68,15 @@ func readSource(t *testing.T, dir, name string) string {
 	return string(b)
 }
 
-// moduleDir is where the source of a module is that this one requires.
+// moduleDir returns the source directory of a module that this module requires.
 func moduleDir(t *testing.T, module string) string {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	require.NoError(t, err)
 	return strings.TrimSpace(string(out))
 }
 
-// runSuite runs the tests of some files in a module that requires what this one does, without what takes
-// half a minute.
+// runSuite runs the tests in files in a temporary module with the same requirements as this one. It skips
+// ConcurrentAccess, which takes half a minute.
 func runSuite(t *testing.T, files map[string]string) {
 	dir := t.TempDir()
 	files["go.mod"], files["go.sum"] = readSource(t, ".", "go.mod"), readSource(t, ".", "go.sum")
@@ -88,16 +89,16 @@ func runSuite(t *testing.T, files map[string]string) {
 	requirePasses(t, runGo(t, dir, testenv.GoArgs("test", "-vet=off", "-count=1", "-timeout=3m", "-v", "-run=^Test", "-skip=ConcurrentAccess", ".")...))
 }
 
-// runGo runs the go command outside the work space, and returns what it prints.
+// runGo runs the go command in dir with the workspace disabled, and returns its output.
 func runGo(t *testing.T, dir string, args ...string) string {
 	c := exec.CommandContext(t.Context(), "go", args...)
-	c.Dir, c.Env = dir, append(os.Environ(), "GOWORK=off", "REDIS_URI=") // limiter's tests would rather go there
+	c.Dir, c.Env = dir, append(os.Environ(), "GOWORK=off", "REDIS_URI=") // limiter's tests would otherwise connect to REDIS_URI
 	out, err := c.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return string(out)
 }
 
-// requirePasses fails if no test has run.
+// requirePasses checks that the go test output out shows at least one passing test.
 func requirePasses(t *testing.T, out string) {
 	passed := strings.Count(out, "\n--- PASS")
 	require.Positive(t, passed)
@@ -106,8 +107,8 @@ func requirePasses(t *testing.T, out string) {
 
 var withAsynq = flag.Bool("asynq", false, "fetch asynq and run its tests, which takes minutes")
 
-// TestSuiteOfAsynq runs its tests as they are, on both servers, but for the one that calls a port at
-// which it has started nothing. Many of them sleep, and go by the time of day.
+// TestSuiteOfAsynq runs asynq's unmodified tests against both servers, except the one that connects to a port where
+// it has started no server. Many of the tests sleep and depend on the wall clock.
 func TestSuiteOfAsynq(t *testing.T) {
 	if !*withAsynq {
 		t.Skip("only with -asynq")

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// clockExceptions are the files through which time and chance come in, with the reason why
-// each may.
+// clockExceptions returns the files that may use the system clock or the global random source, each with the
+// reason.
 func clockExceptions() map[string]string {
 	return map[string]string{
 		"store/redistest/check.go":                "timeout for the goroutines of a closed fake to exit",
@@ -23,19 +23,17 @@ func clockExceptions() map[string]string {
 	}
 }
 
-// deterministicPackages matches the packages that must behave the same when they are replayed.
+// deterministicPackages matches the packages that must behave identically on replay.
 var deterministicPackages = regexp.MustCompile(`^(internal/(command|engine|ds|effect|base/glob)|store|types)(/|$)|^internal/wire$`)
 
-// clockFuncs and randFuncs match what hides a clock or a generator that is
-// common to the whole program.
+// clockFuncs and randFuncs match the functions that use the system clock or the global random source.
 var (
 	clockFuncs = regexp.MustCompile(`^(Now|Since|Until|Sleep|After|AfterFunc|Tick|NewTicker|NewTimer)$`)
 	randFuncs  = regexp.MustCompile(`^(Int|Uint|Float|Norm|Exp|Perm|Shuffle|N$|Read$|Seed$)`)
 )
 
-// clockRule keeps clocks and the common random generator out of what is to be
-// deterministic, and time.Sleep out of tests: these wait for a condition, or run
-// in virtual time.
+// clockRule forbids the system clock and the global random source in deterministic packages. It also forbids
+// time.Sleep in tests, which must wait for a condition or run in virtual time.
 var clockRule = each(func(f *file) (findings []string) {
 	if _, ok := clockExceptions()[f.path]; ok {
 		return nil
@@ -55,7 +53,7 @@ var clockRule = each(func(f *file) (findings []string) {
 		switch pkg := names[x.Name]; {
 		case pkg == "time" && f.isTest():
 			bad = s.Sel.Name == "Sleep" && !virtual
-		case f.isTest() || !deterministicPackages.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a client of servers, which is never replayed
+		case f.isTest() || !deterministicPackages.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a network client, which is never replayed
 		case pkg == "time":
 			bad = clockFuncs.MatchString(s.Sel.Name)
 		case strings.HasPrefix(pkg, "math/rand"):
@@ -69,10 +67,10 @@ var clockRule = each(func(f *file) (findings []string) {
 	return findings
 })
 
-// unrepeatableSeed matches the ways in which a test would get a seed that nobody can give it again.
+// unrepeatableSeed matches code that picks a seed which cannot be reproduced.
 var unrepeatableSeed = regexp.MustCompile(`\brand\.(Uint64|Int64)\(\)|(?i:seed|NewPCG).*time\.Now\(\)`)
 
-// seedRule has tests take their seeds from package testenv.
+// seedRule requires tests to take their seeds from package testenv.
 var seedRule = each(func(f *file) (findings []string) {
 	if !f.isTest() || f.dir() == "internal/test/lint" {
 		return nil
@@ -83,7 +81,7 @@ var seedRule = each(func(f *file) (findings []string) {
 	return findings
 })
 
-// importNames maps the names by which a file knows its imports to their paths.
+// importNames maps the local names of a file's imports to their paths.
 func importNames(f *file) map[string]string {
 	names := map[string]string{}
 	for _, i := range f.ast.Imports {

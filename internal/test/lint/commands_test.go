@@ -17,10 +17,10 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the command lists")
 
-// commandPage lists the commands that are there, and those of redis-server that are not.
+// commandPage is the document that lists the supported commands and the unsupported Redis commands.
 const commandPage = "store/resp/README.md"
 
-// TestCommandPage holds the lists to what both servers say of themselves.
+// TestCommandPage checks the lists against COMMAND DOCS of Reside and redis-server.
 func TestCommandPage(t *testing.T) {
 	here := commandGroups(t, redistest.New(t, redistest.Options{}).Addr())
 	missing := commandGroups(t, oracle.StartRedis(t))
@@ -35,8 +35,7 @@ func TestCommandPage(t *testing.T) {
 	require.Equal(t, want, text, "run go test ./internal/test/lint -run TestCommandPage -update")
 }
 
-// commandGroups are a server's commands, without subcommands, and what COMMAND DOCS says
-// that they belong to.
+// commandGroups maps each top-level command of the server at addr to its group in COMMAND DOCS.
 func commandGroups(t *testing.T, addr string) map[string]string {
 	c, err := oracle.Dial(addr, 2)
 	require.NoError(t, err)
@@ -56,7 +55,7 @@ func commandGroups(t *testing.T, addr string) map[string]string {
 	return groups
 }
 
-// commandTable lays out commands by group in Markdown.
+// commandTable formats commands by group as a Markdown table.
 func commandTable(groups map[string]string) string {
 	rows := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
@@ -70,7 +69,7 @@ func commandTable(groups map[string]string) string {
 	return b.String()
 }
 
-// replaceSection puts a part between its marks in a document.
+// replaceSection returns text with the named generated section replaced by part.
 func replaceSection(t *testing.T, text, name, part string) string {
 	begin, end := "<!-- "+name+", generated -->\n", "<!-- end of "+name+", generated -->"
 	before, rest, ok := strings.Cut(text, begin)

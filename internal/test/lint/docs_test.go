@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// docsRule: what a package exports has a comment, its own or that of its group, and
-// one file of a package says what the package is for.
+// docsRule requires a package comment, and a comment on every exported name or its declaration group.
 func docsRule(all []*file) (findings []string) {
 	described, first := map[string]bool{}, map[string]*file{}
 	for _, f := range all {
@@ -33,7 +32,7 @@ func docsRule(all []*file) (findings []string) {
 	return findings
 }
 
-// undocumented lists what a declaration exports without a comment.
+// undocumented returns a finding for each name that d exports without a comment.
 func undocumented(f *file, d ast.Decl) (findings []string) {
 	switch x := d.(type) {
 	case *ast.FuncDecl:
@@ -50,8 +49,7 @@ func undocumented(f *file, d ast.Decl) (findings []string) {
 	return findings
 }
 
-// exportedName is the name of a function, or of a method with its type, that other
-// packages can call.
+// exportedName returns "Func" or "Type.Method" for fn, or "" if fn or its receiver type is unexported.
 func exportedName(fn *ast.FuncDecl) string {
 	name := fn.Name.Name
 	if fn.Recv != nil {
@@ -67,7 +65,7 @@ func exportedName(fn *ast.FuncDecl) string {
 	return name
 }
 
-// receiver is T of T, *T, T[K] and *T[K, V].
+// receiver returns the type name T of a receiver T, *T, T[K] or *T[K, V].
 func receiver(e ast.Expr) string {
 	switch x := e.(type) {
 	case *ast.Ident:
@@ -82,8 +80,8 @@ func receiver(e ast.Expr) string {
 	return ""
 }
 
-// undocumentedNames are the exported names of a part of a declaration that has no comment,
-// where the declaration has none for all.
+// undocumentedNames returns the exported names in s if neither s nor its declaration g has a comment that covers
+// them.
 func undocumentedNames(g *ast.GenDecl, s ast.Spec) (bare []*ast.Ident) {
 	var names []*ast.Ident
 	var said bool
@@ -102,15 +100,15 @@ func undocumentedNames(g *ast.GenDecl, s ast.Spec) (bare []*ast.Ident) {
 	return bare
 }
 
-// public reports whether programs may import the package.
+// public reports whether dir is a package that users may import.
 func public(dir string) bool {
 	first, _, _ := strings.Cut(dir, "/")
 	return slices.Contains([]string{"store", "types", "persist", "replicate"}, first) && !strings.Contains(dir, "/internal/")
 }
 
-// memberDocsRule: go doc shows what every name of a public package is. A constant or variable
-// of a group, a field, and a method of an interface has a comment of its own, or is named
-// in that of the group, the type or another field.
+// memberDocsRule requires go doc to describe every name in a public package. Each grouped constant or variable,
+// struct field and interface method must have its own comment, or be mentioned in the comment of its group, its
+// type or another field.
 var memberDocsRule = each(func(f *file) (findings []string) {
 	if f.isTest() || !public(f.dir()) {
 		return nil
@@ -134,8 +132,8 @@ var memberDocsRule = each(func(f *file) (findings []string) {
 	return findings
 })
 
-// undescribedMembers are the fields of a struct, or the methods of an interface, of which nothing
-// is said.
+// undescribedMembers returns a finding for each field or interface method of t that no comment describes. The
+// argument said is the type's comment.
 func undescribedMembers(f *file, t *ast.TypeSpec, said string) (findings []string) {
 	var parts *ast.FieldList
 	switch x := t.Type.(type) {
@@ -155,7 +153,8 @@ func undescribedMembers(f *file, t *ast.TypeSpec, said string) (findings []strin
 	return findings
 }
 
-// undescribedNames are the exported names without words of their own that no other comment names.
+// undescribedNames returns a finding for each exported name that has no comment of its own and is not mentioned in
+// the comments others.
 func undescribedNames(f *file, of string, names []*ast.Ident, others, own string) (findings []string) {
 	for _, id := range names {
 		if id.IsExported() && own == "" && !hasWord(others, id.Name) {
@@ -169,8 +168,8 @@ func hasWord(text, word string) bool {
 	return regexp.MustCompile(`\b` + regexp.QuoteMeta(word) + `\b`).MatchString(text)
 }
 
-// aliasRule: go doc shows no more of an internal type than the comment of its alias. So
-// that has all fields with their types, and all methods.
+// aliasRule requires the comment of a public alias to list all fields (with their types) and methods of the
+// internal type, because go doc shows only that comment.
 func aliasRule(all []*file) (findings []string) {
 	for _, f := range all {
 		if f.isTest() || !public(f.dir()) {
@@ -196,7 +195,8 @@ func aliasRule(all []*file) (findings []string) {
 	return findings
 }
 
-// aliased is the internal type that an alias stands for, nothing if it is none.
+// aliased returns the package directory and name of the internal type that t aliases, or empty strings if t is not
+// such an alias.
 func aliased(f *file, t *ast.TypeSpec) (dir, name string) {
 	s, ok := t.Type.(*ast.SelectorExpr)
 	if !ok || !t.Assign.IsValid() || !t.Name.IsExported() {
@@ -209,7 +209,8 @@ func aliased(f *file, t *ast.TypeSpec) (dir, name string) {
 	return dir, s.Sel.Name
 }
 
-// membersOf are the exported fields and methods of a type, as a comment shows them.
+// membersOf returns the exported fields and methods of the named type, in the form that an alias comment must
+// contain.
 func membersOf(all []*file, dir, name string) (parts []string) {
 	for _, f := range all {
 		if f.isTest() || f.dir() != dir {
@@ -233,7 +234,7 @@ func membersOf(all []*file, dir, name string) (parts []string) {
 	return parts
 }
 
-// declaredMembers are the exported fields of a struct and the methods of an interface.
+// declaredMembers returns the exported fields of a struct type or the methods of an interface type.
 func declaredMembers(t ast.Expr) (parts []string) {
 	switch x := t.(type) {
 	case *ast.StructType:
@@ -254,7 +255,7 @@ func declaredMembers(t ast.Expr) (parts []string) {
 	return parts
 }
 
-// headerRule: the licence stands in LICENSE, and not in every file again.
+// headerRule forbids license headers in Go files. The license is in LICENSE.
 var headerRule = each(func(f *file) (findings []string) {
 	for _, g := range f.ast.Comments {
 		text := strings.ToLower(g.Text())

@@ -6,18 +6,17 @@ import (
 	"strings"
 )
 
-// runnerExceptions begin transactions themselves: the engine, what runs all others, and what
-// replaces or follows a whole store.
+// runnerExceptions returns the path prefixes that may begin transactions directly: the engine, the runner, and code
+// that replaces or replicates a whole store.
 func runnerExceptions() []string {
 	return []string{"internal/engine", "internal/engine/runner", "internal/repl/changefeed", "internal/durable",
-		"internal/repl/replinfo.go", // the last one is written when the engine is closed
-		"store/import_aof.go",       // of an engine that nobody else has
-		"store/redistest/dump.go",   // reads a fake as it is, whatever state it is in
+		"internal/repl/replinfo.go", // its last record is written after the engine is closed
+		"store/import_aof.go",       // uses a private engine
+		"store/redistest/dump.go",   // must read a fake in any state
 	}
 }
 
-// runnerRule: whoever wants a transaction goes through package runner, which knows whether a
-// call may start.
+// runnerRule requires transactions to begin through package runner, which decides whether a call may start.
 var runnerRule = each(func(f *file) (findings []string) {
 	if f.isTest() || slices.ContainsFunc(runnerExceptions(), func(p string) bool { return strings.HasPrefix(f.path, p) }) {
 		return nil

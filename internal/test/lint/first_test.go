@@ -12,8 +12,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
-// TestFirstProgram does what the README tells a new reader who has a clone: a module of
-// his own gets the library from there, and runs the first program.
+// TestFirstProgram follows the README's instructions: it creates a module that uses a local clone of the library,
+// and runs the first program.
 func TestFirstProgram(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command")
 	text := readFile(t, "README.md")

@@ -10,22 +10,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// row says what a package may import of the project's own packages and of other
-// modules. A name that ends in "..." is a folder with all below it; the longest
-// row that fits a package is its row. Packages of one row may import each other.
+// row lists the project packages and external modules that a package may import. A name that ends in "..." covers a
+// directory tree, and the longest matching row applies. Packages in the same row may import each other.
 type row struct {
 	pkg     string
 	allowed []string
 }
 
-// layers is the table, from the ground up: a row names rows above it in the list
-// only, so that there can be no circle. It is about files that are no tests.
+// layers returns the import table, lowest layer first. A row may name only earlier rows, so there can be no cycle.
+// The table does not apply to test files.
 func layers() []row {
 	const btree, xxhash, msgpack = "github.com/google/btree", "github.com/cespare/xxhash/v2", "github.com/vmihailenco/msgpack/v5"
 	const s2 = "github.com/klauspost/compress/s2"
 	return []row{
-		{"internal/base/invariants", nil}, // open to all
-		{"internal/base/asynclog", nil},   // so is this
+		{"internal/base/invariants", nil}, // any package may import it
+		{"internal/base/asynclog", nil},   // any package may import it
 		{"internal/test/lint", nil},
 		{"internal/test/compat", nil},  // tests only
 		{"internal/test/traffic", nil}, // tests only
@@ -78,7 +77,7 @@ func layers() []row {
 		{"store/resp", []string{"internal/bridge", "internal/cluster", "store", "internal/server", "internal/command", "internal/wire/transport"}},
 		{"store/redistest", []string{"internal/bridge", "internal/cluster", "internal/server", "internal/ds/...", "store", "store/resp", "internal/wire/bufconn", "internal/engine", "internal/base/glob", "internal/wire", "internal/base/splitargs"}},
 		{"store/redistest/standin", []string{"internal/server", "internal/engine", "internal/base/glob", "internal/pubsub", "internal/wire/bufconn", "internal/engine/runner", "internal/wire/transport", "internal/wire"}},
-		{"store/miniredis/...", []string{"store/redistest/standin"}}, // in its own module, which may have another's path
+		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"internal/bridge/codec", []string{"types"}},
@@ -96,11 +95,11 @@ func layers() []row {
 		{"examples/dump", []string{"internal/cli/...", "store"}},
 		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "*"}},
-		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // in its own module: peers, and what is measured
+		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
 }
 
-// TestLayersHaveNoCycle holds the table to its own order.
+// TestLayersHaveNoCycle checks that each row names only earlier rows.
 func TestLayersHaveNoCycle(t *testing.T) {
 	known := []string{"*", "internal/..."}
 	for _, r := range layers() {
@@ -111,13 +110,14 @@ func TestLayersHaveNoCycle(t *testing.T) {
 	}
 }
 
-// isExternal reports whether the path is of another module: its first part has a dot.
+// isExternal reports whether an import path belongs to another module, that is, whether its first element contains
+// a dot.
 func isExternal(name string) bool {
 	first, _, _ := strings.Cut(name, "/")
 	return strings.Contains(first, ".") && first != "..."
 }
 
-// matches reports whether a package is what the pattern stands for.
+// matches reports whether pkg matches a pattern of the import table.
 func matches(pattern, pkg string) bool {
 	if folder, ok := strings.CutSuffix(pattern, "/..."); ok {
 		return pkg == folder || strings.HasPrefix(pkg, folder+"/")
@@ -125,7 +125,7 @@ func matches(pattern, pkg string) bool {
 	return pattern == pkg || pattern == "*" && isExternal(pkg)
 }
 
-// rowOf is the longest row that fits, the last one of them.
+// rowOf returns the longest row that matches pkg, or the last of several equally long ones.
 func rowOf(pkg string) (found row) {
 	for _, r := range layers() {
 		if matches(r.pkg, pkg) && len(r.pkg) >= len(found.pkg) {
@@ -154,8 +154,8 @@ func importsRule(all []*file) (findings []string) {
 	return findings
 }
 
-// tableName is the imported package as the table names it; ok is false for the
-// standard library.
+// tableName converts a quoted import path to its name in the import table. The result ok is false for the standard
+// library.
 func tableName(quoted string) (pkg string, ok bool) {
 	pkg, _ = strconv.Unquote(quoted)
 	if own, ok := strings.CutPrefix(pkg, module+"/"); ok {

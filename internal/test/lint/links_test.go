@@ -13,17 +13,18 @@ import (
 )
 
 var (
-	// link matches where a link or a picture of a document leads to.
+	// link matches the target of a link or image.
 	link = regexp.MustCompile(`\]\(([^()\s]+)\)|(?:src|srcset|href)="([^"]+)"`)
 	// heading matches a heading.
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
-	// block and inline match code, in which there are no links, and in blocks no headings.
+	// block and inline match code, which is ignored when looking for links. Code blocks are also ignored for
+	// headings.
 	block, inline = regexp.MustCompile("(?s)```.*?```"), regexp.MustCompile("`[^`\n]+`")
-	// noAnchor matches what a heading's anchor leaves out.
+	// noAnchor matches the characters that are dropped from a heading to form its anchor.
 	noAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-// TestLinks follows the links of all documents to files and headings of the repository.
+// TestLinks checks that every relative link in the documents points to an existing file and heading.
 func TestLinks(t *testing.T) {
 	all := map[string]string{}
 	documents(t, func(name, text string) { all[name] = text })
@@ -38,7 +39,7 @@ func TestLinks(t *testing.T) {
 	}))
 }
 
-// deadLinks lists the links of a document that lead nowhere.
+// deadLinks returns the broken links in the named document. The map all holds the text of every document.
 func deadLinks(name string, all map[string]string) (dead []string) {
 	for _, m := range link.FindAllStringSubmatch(inline.ReplaceAllString(block.ReplaceAllString(all[name], ""), ""), -1) {
 		to := m[1] + m[2]
@@ -59,7 +60,7 @@ func deadLinks(name string, all map[string]string) (dead []string) {
 	return dead
 }
 
-// anchors are what links to the headings of a document end in.
+// anchors returns the set of heading anchors in a Markdown text.
 func anchors(text string) map[string]bool {
 	found := map[string]bool{}
 	for _, h := range heading.FindAllStringSubmatch(block.ReplaceAllString(text, ""), -1) {

@@ -9,18 +9,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// required matches a module that a go.mod asks for itself.
+// required matches a direct requirement in a go.mod file.
 var required = regexp.MustCompile(`(?m)^(?:require )?\t?([^\s/]+\.[^\s]+) v\S+$`)
 
-// language matches the Go version that importers need, which is the one of the whole
-// repository. A patch version would force them up for nothing.
+// language matches the go directive, which must be the same in all modules. A nonzero patch version would force
+// importers to upgrade needlessly.
 var language = regexp.MustCompile(`(?m)^go (1\.\d+)\.0$`)
 
-// pseudoVersion matches the version of a commit that has no tag before it.
+// pseudoVersion matches the pseudo-version of a commit with no earlier tag.
 const pseudoVersion = `v0\.0\.0-\d{14}-[0-9a-f]{12}`
 
-// TestRequirements keeps the library's go.mod small: everything else lives in the
-// modules below it.
+// TestRequirements checks that the library's go.mod requires only the allowed modules. Other dependencies belong in
+// nested modules.
 func TestRequirements(t *testing.T) {
 	text := readFile(t, "go.mod")
 	allowed := []string{
@@ -35,8 +35,8 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-// TestModules holds the modules together: each is in go.work, takes the library from
-// this tree or, if users import it, from a commit, and needs the Go that the library needs and the README names.
+// TestModules checks that each nested module is in go.work and uses the Go version of the library and the README.
+// Modules that users import must pin the library to a commit; the others must replace it with this tree.
 func TestModules(t *testing.T) {
 	version := language.FindStringSubmatch(readFile(t, "go.mod"))
 	require.NotNil(t, version)

@@ -19,13 +19,13 @@ import (
 )
 
 var (
-	// goCode matches what stands in a document as Go.
+	// goCode matches a Go code block in a document.
 	goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
-	// printed matches what a line of a program says that it prints.
+	// printed matches the expected output in the comment after a fmt.Print call.
 	printed = regexp.MustCompile(`(?m)^\s*fmt\.Print.*?\) +// (.*)$`)
 )
 
-const maxExampleLines = 48 // lines
+const maxExampleLines = 48
 
 // documents calls fn for every Markdown file of the repository.
 func documents(t *testing.T, fn func(name, text string)) {
@@ -40,8 +40,8 @@ func documents(t *testing.T, fn func(name, text string)) {
 	require.Greater(t, n, 5, "this is not the repository")
 }
 
-// TestPrograms runs the Go of all documents, which is whole programs and tests. Programs
-// print what the comments behind their Println say, tests pass, and both fit a screen.
+// TestPrograms runs the Go code blocks of all documents, which must be complete programs or tests that fit on a
+// screen. A program must print the text in the comments after its Print calls, and a test must pass.
 func TestPrograms(t *testing.T) {
 	programs := 0
 	documents(t, func(name, text string) {
@@ -93,9 +93,8 @@ func runTests(t *testing.T, source string) {
 	require.Contains(t, goTool(t, source, "document_test.go", "test", "-v"), "--- PASS: Test")
 }
 
-// goTool gives a file to the go command, and returns what that prints. The file seems to
-// stand in the repository's root, always by the same name, so that a program which has not
-// changed is not built again.
+// goTool runs a go subcommand on source and returns the output. An overlay places the file in the repository root
+// under a fixed name, so that the build cache is reused for unchanged programs.
 func goTool(t *testing.T, source, name, command string, flags ...string) string {
 	t.Helper()
 	here, err := filepath.Abs(root)

@@ -2,8 +2,7 @@ package lint
 
 import "go/ast"
 
-// Sizes up to which code is read with ease. Those of functions are about code that
-// is no test: there a table may be long.
+// Maximum lengths in lines. The function limit does not apply to tests, whose tables may be long.
 const (
 	maxFile     = 500
 	maxFunction = 100

@@ -19,7 +19,7 @@ const module = "github.com/residedb/reside"
 
 // file is a parsed Go file of any of the project's modules.
 type file struct {
-	path string // from the repository's root, with slashes
+	path string // slash-separated, relative to the repository root
 	text string
 	ast  *ast.File
 	fset *token.FileSet
@@ -29,15 +29,15 @@ func (f *file) dir() string  { return path.Dir(f.path) }
 func (f *file) isTest() bool { return strings.HasSuffix(f.path, "_test.go") }
 func (f *file) lines() int   { return strings.Count(f.text, "\n") }
 
-// at is a finding at a place in the file.
+// at formats a finding, prefixed with the file and line of p.
 func (f *file) at(p token.Pos, format string, args ...any) string {
 	return fmt.Sprintf("%s:%d: %s", f.path, f.fset.Position(p).Line, fmt.Sprintf(format, args...))
 }
 
-// root is the repository's, seen from this package.
+// root is the repository root, relative to this package.
 const root = "../../.."
 
-// walkTree calls fn for every file of the repository but those that tools keep.
+// walkTree calls fn for every file in the repository, except those in .git and .bin.
 func walkTree(t *testing.T, fn func(name string)) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
@@ -46,7 +46,7 @@ func walkTree(t *testing.T, fn func(name string)) {
 			return err
 		case d.IsDir() && (d.Name() == ".git" || d.Name() == ".bin"):
 			return filepath.SkipDir
-		case d.Name() == ".git": // of a linked work tree
+		case d.Name() == ".git": // a file in a linked worktree
 			return nil
 		case !d.IsDir():
 			name, err := filepath.Rel(root, p)
@@ -86,10 +86,10 @@ func parse(t *testing.T, fset *token.FileSet, name, text string) *file {
 	return &file{name, text, tree, fset}
 }
 
-// rule looks at all files and returns what breaks it.
+// A rule inspects all files and returns its violations.
 type rule func(all []*file) (findings []string)
 
-// each makes a rule of a look at every single file.
+// each returns a rule that applies look to every file.
 func each(look func(f *file) []string) rule {
 	return func(all []*file) (findings []string) {
 		for _, f := range all {
@@ -99,7 +99,7 @@ func each(look func(f *file) []string) rule {
 	}
 }
 
-// TestRules holds the whole repository to the rules.
+// TestRules applies every rule to the whole repository.
 func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
@@ -113,8 +113,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestRulesFind shows every rule code that breaks it, and close to it code that
-// does not.
+// TestRulesFind checks that each rule reports violations and accepts similar valid code.
 func TestRulesFind(t *testing.T) {
 	for _, c := range brokenRules() {
 		t.Run(c.name, func(t *testing.T) {
@@ -133,8 +132,8 @@ func TestRulesFind(t *testing.T) {
 	}
 }
 
-// brokenRule is code that breaks a rule; want is a part of the finding, empty if
-// the code is right.
+// brokenRule is a test case for a rule. The field want is a substring of the expected finding, or empty if the code
+// is valid.
 type brokenRule struct {
 	name  string
 	rule  rule

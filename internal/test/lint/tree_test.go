@@ -12,8 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTopLevel keeps the first thing that a newcomer sees short: no root package, no
-// folder but those of the map.
+// TestTopLevel checks that the repository root has no Go package and only the expected entries.
 func TestTopLevel(t *testing.T) {
 	entries, err := os.ReadDir(root)
 	require.NoError(t, err)
@@ -25,8 +24,7 @@ func TestTopLevel(t *testing.T) {
 	require.NotEmpty(t, stray("store", false))
 }
 
-// stray returns the name if it does not belong at the top level. Dot files are the
-// tools'.
+// stray returns name if it does not belong in the repository root, and "" otherwise. Dot files are always allowed.
 func stray(name string, folder bool) string {
 	folders := []string{"store", "persist", "replicate", "types", "examples", "internal"}
 	files := []string{"go.mod", "go.sum", "go.work", "go.work.sum", "README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"}
@@ -58,7 +56,7 @@ func foreign() []string {
 	return list
 }
 
-// TestNoEnvironmentReferences reads every file: the project speaks of itself alone.
+// TestNoEnvironmentReferences checks that no file contains one of the phrases returned by foreign.
 func TestNoEnvironmentReferences(t *testing.T) {
 	walkTree(t, func(name string) {
 		for _, finding := range foreignWords(name, readFile(t, name)) {
@@ -79,11 +77,10 @@ func foreignWords(name, text string) (findings []string) {
 	return findings
 }
 
-// repoPath matches a path in code within a document.
+// repoPath matches a repository path in a document.
 var repoPath = regexp.MustCompile("(?:^|[ `])((?:\\./)?(?:internal|examples|store|types|persist|replicate)/[\\w./*-]+)")
 
-// TestDocumentPathsExist holds what documents name to what is there: a command that a reader
-// copies works.
+// TestDocumentPathsExist checks that the repository paths in documents exist, so that copied commands work.
 func TestDocumentPathsExist(t *testing.T) {
 	documents(t, func(name, text string) {
 		for _, m := range repoPath.FindAllStringSubmatch(text, -1) {

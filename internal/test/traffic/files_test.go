@@ -45,7 +45,8 @@ func shortReads(b []byte, r *rand.Rand) io.Reader {
 	return shortReader{iotest.DataErrReader(bytes.NewReader(b)), fork(r)}
 }
 
-// Every stored format reproduces a store with values of mixed sizes, however the reads are split.
+// TestFileReaders checks that every file format reproduces a store with values of mixed sizes, however the reads
+// are split.
 func TestFileReaders(t *testing.T) {
 	ctx, r, dir := t.Context(), newRand(t), t.TempDir()
 	w, o := newWorkload(r), options(t)
@@ -101,8 +102,8 @@ func TestFileReaders(t *testing.T) {
 	})
 }
 
-// Append-only files are read with ReadAt, which has no short reads. Mixed sizes put the ends of
-// the reader's buffer at random places in the commands.
+// TestAOFReader uses mixed value sizes so that the reader's buffer ends at random offsets within commands.
+// Append-only files are read with ReadAt, which has no short reads.
 func TestAOFReader(t *testing.T) {
 	w, reference := newWorkload(newRand(t)), newStore(t)
 	var file bytes.Buffer

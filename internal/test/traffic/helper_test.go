@@ -30,7 +30,7 @@ func newRand(t *testing.T) *rand.Rand { return rand.New(rand.NewPCG(testenv.Seed
 // fork returns an independent source for another goroutine.
 func fork(r *rand.Rand) *rand.Rand { return rand.New(rand.NewPCG(r.Uint64(), 0)) }
 
-// stoppedClock always tells the same time, and its timers never fire.
+// stoppedClock always returns the same time, and its timers never fire.
 type stoppedClock struct{}
 
 func (stoppedClock) Now() time.Time                              { return time.UnixMilli(1_800_000_000_000) }

@@ -23,8 +23,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// shortListener accepts connections with short reads. They are not *net.TCPConn, so the server gives
-// each a goroutine instead of a place in an event loop.
+// shortListener accepts connections with short reads. They are not *net.TCPConn, so the server handles each in a
+// goroutine instead of the event loop.
 type shortListener struct {
 	net.Listener
 	r *rand.Rand
@@ -72,7 +72,8 @@ func connectInMemory(t *testing.T, s *store.Store, r *rand.Rand) net.Conn {
 	return client
 }
 
-// A pipeline that is split at random offsets has the same replies and effects as its commands sent one by one.
+// TestPipelines checks that a pipeline split at random offsets has the same replies and effects as its commands
+// sent one by one.
 func TestPipelines(t *testing.T) {
 	r := newRand(t)
 	w := newWorkload(r)
@@ -99,7 +100,8 @@ func TestPipelines(t *testing.T) {
 	}
 }
 
-// The replies are larger than the socket's buffers, so most are still queued when the server runs QUIT.
+// TestQuitAfterLargeRepliesOverTLS uses replies larger than the socket buffers, so most are still queued when the
+// server runs QUIT.
 func TestQuitAfterLargeRepliesOverTLS(t *testing.T) {
 	r := newRand(t)
 	commands := [][]string{{"SETRANGE", "k", "8000000", "x"}, {"GET", "k"}, {"GET", "k"}}

@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// A replica whose reads end at random offsets equals its primary after the full sync, and after
-// each part of the command stream.
+// TestReplication checks that a replica whose reads end at random offsets equals its primary after the full sync
+// and after each part of the command stream.
 func TestReplication(t *testing.T) {
 	for _, diskless := range []string{"yes", "no"} { // the full sync ends with a marker, or starts with its length
 		t.Run("diskless="+diskless, func(t *testing.T) {

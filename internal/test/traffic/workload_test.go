@@ -179,7 +179,7 @@ func (w *workload) addStep(words []string) {
 		words[2+w.r.IntN(len(words)-2)] = w.value()
 	}
 	if n := w.table.Find(strings.ToLower(words[0])); n != nil && n.Meta().Flags.Has(command.Blocking) {
-		w.add("MULTI") // in which it does not block
+		w.add("MULTI") // blocking commands do not block inside MULTI
 		w.add(words...)
 		w.add("EXEC")
 		return
@@ -187,7 +187,7 @@ func (w *workload) addStep(words []string) {
 	w.add(words...)
 }
 
-// encode returns the commands as clients send them.
+// encode returns the commands in RESP encoding.
 func encode(commands ...[]string) (b []byte) {
 	for _, words := range commands {
 		b = fmt.Appendf(b, "*%d\r\n", len(words))

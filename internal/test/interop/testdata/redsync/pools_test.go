@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-// testCase is a client with several servers, as redsync's tests of mutexes want it. This file takes
-// the place of the one that starts 48 processes of redis-server for them, on fixed ports.
+// testCase is a set of clients for several servers, as redsync's mutex tests expect. This file replaces the one
+// that starts 48 redis-server processes on fixed ports.
 type testCase struct {
 	poolCount int
 	pools     []redis.Pool
@@ -28,7 +28,7 @@ func makeCases(servers int) map[string]*testCase {
 	}
 }
 
-// run is t.Run with fakes, in virtual time.
+// run is like t.Run, but first connects c to new fakes, and runs f in virtual time.
 func (c *testCase) run(t *testing.T, name string, f func(*testing.T)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
