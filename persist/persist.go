@@ -186,7 +186,7 @@ var (
 	// ErrVersion is returned when a file has a newer format version than this library supports.
 	ErrVersion = errors.New("persist: file format version is too new")
 	// ErrHistory is returned when log records or a snapshot belong to a different history than expected.
-	ErrHistory = errors.New("persist: history ID mismatch")
+	ErrHistory = errors.New("persist: data belongs to another store or timeline (history ID mismatch)")
 	// ErrGap is returned when records between the snapshot and the rest of the log are missing.
 	ErrGap = errors.New("persist: log records are missing")
 	// ErrTooLong is returned when a string, key or element is longer than 512 MiB.

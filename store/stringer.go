@@ -14,7 +14,7 @@ func (s *Store) String() string {
 	case s.persistence.manager.Dir != "":
 		text += " in " + s.persistence.manager.Dir
 	default:
-		text += " in custom places"
+		text += " in a custom backend"
 	}
 	if s.eng.Replica() {
 		text += ", a follower"

@@ -43,7 +43,7 @@ func main() {
 	}
 }
 
-var errUsage = errors.New("usage: dump convert from to | summary file | diff one other; -h shows the options of each")
+var errUsage = errors.New("usage: dump convert FROM TO | summary FILE | diff FILE1 FILE2; add -h to list a command's options")
 
 // run executes the command in args. It writes results to out, and warnings and progress to log.
 func run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) error {

@@ -67,7 +67,7 @@ func run(ctx context.Context, s *store.Store, out io.Writer) error {
 	defer end(nil)
 	workers.Go(func() { end(p.Work(ctx, "worker-1")) })
 	workers.Go(func() {
-		ctx, die := context.WithTimeoutCause(ctx, 7*workTime/2, errors.New("the worker dies"))
+		ctx, die := context.WithTimeoutCause(ctx, 7*workTime/2, errors.New("simulated crash of the worker"))
 		defer die()
 		_ = p.Work(ctx, "worker-2")
 	})

@@ -24,7 +24,7 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	e := c.newEntry(maphash.Comparable(c.seed, key), key, v, ttl)
 	if c.tooHeavy(e) {
 		c.Delete(key)
-		return fmt.Errorf("%w: cache entry weight %d exceeds MaxWeight %d", engine.ErrNoMemory, e.weight, c.o.MaxWeight)
+		return &weightError{e.weight, c.o.MaxWeight}
 	}
 	p := c.shardFor(e.hash)
 	p.Lock()
@@ -168,3 +168,12 @@ func (c *Cache[K, V]) resize(p *shard[K, V]) {
 	}
 	p.table.Store(t)
 }
+
+// A weightError reports an entry that is heavier than the whole cache may be. It matches engine.ErrNoMemory.
+type weightError struct{ weight, limit int64 }
+
+func (e *weightError) Error() string {
+	return fmt.Sprintf("reside: cache entry weight %d exceeds MaxWeight %d", e.weight, e.limit)
+}
+
+func (e *weightError) Unwrap() error { return engine.ErrNoMemory }

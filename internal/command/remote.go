@@ -61,7 +61,7 @@ type RemoteTx struct {
 
 // ErrLocal is returned by the [Remote] of a transaction for a request that must run on the transaction's local
 // copies.
-var ErrLocal = errors.New("reside: the call runs on local copies")
+var ErrLocal = errors.New("reside: call must run on the remote transaction's local copies of its keys")
 
 // A RemoteWatch is a set of watched keys on a remote server.
 type RemoteWatch interface {
@@ -253,7 +253,7 @@ func (c *remoteCall) findPoppedKey(result any) {
 }
 
 // ErrRemoteUnsupported is returned when an operation that needs an in-process store is called on a remote store.
-var ErrRemoteUnsupported = errors.New("reside: operation is not supported by a remote store; it requires an in-process store")
+var ErrRemoteUnsupported = errors.New("reside: operation is not supported by a remote store")
 
 // keyIndex returns the index of the named key in keys, or 0 if it is not present.
 func keyIndex(keys []engine.Key, name []byte) int {

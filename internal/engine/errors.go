@@ -32,7 +32,7 @@ var (
 	ErrClosed = errors.New("reside: the store is closed")
 	// ErrInconsistent is returned when the engine has closed itself because a panic interrupted a change. It
 	// matches ErrClosed.
-	ErrInconsistent = fmt.Errorf("%w: a panic interrupted a write, so its data may be inconsistent; open it again", ErrClosed)
+	ErrInconsistent = fmt.Errorf("%w: a panic interrupted a write, so the data in memory may be inconsistent; call Close and reopen the store", ErrClosed)
 	// ErrNotDurable is returned when a change was applied in memory but may not have been persisted.
 	ErrNotDurable = errors.New("reside: write was applied in memory, but may not be durable")
 	// ErrDisk is returned when a write is rejected because persistence has failed.

@@ -74,7 +74,7 @@ func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 	return nil
 }
 
-var errInTx = errors.New("a follower of another store cannot be promoted inside a transaction")
+var errInTx = errors.New("cannot promote inside a transaction: the store is fed by Store.Replicate")
 
 // Promoted implements engine.Relay. It ends the link to the primary, generates a new replication ID, and
 // disconnects the replicas so that they learn it.

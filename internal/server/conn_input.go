@@ -96,7 +96,7 @@ func storeIfChanged(at *atomic.Int64, n int) {
 }
 
 // errNoInput is returned by a read that would block on a connection that can go idle.
-var errNoInput = errors.New("no input available")
+var errNoInput = errors.New("server: no input is available yet")
 
 // read reads available input into p. If there is none, it returns errNoInput if the connection can go idle, and
 // blocks otherwise.

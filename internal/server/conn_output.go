@@ -104,7 +104,7 @@ func (c *conn) addCommitPoint(m engine.CommitPoint) {
 }
 
 // errLater is returned by a read when the replies are deferred until the event loop has served other clients.
-var errLater = errors.New("replies deferred")
+var errLater = errors.New("server: replies cannot be sent yet")
 
 // turn returns when the event loop should send the buffered replies.
 //

@@ -158,19 +158,19 @@ func (p *logFixture) replay(l persist.Log, after int64) error {
 	n := 0
 	found, err := l.Replay(p.ctx, p.history, after, func(r persist.Record) error {
 		if n++; n > len(want) {
-			return fmt.Errorf("Replay after %d has record %d, which should not be there", after, r.Position)
+			return fmt.Errorf("Replay after position %d applied unexpected record %d", after, r.Position)
 		}
 		return sameRecord(r, want[n-1])
 	})
 	if err != nil {
-		return fmt.Errorf("Replay after %d: %w", after, err)
+		return fmt.Errorf("Replay after position %d: %w", after, err)
 	}
 	if n < len(want) {
-		return fmt.Errorf("Replay after %d has %d records, want %d", after, n, len(want))
+		return fmt.Errorf("Replay after position %d applied %d records, want %d", after, n, len(want))
 	}
 	right := persist.Recovery{History: p.history, Position: max(after, p.last()), Records: int64(n)}
 	if found.History != right.History || found.Position != right.Position || found.Records != right.Records || found.Torn != 0 || len(found.Repaired) > 0 {
-		return fmt.Errorf("Replay after %d returned %+v, want %+v", after, found, right)
+		return fmt.Errorf("Replay after position %d returned %+v, want %+v", after, found, right)
 	}
 	return nil
 }

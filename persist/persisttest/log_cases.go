@@ -29,7 +29,7 @@ func emptyLog(p *logFixture) error {
 			return err
 		}
 		if found.History != "" || found.Position != 7 || found.Records != 0 {
-			return fmt.Errorf("Replay of an empty log returned %+v, want the position alone", found)
+			return fmt.Errorf("Replay of an empty log returned %+v, want only Position to be set", found)
 		}
 	}
 	return nil
@@ -156,7 +156,7 @@ func applyFails(p *logFixture) error {
 		return nil
 	})
 	if !errors.Is(err, errNo) || n != 3 {
-		return fmt.Errorf("Replay called apply %d times and returned %w, after an error in the third call", n, errors.Join(err, l.Close()))
+		return fmt.Errorf("apply failed in its third call, but Replay called it %d times and returned %w", n, errors.Join(err, l.Close()))
 	}
 	return errors.Join(l.Close(), p.verify())
 }
@@ -167,7 +167,7 @@ func cancelledReplay(p *logFixture) error {
 	l := p.open()
 	_, err := l.Replay(ctx, p.history, p.trimmed, func(persist.Record) error { return nil })
 	if !errors.Is(err, context.Canceled) {
-		return errors.Join(fmt.Errorf("Replay returned %w with a context that is done", err), l.Close())
+		return errors.Join(fmt.Errorf("Replay with a canceled context returned %w, want context.Canceled", err), l.Close())
 	}
 	return errors.Join(l.Close(), p.verify())
 }
@@ -194,7 +194,7 @@ func sizes(p *logFixture) error {
 		close(end)
 		asking.Wait()
 		if grown := l.Size() - before; grown < 100_000/2 {
-			return errors.Join(err, fmt.Errorf("Size has grown by %d when 100000 bytes were appended", grown))
+			return errors.Join(err, fmt.Errorf("Size grew by %d after 100000 bytes were appended", grown))
 		}
 		return errors.Join(err, l.Sync())
 	})
@@ -289,7 +289,7 @@ func histories(p *logFixture) error {
 	l := p.open()
 	_, err = l.Replay(p.ctx, oneHistory, at, func(persist.Record) error { return nil })
 	if !errors.Is(err, persist.ErrHistory) {
-		return errors.Join(fmt.Errorf("Replay of another history returned %w, want persist.ErrHistory", err), l.Close())
+		return errors.Join(fmt.Errorf("Replay with a different history ID returned %w, want persist.ErrHistory", err), l.Close())
 	}
 	return l.Close()
 }

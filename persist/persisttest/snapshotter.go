@@ -254,7 +254,7 @@ func (c content) differs(want content) (err error) {
 		}
 	}
 	if err != nil && !maps.EqualFunc(c.made(), want.made(), bytes.Equal) {
-		return fmt.Errorf("%w, and the resulting keys differ", err)
+		return fmt.Errorf("%w; the keys that the chunks produce also differ", err)
 	}
 	return nil
 }

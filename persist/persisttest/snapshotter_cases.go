@@ -35,7 +35,7 @@ func committed(p snapshotFixture) error {
 		return err
 	}
 	if err := p.find(p.open(), want); err != nil {
-		return fmt.Errorf("in the next process: %w", err)
+		return fmt.Errorf("after reopening the backend: %w", err)
 	}
 	return nil
 }
@@ -69,11 +69,11 @@ func unfinished(p snapshotFixture) error {
 		return err
 	}
 	if err := p.find(s, old); err != nil {
-		return errors.Join(fmt.Errorf("while another one is written: %w", err), w.Abort())
+		return errors.Join(fmt.Errorf("while a newer snapshot is being written: %w", err), w.Abort())
 	}
 	// Simulate a crash: the snapshot is neither committed nor aborted.
 	if err := p.find(p.open(), old); err != nil {
-		return fmt.Errorf("in a process after one that was not finished: %w", err)
+		return fmt.Errorf("after reopening a backend with an unfinished snapshot: %w", err)
 	}
 	next := contentOf(2200, 2, 3, 300)
 	return errors.Join(p.save(p.open(), next), p.find(p.open(), next))

@@ -16,7 +16,7 @@ import (
 
 // ErrNoCandidate is returned by [Failover] if no connected replica can become the primary, or the chosen one cannot.
 // A candidate has completed its first sync and listens on a port.
-var ErrNoCandidate = errors.New("psync: failover: no such replica is online")
+var ErrNoCandidate = errors.New("psync: failover: no online replica can become the primary")
 
 // FailoverOptions configure [Failover].
 type FailoverOptions struct {
@@ -79,7 +79,7 @@ func (o FailoverOptions) accepts(r repl.ReplicaStatus) bool {
 // checkStandalone returns an error if the store is a node of a cluster.
 func checkStandalone(r *repl.Node) error {
 	if slices.ContainsFunc(r.Hosts(), repl.Host.Clustered) {
-		return errors.New("psync: the store is a node of a cluster, which decides its role")
+		return errors.New("psync: cannot change the role of a cluster node: the cluster's configuration sets it")
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 		}
 	}
 	if len(appendNew(nil, s.o.Addresses...)) > 1 || s.layout.Load() != nil && s.layout.Load().cluster {
-		return nil, fmt.Errorf("remote: %s is not a node of a cluster, so it must be the only one of Options.Addresses", addr)
+		return nil, fmt.Errorf("remote: %s is a standalone server, so Options.Addresses must not list any other address", addr)
 	}
 	if s.o.Database != 0 {
 		c.retire()
@@ -139,7 +139,7 @@ func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 		v.migrations = append(v.migrations, found...)
 	}
 	if v.layout, err = s.refresh(ctx); err == nil && !slices.Equal(v.primaries(), before.primaries()) {
-		err = unavailable(errors.New("remote: the primaries of the cluster are changing"))
+		err = unavailable(errors.New("remote: cannot list the cluster's primaries while they are changing"))
 	}
 	return v, err
 }

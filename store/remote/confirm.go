@@ -29,7 +29,7 @@ func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
 	}
 	n, err := d.replicated(ctx, keys)
 	if err == nil && n < d.servers.o.Wait {
-		err = fmt.Errorf("%d of %d replicas have the write", n, d.servers.o.Wait)
+		err = fmt.Errorf("only %d of the %d required replicas confirmed the write", n, d.servers.o.Wait)
 	}
 	if err != nil {
 		return &command.UnconfirmedError{Cause: failureOf(err).err}
@@ -112,7 +112,7 @@ func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][
 		return 0, err
 	}
 	if err := d.check(replies[0]); err != nil {
-		return 0, fmt.Errorf("Options.Wait needs INFO, or permission to set the key %q: %w", marker, failureOf(err).err)
+		return 0, fmt.Errorf("Options.Wait requires permission to run INFO or to set the key %q: %w", marker, failureOf(err).err)
 	}
 	return int(replies[2].N), d.check(replies[2])
 }

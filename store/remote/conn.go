@@ -75,7 +75,7 @@ var (
 	errRetired    = errors.New("remote: connection closed by the client")
 	errSilent     = errors.New("remote: connection closed after a timeout or an invalid reply")
 	errTimeout    = fmt.Errorf("no reply within Options.Timeout: %w", os.ErrDeadlineExceeded)
-	errNotPrimary = errors.New("remote: the server that the sentinels name is not a primary")
+	errNotPrimary = errors.New("remote: the server that the sentinels report as primary is not a primary")
 )
 
 // connect opens a connection and logs in. invalidate receives the invalidations of CLIENT TRACKING, and nil

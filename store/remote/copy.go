@@ -39,7 +39,7 @@ type CopyOptions struct {
 // with Replace set.
 func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
-		return cmp.Or(err, fmt.Errorf("remote: the destination has %d keys, and CopyOptions.Replace is not set", n))
+		return cmp.Or(err, fmt.Errorf("remote: copy: the destination already has %d keys; set CopyOptions.Replace to overwrite it", n))
 	}
 	from, releaseFrom := connectTo(src)
 	defer releaseFrom()

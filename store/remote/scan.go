@@ -15,7 +15,7 @@ import (
 // maxRestarts is how often a scan begins again before it fails.
 const maxRestarts = 8
 
-var errScanRestarts = errors.New("remote: scan abandoned: its server changed or was lost too often")
+var errScanRestarts = errors.New("remote: scan abandoned: it had to restart too often after lost connections or failovers")
 
 // scan fetches a page of SCAN, HSCAN, SSCAN or ZSCAN. A cursor is valid only in the process that produced it, and
 // a new connection may lead to another one. So the scan begins again whenever its connection changes.

@@ -113,7 +113,7 @@ func (o *Options) setParameter(name, value string) error {
 func setOnce[T comparable](option *T, value T, name string) error {
 	var zero T
 	if value != zero && *option != zero && *option != value {
-		return fmt.Errorf("it conflicts with Options.%s", name)
+		return fmt.Errorf("a setting in the URL conflicts with Options.%s", name)
 	}
 	*option = cmp.Or(value, *option)
 	return nil

@@ -66,7 +66,7 @@ func (s *side) enqueue(then func(client.Reply), args ...any) {
 		case r.Err == nil:
 			then(r)
 		case r.HasErrorPrefix("MOVED"), r.HasErrorPrefix("ASK"):
-			return errors.New("a key belongs to another node of its cluster: compare nodes that have the same slots")
+			return errors.New("the server redirected a key to another cluster node: compare only nodes that own the same slots")
 		case !r.HasErrorPrefix("WRONGTYPE") && !r.HasErrorPrefix("NOGROUP") && !r.HasErrorPrefix("ERR no such key"):
 			return fmt.Errorf("%s: %w", args[0], r.Err)
 		}

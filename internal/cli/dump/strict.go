@@ -28,7 +28,7 @@ func unmarshal(b []byte, v any) error {
 // jsonError rewrites an error of encoding/json in terms of JSON instead of Go types.
 func jsonError(err error) error {
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
-		return fmt.Errorf("%s: unknown object member name", strings.Trim(name, `"`))
+		return fmt.Errorf("%s: unknown JSON field", strings.Trim(name, `"`))
 	}
 	var e *json.UnmarshalTypeError
 	if !errors.As(err, &e) {
@@ -66,7 +66,7 @@ func checkUnambiguous(b []byte) error {
 			name, _ := unquote(last)
 			names, name := objects[len(objects)-1], strings.ToLower(name)
 			if names[name] {
-				return fmt.Errorf("duplicate object member name %s", last)
+				return fmt.Errorf("duplicate JSON field %s", last)
 			}
 			names[name] = true
 		}

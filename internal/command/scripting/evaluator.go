@@ -77,7 +77,7 @@ var (
 // ErrReplaced is returned by Run if the function's library was replaced or deleted after the function was looked up.
 var ErrReplaced = errors.New("function library was replaced before the call")
 
-var errKilled = errors.New("killed by a client")
+var errKilled = errors.New("script was killed by a client")
 
 // Admit returns an error if the script may not start. A script that does not declare its flags is admitted,
 // and fails when it calls a command that is not allowed.

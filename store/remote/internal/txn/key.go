@@ -44,7 +44,7 @@ func (k *key) replaced() { k.value = value{loaded: true, written: true} }
 // lookup returns the state of a key, which is new if the transaction has not used the key.
 func (t *Tx) lookup(k engine.Key) (*key, error) {
 	if k.DB != t.local.db {
-		return nil, fmt.Errorf("%w: a transaction on a server uses one database", command.ErrRemoteUnsupported)
+		return nil, fmt.Errorf("%w: a transaction cannot use more than one database", command.ErrRemoteUnsupported)
 	}
 	state := t.keys[string(k.B)]
 	if state == nil {
@@ -170,7 +170,7 @@ func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Va
 
 func keyError(k *key, err error) error {
 	if err == command.ErrBadPayload {
-		err = fmt.Errorf("the server's encoding of a %s is newer than this version reads: %w", k.kind, errors.ErrUnsupported)
+		err = fmt.Errorf("the server dumps a %s in an encoding that this version of Reside cannot read: %w", k.kind, errors.ErrUnsupported)
 	}
 	return fmt.Errorf("remote: load key %q: %w", k.B, err)
 }
@@ -217,7 +217,7 @@ func (t *Tx) download(ctx context.Context, keys []*key) error {
 			return t.conflict()
 		}
 		if d.payload == nil {
-			return fmt.Errorf("%w: the call needs all of %s %q, which takes about %d bytes; Options.MaxTxKeySize is %d",
+			return fmt.Errorf("%w: the call must download the %s %q of about %d bytes, but Options.MaxTxKeySize is %d",
 				ErrTooLarge, k.kind, k.B, d.size, t.config.Limit)
 		}
 		if k.kind == "stream" {
