@@ -43,9 +43,9 @@ func collectorTime() float64 {
 }
 
 // collections fills each of the named implementations with strings and measures one garbage collection.
-func collections(d data, entrants ...string) (all []sample) {
+func collections(d data, names ...string) (all []sample) {
 	for _, e := range stringWorkload().impls {
-		if slices.Contains(entrants, e.name) {
+		if slices.Contains(names, e.name) {
 			end := fillFirst(e, d)
 			took := collectionTime()
 			end()

@@ -20,8 +20,8 @@ func getWorkloads() []workload {
 		return func() *store.Store { return store.New(o) }
 	}
 	return []workload{
-		scalarContest("number", func(i int) int64 { return int64(i) }),
-		scalarContest("bool", func(i int) bool { return i%2 == 0 }),
+		scalarWorkload("number", func(i int) int64 { return int64(i) }),
+		scalarWorkload("bool", func(i int) bool { return i%2 == 0 }),
 		storeConfig{open: bare}.workload("store, bare"),
 		storeConfig{open: bare, db: 3}.workload("store, database 3"),
 		storeConfig{open: bare, expiry: types.After(time.Hour)}.workload("store, deadlines"),
@@ -34,7 +34,7 @@ func getWorkloads() []workload {
 
 // scalarWorkload returns a workload that reads values of type T, which a map stores natively and Reside stores as
 // text.
-func scalarContest[T comparable](name string, value func(i int) T) workload {
+func scalarWorkload[T comparable](name string, value func(i int) T) workload {
 	return workload{name, []impl{
 		newImpl(reside, func() *store.Store { return store.New(store.Options{}) }, func(s *store.Store, d data) []step {
 			return getSteps(d, func(i int) { check(types.NewString[T](s, d.keys.at(i)).Set(background, value(i))) }, func(i int) {

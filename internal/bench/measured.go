@@ -44,8 +44,8 @@ func (m measurement) keys(step int, peer string) []keyValue {
 	return handleKeys(m.workload.name, m.steps[step], m.workers, peer)
 }
 
-func handleKeys(contest, step string, workers int, peer string) []keyValue {
-	return []keyValue{keyed("type", contest), keyed("op", step), keyed("g", strconv.Itoa(workers)), keyed("peer", peer)}
+func handleKeys(workload, step string, workers int, peer string) []keyValue {
+	return []keyValue{keyed("type", workload), keyed("op", step), keyed("g", strconv.Itoa(workers)), keyed("peer", peer)}
 }
 
 // measurementsOf reconstructs the workload measurements from stored results.
@@ -65,9 +65,9 @@ func measurementsOf(r results) (all []measurement) {
 }
 
 // read extracts the runs of one implementation from r.
-func (m measurement) read(r results, entrant int) (turns []result) {
+func (m measurement) read(r results, implIdx int) (turns []result) {
 	for step := range m.steps {
-		for turn, ns := range r.pick("ns/op", m.keys(step, m.workload.impls[entrant].name)...) {
+		for turn, ns := range r.pick("ns/op", m.keys(step, m.workload.impls[implIdx].name)...) {
 			if turn == len(turns) {
 				turns = append(turns, result{slices.Repeat([]float64{math.NaN()}, len(m.steps))})
 			}
@@ -78,21 +78,21 @@ func (m measurement) read(r results, entrant int) (turns []result) {
 }
 
 // ns returns an implementation's median time for a step, in nanoseconds per element.
-func (m measurement) ns(entrant, step int) float64 {
-	return m.median(entrant, func(turn int) float64 { return m.runs[entrant][turn].ns[step] })
+func (m measurement) ns(implIdx, step int) float64 {
+	return m.median(implIdx, func(turn int) float64 { return m.runs[implIdx][turn].ns[step] })
 }
 
 // ratio returns the median over all runs of an implementation's time divided by Reside's. Reside is implementation
 // 0.
-func (m measurement) ratio(entrant, step int) float64 {
-	return m.median(entrant, func(turn int) float64 {
-		return m.runs[entrant][turn].ns[step] / m.runs[0][turn].ns[step]
+func (m measurement) ratio(implIdx, step int) float64 {
+	return m.median(implIdx, func(turn int) float64 {
+		return m.runs[implIdx][turn].ns[step] / m.runs[0][turn].ns[step]
 	})
 }
 
-func (m measurement) median(entrant int, of func(turn int) float64) float64 {
+func (m measurement) median(implIdx int, of func(turn int) float64) float64 {
 	var all []float64
-	for turn := range m.runs[entrant] {
+	for turn := range m.runs[implIdx] {
 		all = append(all, of(turn))
 	}
 	return median(all)

@@ -73,7 +73,7 @@ func serverProgram(t *testing.T) string {
 
 // startGroup starts a group whose first node is the primary. The nodes whose indexes are in kept persist their
 // data.
-func startGroup(t *testing.T, program string, kept ...int) *group {
+func startGroup(t *testing.T, program string, persistent ...int) *group {
 	g, sentinel, dir := new(group), oracle.LookPath(t, "redis-sentinel"), t.TempDir()
 	for i := range 3 {
 		p, at := &process{addr: stableAddr(t)}, filepath.Join(dir, fmt.Sprint("node", i))
@@ -81,7 +81,7 @@ func startGroup(t *testing.T, program string, kept ...int) *group {
 		if i > 0 {
 			p.args = append(p.args, "-replicaof", g.nodes[0].addr)
 		}
-		if slices.Contains(kept, i) {
+		if slices.Contains(persistent, i) {
 			p.args = append(p.args, "-dir", at)
 		}
 		p.start(t)
