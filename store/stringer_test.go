@@ -26,7 +26,7 @@ func TestStoreFormatting(t *testing.T) {
 		"store.Store in memory":                  s,
 		"store.Store in memory, database 3":      s.Select(3),
 		"store.Store in " + dir + ", a follower": kept,
-		"store.Store in custom places":           placed,
+		"store.Store in a custom backend":        placed,
 	} {
 		require.Equal(t, want, fmt.Sprintf("%v", v))
 		require.Equal(t, want, fmt.Sprintf("%+v", v))

@@ -163,7 +163,8 @@ func commandsOf(table *command.Table, doc string) (found []string) {
 
 func render(methods map[string][]string) string {
 	var b strings.Builder
-	b.WriteString("//\n// Every Redis command on data has a method, here or in package store. The way back stands in\n// the docs of the methods, behind \"Redis:\".\n//\n")
+	b.WriteString("//\n// This table lists the method for each Redis data command. Conversely, the documentation of each method names its\n" +
+		"// commands after \"Redis:\".\n//\n")
 	for _, cmd := range slices.Sorted(maps.Keys(methods)) {
 		names := methods[cmd]
 		slices.Sort(names)
