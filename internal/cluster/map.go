@@ -116,7 +116,7 @@ func (m *Map) Assign(owner int, ranges ...Range) *Map {
 }
 
 // Move returns a copy of m in which slot is migrating to the node to.
-func (m *Map) Move(slot, to int) *Map { return m.with(func(m *Map) { m.moving[slot] = to }) }
+func (m *Map) Move(slot, target int) *Map { return m.with(func(m *Map) { m.moving[slot] = target }) }
 
 // Fail returns a copy of m in which node is marked as failed or healthy.
 func (m *Map) Fail(node int, failed bool) *Map {

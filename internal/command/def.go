@@ -108,9 +108,9 @@ func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A)
 }
 
 // defineBy is like define, but calls by to select the reply codec from the arguments.
-func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), by func(*A) *reply.Codec[R]) *Def[A, R] {
+func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), codecFor func(*A) *reply.Codec[R]) *Def[A, R] {
 	r := define(i, walk, op, nil)
-	r.replyBy = by
+	r.replyBy = codecFor
 	return r
 }
 
@@ -118,9 +118,9 @@ func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, 
 // as described by wait.
 //
 //go:noinline
-func withBlocking[A, R any](r *Def[A, R], wait func(*A) *Wait) *Def[A, R] {
-	r.wait = wait
-	r.untyped.wait = func(args anyArgs) *Wait { return wait(args.(*A)) }
+func withBlocking[A, R any](r *Def[A, R], waitSpec func(*A) *Wait) *Def[A, R] {
+	r.wait = waitSpec
+	r.untyped.wait = func(args anyArgs) *Wait { return waitSpec(args.(*A)) }
 	return r
 }
 

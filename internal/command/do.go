@@ -50,7 +50,7 @@ func (i *Info) sharedRead() bool {
 
 // Do runs the op of r with arguments a on one key, and passes the result to take. The result may alias engine
 // memory, so take must copy any data that it retains. Do locks the key unless t is in a transaction.
-func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A, take func(R) error) error {
+func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A, onResult func(R) error) error {
 	if len(key.B) > engine.MaxString {
 		return engine.ErrTooLong
 	}
@@ -59,12 +59,12 @@ func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, 
 		res, err := r.op(tx, a)
 		r.untyped.afterOp(tx, changes, err)
 		if err == nil {
-			err = take(res)
+			err = onResult(res)
 		}
 		return err
 	}
 	if t.Remote != nil {
-		return doRemote(ctx, t, r, []engine.Key{key}, a, take, work)
+		return doRemote(ctx, t, r, []engine.Key{key}, a, onResult, work)
 	}
 	return t.runKey(ctx, r.untyped.needs, &key, work)
 }
@@ -82,24 +82,24 @@ func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key
 }
 
 // runOp runs the op of r in tx and, on success, passes the result to take.
-func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, take func(R) error) error {
+func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, onResult func(R) error) error {
 	changes := r.untyped.beforeOp(tx)
 	res, err := r.op(tx, a)
 	r.untyped.afterOp(tx, changes, err)
 	if err == nil {
-		err = take(res)
+		err = onResult(res)
 	}
 	return err
 }
 
 // DoKeys is like Do for any number of keys.
-func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A, take func(R) error) error {
+func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A, onResult func(R) error) error {
 	if err := checkKeyLengths(keys); err != nil {
 		return err
 	}
-	work := func(tx *engine.Tx) error { return runOp(tx, r, a, take) }
+	work := func(tx *engine.Tx) error { return runOp(tx, r, a, onResult) }
 	if t.Remote != nil {
-		return doRemote(ctx, t, r, keys, a, take, work)
+		return doRemote(ctx, t, r, keys, a, onResult, work)
 	}
 	return t.runKeys(ctx, r.untyped.needs, keys, work)
 }

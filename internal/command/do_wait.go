@@ -12,15 +12,15 @@ import (
 // becomes a replica. In a transaction, DoWait returns engine.ErrEmpty instead of blocking.
 //
 // take may run in the goroutine that added the element, so it must not block.
-func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, take func(R) error) error {
+func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, onResult func(R) error) error {
 	spec := r.wait(&a)
 	all := append(append([]engine.Key(nil), spec.Keys...), spec.ExtraKeys...)
 	if err := checkKeyLengths(all); err != nil {
 		return err
 	}
-	work := func(tx *engine.Tx) error { return runOp(tx, r, a, take) }
+	work := func(tx *engine.Tx) error { return runOp(tx, r, a, onResult) }
 	if t.Remote != nil {
-		return doRemote(ctx, t, r, all, a, take, work)
+		return doRemote(ctx, t, r, all, a, onResult, work)
 	}
 	if t.Tx != nil {
 		return WithKeys(t.Tx.Run(ctx, r.untyped.needs, work), all...)

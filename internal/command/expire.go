@@ -77,9 +77,9 @@ func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
 
 // allows reports whether the NX, XX, GT and LT options allow changing the expiration time from old to at. An old
 // value of 0 means no expiration, which counts as infinitely late.
-func (a *ExpireArgs) allows(old, at int64) bool {
-	return (!a.NX || WhenNoTTL.allows(old, at)) && (!a.XX || WhenHasTTL.allows(old, at)) &&
-		(!a.GT || WhenGreater.allows(old, at)) && (!a.LT || WhenLess.allows(old, at))
+func (a *ExpireArgs) allows(old, newTime int64) bool {
+	return (!a.NX || WhenNoTTL.allows(old, newTime)) && (!a.XX || WhenHasTTL.allows(old, newTime)) &&
+		(!a.GT || WhenGreater.allows(old, newTime)) && (!a.LT || WhenLess.allows(old, newTime))
 }
 
 // The results of TTL and related commands for a key that is missing or has no TTL.

@@ -72,7 +72,7 @@ func (a *GeoSearchArgs) center(w *arg.Walker) {
 
 // excluded reports whether an option must not be decoded because a conflicting option was seen, as indicated by the
 // argument by.
-func excluded(w *arg.Walker, by bool) bool { return w.Decoding() && by }
+func excluded(w *arg.Walker, conflict bool) bool { return w.Decoding() && conflict }
 
 var (
 	errWidth  = arg.Errf("need numeric width")
@@ -185,10 +185,10 @@ func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 
 // check fails the walk if options conflict or a required option is missing. name and stores name the command and
 // its storing form in error texts.
-func (a *GeoSearchArgs) check(w *arg.Walker, name, stores string) {
+func (a *GeoSearchArgs) check(w *arg.Walker, name, storeName string) {
 	switch {
 	case a.Stores && (a.WithCoord || a.WithDist || a.WithHash):
-		w.Fail(arg.Errf("%s is not compatible with WITHDIST, WITHHASH and WITHCOORD options", stores))
+		w.Fail(arg.Errf("%s is not compatible with WITHDIST, WITHHASH and WITHCOORD options", storeName))
 	case !a.FromMember && !a.FromPoint:
 		w.Fail(arg.Errf("exactly one of FROMMEMBER or FROMLONLAT can be specified for %s", name))
 	case !a.InCircle && !a.InBox:

@@ -80,8 +80,8 @@ func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTi
 }
 
 // overflows reports whether n+by overflows int64.
-func overflows(n, by int64) bool {
-	return by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by
+func overflows(n, delta int64) bool {
+	return delta > 0 && n > math.MaxInt64-delta || delta < 0 && n < math.MinInt64-delta
 }
 
 // HIncrByFloat defines HINCRBYFLOAT.

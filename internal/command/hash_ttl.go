@@ -77,16 +77,16 @@ const (
 
 // allows reports whether c allows changing the expiration time from old to at. An old value of 0 means no
 // expiration, which counts as infinitely late.
-func (c When) allows(old, at int64) bool {
+func (c When) allows(old, newTime int64) bool {
 	switch c {
 	case WhenNoTTL:
 		return old == 0
 	case WhenHasTTL:
 		return old != 0
 	case WhenGreater:
-		return old != 0 && at > old
+		return old != 0 && newTime > old
 	case WhenLess:
-		return old == 0 || at < old
+		return old == 0 || newTime < old
 	}
 	return true
 }
@@ -171,14 +171,14 @@ func (a *HExpireArgs) result(tx *engine.Tx, h *hash.Hash, f []byte, at int64) in
 
 // repeatResult returns HEXPIRE's result for a field that the command names again, given the result for its first
 // occurrence.
-func (a *HExpireArgs) repeatResult(results, at int64) int64 {
+func (a *HExpireArgs) repeatResult(firstResult, at int64) int64 {
 	switch {
-	case results == FieldDeleted:
+	case firstResult == FieldDeleted:
 		return FieldMissing
-	case results == FieldSet && !a.When.allows(at, at):
+	case firstResult == FieldSet && !a.When.allows(at, at):
 		return FieldSkipped
 	}
-	return results
+	return firstResult
 }
 
 // setFieldDeadline sets the expiration time of hash fields to at. A time in the past deletes the fields, and 0
@@ -235,7 +235,7 @@ func hpersist(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
 
 // fieldTimes returns one result per field: FieldMissing, FieldNoTTL, or show applied to the field's expiration
 // time.
-func fieldTimes(tx *engine.Tx, a HFieldsArgs, show func(at int64) int64) ([]int64, error) {
+func fieldTimes(tx *engine.Tx, a HFieldsArgs, convert func(at int64) int64) ([]int64, error) {
 	h, err := findHash(tx, a.Key)
 	if err = cmp.Or(err, a.argErr); err != nil {
 		return nil, err
@@ -248,7 +248,7 @@ func fieldTimes(tx *engine.Tx, a HFieldsArgs, show func(at int64) int64) ([]int6
 		case h.Deadline(f) == 0:
 			results[i] = FieldNoTTL
 		default:
-			results[i] = show(h.Deadline(f))
+			results[i] = convert(h.Deadline(f))
 		}
 	}
 	return results, nil

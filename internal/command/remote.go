@@ -144,7 +144,7 @@ func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
 // doRemote runs r on t's remote server and passes the result to take. If the near cache or the transaction has
 // local copies of the keys, it runs work on those instead.
-func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, given A, take func(R) error, work func(*engine.Tx) error) error {
+func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, given A, onResult func(R) error, work func(*engine.Tx) error) error {
 	if done, err := t.beginRemote(ctx, &r.untyped.Base, keys, work); done {
 		return err
 	}
@@ -157,13 +157,13 @@ func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []eng
 	res, err := callRemote(c, r, a)
 	remoteCalls.Put(c)
 	if err == nil {
-		return take(res)
+		return onResult(res)
 	}
 	if err == ErrLocal {
 		return t.runKeys(ctx, r.untyped.needs, keys, work)
 	}
 	if Unconfirmed(err) {
-		if failed := take(res); failed != nil {
+		if failed := onResult(res); failed != nil {
 			return errors.Join(ErrUnknown, failed)
 		}
 	}

@@ -214,16 +214,16 @@ func putKnown(w *wire.Writer, name string, n int64, known bool) {
 
 // putPending writes the "pending" list with the entries that each yields. For every entry, begin writes the array
 // header and the leading fields, and putPending adds the delivery time and count.
-func (i *StreamInfo) putPending(w *wire.Writer, each func(func(stream.Pending) bool), begin func(stream.Pending)) {
+func (i *StreamInfo) putPending(w *wire.Writer, entries func(func(stream.Pending) bool), putPrefix func(stream.Pending)) {
 	var all []stream.Pending
-	each(func(p stream.Pending) bool {
+	entries(func(p stream.Pending) bool {
 		all = append(all, p)
 		return i.belowLimit(len(all))
 	})
 	w.BulkString("pending")
 	w.Array(len(all))
 	for _, p := range all {
-		begin(p)
+		putPrefix(p)
 		w.Int(p.Time)
 		w.Int(p.Count)
 	}

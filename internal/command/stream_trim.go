@@ -60,9 +60,9 @@ func (t *TrimArgs) option(w *arg.Walker) {
 
 // operator walks the optional "=" or "~" before a threshold. had reports whether MAXLEN or MINID was already given,
 // which is an error.
-func (t *TrimArgs) operator(w *arg.Walker, had bool) {
+func (t *TrimArgs) operator(w *arg.Walker, repeated bool) {
 	if w.Decoding() {
-		if had {
+		if repeated {
 			w.Fail(errTrimTwice)
 		}
 		if t.Operator = 0; w.Rest() < 2 {
@@ -89,12 +89,12 @@ func (t *TrimArgs) describe(w *arg.Walker) {
 }
 
 // check fails the walk if the trimming options conflict, or if needed is true and neither MAXLEN nor MINID is set.
-func (t *TrimArgs) check(w *arg.Walker, needed bool) {
+func (t *TrimArgs) check(w *arg.Walker, required bool) {
 	switch {
 	case !w.Decoding():
 	case t.Limit > 0 && !t.ByLen && !t.ByID:
 		w.Fail(errLimitNoTrim)
-	case needed && !t.ByLen && !t.ByID:
+	case required && !t.ByLen && !t.ByID:
 		w.Fail(errNoTrim)
 	case t.HasLimit && t.Operator != 2:
 		w.Fail(errLimitExact)

@@ -31,7 +31,7 @@ type TTL struct {
 
 // walk walks the options EX, PX, EXAT and PXAT, and the token keep, which is KEEPTTL, PERSIST or "" for none. Two
 // different options are a syntax error.
-func (t *TTL) walk(w *arg.Walker, keep string) {
+func (t *TTL) walk(w *arg.Walker, keepToken string) {
 	w.Begin("expiration", "oneof")
 	defer w.End()
 	for i, word := range ttlTokens {
@@ -47,11 +47,11 @@ func (t *TTL) walk(w *arg.Walker, keep string) {
 			w.LateInt(ttlNames[i], &t.Value)
 		}
 	}
-	if keep == "" {
+	if keepToken == "" {
 		return
 	}
 	set, before := t.Unit == Keep, t.Unit
-	if w.Flag(keep, &set); set && w.Decoding() && before != Keep {
+	if w.Flag(keepToken, &set); set && w.Decoding() && before != Keep {
 		t.setUnit(w, before, Keep)
 	}
 }
@@ -70,7 +70,7 @@ func (t *TTL) setUnit(w *arg.Walker, before, unit Unit) {
 
 // decodeOne decodes one expiration option, or the token keep, at the current position. It reports whether there was
 // one.
-func (t *TTL) decodeOne(w *arg.Walker, keep string) bool {
+func (t *TTL) decodeOne(w *arg.Walker, keepToken string) bool {
 	for i, word := range ttlTokens {
 		if w.Skip(word) {
 			w.Int(ttlNames[i], &t.Value)
@@ -80,7 +80,7 @@ func (t *TTL) decodeOne(w *arg.Walker, keep string) bool {
 			return true
 		}
 	}
-	if !w.Skip(keep) {
+	if !w.Skip(keepToken) {
 		return false
 	}
 	t.Unit = Keep
@@ -110,18 +110,18 @@ func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 }
 
 // shiftTime returns at+by, clamped to [1, math.MaxInt64]. It returns at unchanged if at is not positive.
-func shiftTime(at, by int64) int64 {
+func shiftTime(at, delta int64) int64 {
 	if at <= 0 {
 		return at
 	}
-	return max(at+min(by, math.MaxInt64-at), 1)
+	return max(at+min(delta, math.MaxInt64-at), 1)
 }
 
 // formatDeadline converts the expiration time at and the current time from the engine's clock to wall-clock time,
 // and returns the result of show for them.
-func formatDeadline(tx *engine.Tx, at int64, show func(at, now int64) int64) int64 {
+func formatDeadline(tx *engine.Tx, at int64, convert func(at, now int64) int64) int64 {
 	skew := tx.Skew()
-	return show(at+min(skew, math.MaxInt64-at), tx.Now()+skew)
+	return convert(at+min(skew, math.MaxInt64-at), tx.Now()+skew)
 }
 
 // keyDeadline returns the expiration time for a key that is being written, or 0 if t holds no time. t.Value must be

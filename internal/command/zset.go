@@ -109,9 +109,9 @@ type ZAddResult struct {
 
 // count records that a member was given a score: as added if had is false, or as updated if the score differs from
 // old.
-func (r *ZAddResult) count(had bool, old, score float64) {
+func (r *ZAddResult) count(existed bool, old, score float64) {
 	switch {
-	case !had:
+	case !existed:
 		r.Added++
 	case score != old:
 		r.Updated++

@@ -124,15 +124,15 @@ func (d *jsonDecoder) array() value {
 
 // more consumes the comma or end token after an element, and reports whether another element follows. Any other
 // token raises an error that names wanted.
-func (d *jsonDecoder) more(end jsonKind, wanted string) bool {
+func (d *jsonDecoder) more(closer jsonKind, expected string) bool {
 	switch d.next(); d.tok.kind {
-	case end:
+	case closer:
 		return false
 	case jsonComma:
 		d.next()
 		return true
 	}
-	d.expected(wanted)
+	d.expected(expected)
 	return false
 }
 

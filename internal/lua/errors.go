@@ -100,14 +100,14 @@ func (in *Interp) where(level int) string {
 
 // typeError raises an error such as "attempt to index a nil value". doing names the operation, and s, if not nil,
 // gives the position and the name of v.
-func (in *Interp) typeError(doing string, v value, s *site) {
+func (in *Interp) typeError(operation string, v value, s *site) {
 	if s != nil {
 		in.frame.at = s
 		if s.kind != "" {
-			in.fail("attempt to %s %s '%s' (a %s value)", doing, s.kind, s.name, v.typeName())
+			in.fail("attempt to %s %s '%s' (a %s value)", operation, s.kind, s.name, v.typeName())
 		}
 	}
-	in.fail("attempt to %s a %s value", doing, v.typeName())
+	in.fail("attempt to %s a %s value", operation, v.typeName())
 }
 
 // argError raises a "bad argument" error for argument n, counting from 1, of the running native function.

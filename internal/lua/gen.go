@@ -145,7 +145,7 @@ func (g *gen) addNode() {
 }
 
 // stepsSince returns the estimated cost, in steps, of running the code compiled since g.nodes was equal to from.
-func (g *gen) stepsSince(from int) int { return 1 + (g.nodes-from)/16 }
+func (g *gen) stepsSince(startNodes int) int { return 1 + (g.nodes-startNodes)/16 }
 
 func (g *gen) site(e *exp) *site { return g.siteAt(e.line) }
 
@@ -167,24 +167,24 @@ func sharedSlots(vars []*variable) (slots []int) {
 
 // namedSite returns a source position at line that also names the operand of, such as "local 'x'", for error
 // messages.
-func (g *gen) namedSite(line int, of *exp) *site {
-	if of.op == expRegister {
-		of = of.a
+func (g *gen) namedSite(line int, operand *exp) *site {
+	if operand.op == expRegister {
+		operand = operand.a
 	}
 	s := g.siteAt(line)
-	switch of = of.simplified(); of.op {
+	switch operand = operand.simplified(); operand.op {
 	case expLocal:
-		s.kind, s.name = "local", of.v.name.s
+		s.kind, s.name = "local", operand.v.name.s
 	case expUpvalue:
-		s.kind, s.name = "upvalue", of.v.name.s
+		s.kind, s.name = "upvalue", operand.v.name.s
 	case expGlobal:
-		s.kind, s.name = "global", of.str.s
+		s.kind, s.name = "global", operand.str.s
 	case expMethod:
-		s.kind, s.name = "method", of.str.s
+		s.kind, s.name = "method", operand.str.s
 	case expIndex:
 		s.kind, s.name = "field", "?"
-		if of.b.op == expString {
-			s.name = of.b.str.s
+		if operand.b.op == expString {
+			s.name = operand.b.str.s
 		}
 	}
 	return s

@@ -4,8 +4,8 @@ import "slices"
 
 // anchor wraps x to also store its value in a register if any expression in follows may run Lua code. Memory
 // measurement can then find the value.
-func (g *gen) anchor(x eval, follows ...*exp) eval {
-	if !slices.ContainsFunc(follows, (*exp).mayCall) {
+func (g *gen) anchor(x eval, laterExps ...*exp) eval {
+	if !slices.ContainsFunc(laterExps, (*exp).mayCall) {
 		return x
 	}
 	at := g.reserveRegs(1)

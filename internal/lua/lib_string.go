@@ -237,15 +237,15 @@ func stringGsub(in *Interp, args []value) []value {
 
 // addValue writes to b the string.gsub replacement for the match m.src[s:e]. by is the replacement argument: a
 // string, number, table or function.
-func (in *Interp) addValue(b *buffer, m *matcher, by value, s, e int, free []value) {
+func (in *Interp) addValue(b *buffer, m *matcher, repl value, s, e int, free []value) {
 	var v value
-	switch by.n {
+	switch repl.n {
 	case kindFunction:
-		v = first(in.callFromNative(by, m.appendCaptures(free, s, e)))
+		v = first(in.callFromNative(repl, m.appendCaptures(free, s, e)))
 	case kindTable:
-		v = in.index(free, by, m.capture(0, s, e), nil)
+		v = in.index(free, repl, m.capture(0, s, e), nil)
 	default:
-		repl, _ := toText(by)
+		repl, _ := toText(repl)
 		in.addTemplate(b, m, repl, s, e)
 		return
 	}

@@ -88,14 +88,14 @@ func (p *parser) expect(t token) {
 }
 
 // checkMatch consumes the token what, which closes the opener on the given line, or raises a syntax error.
-func (p *parser) checkMatch(what, opener token, line int) {
-	if p.accept(what) {
+func (p *parser) checkMatch(closer, opener token, line int) {
+	if p.accept(closer) {
 		return
 	}
 	if line == p.line {
-		p.expected(what)
+		p.expected(closer)
 	}
-	p.syntax(fmt.Sprintf("'%s' expected (to close '%s' at line %d)", what, opener, line))
+	p.syntax(fmt.Sprintf("'%s' expected (to close '%s' at line %d)", closer, opener, line))
 }
 
 func (p *parser) name() string {

@@ -368,11 +368,11 @@ func (m *matcher) capture(i, s, e int) value {
 }
 
 // appendCaptures appends all captures to the slice to, or the whole match from s to e if the pattern has none.
-func (m *matcher) appendCaptures(to []value, s, e int) []value {
+func (m *matcher) appendCaptures(dst []value, s, e int) []value {
 	for i := range max(m.level, 1) {
-		to = append(to, m.capture(i, s, e))
-		m.in.pin(to[len(to)-1])
+		dst = append(dst, m.capture(i, s, e))
+		m.in.pin(dst[len(dst)-1])
 	}
 	m.in.unpin(max(m.level, 1))
-	return to
+	return dst
 }

@@ -80,11 +80,11 @@ func (in *Interp) growStack(size int) {
 
 // push appends more to list, which must be at the top of the value stack. If the result does not fit in the chunk,
 // it is moved to the heap.
-func (f *frame) push(list, more []value) []value {
-	if len(more) > min(cap(list)-len(list), 16) {
-		return f.pushMany(list, more)
+func (f *frame) push(list, values []value) []value {
+	if len(values) > min(cap(list)-len(list), 16) {
+		return f.pushMany(list, values)
 	}
-	return append(list, more...)
+	return append(list, values...)
 }
 
 func (f *frame) pushMany(list, more []value) []value {

@@ -26,7 +26,7 @@ func (in *Interp) packFormat(args []value) *packFormat {
 
 // next consumes the next format option. It returns the option, its size in bytes, and the padding needed to align
 // it at offset at.
-func (f *packFormat) next(at int) (option byte, size, pad int) {
+func (f *packFormat) next(offset int) (option byte, size, pad int) {
 	f.in.spend(1)
 	option = f.format[0]
 	f.format = f.format[1:]
@@ -48,7 +48,7 @@ func (f *packFormat) next(at int) (option byte, size, pad int) {
 	}
 	if size > 0 && option != 'c' {
 		unit := min(size, f.align)
-		pad = (unit - at&(unit-1)) & (unit - 1)
+		pad = (unit - offset&(unit-1)) & (unit - 1)
 	}
 	return option, size, pad
 }

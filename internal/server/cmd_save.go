@@ -63,9 +63,9 @@ func saveError(err error) error {
 
 // beginSaving starts a background save or rewrite by calling begin. Inside a transaction it returns
 // durable.ErrSaving instead, so that the caller schedules the work for after the transaction.
-func (c *conn) beginSaving(k *durable.Manager, begin func() error) error {
+func (c *conn) beginSaving(k *durable.Manager, start func() error) error {
 	if c.tx == nil {
-		return begin()
+		return start()
 	}
 	if err := k.CanSave(); err != nil {
 		return err

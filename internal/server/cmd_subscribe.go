@@ -140,19 +140,19 @@ func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
 }
 
 // confirm writes the confirmation of a subscribe or unsubscribe command. A nil name is written as null.
-func (c *conn) confirm(what string, name []byte, count int) {
+func (c *conn) confirm(kind string, name []byte, count int) {
 	c.out.Push(3)
-	c.out.BulkString(what)
+	c.out.BulkString(kind)
 	reply.Bulk.Put(&c.out, name)
 	c.out.Int(int64(count))
 }
 
 // unmute ensures that the output from offset at is sent even if CLIENT REPLY has disabled replies. It is used for
 // push messages.
-func (c *conn) unmute(at int) {
+func (c *conn) unmute(offset int) {
 	if c.mute != repliesOn {
-		messages := slices.Clone(c.out.Buf[at:])
-		c.out.Buf = c.out.Buf[:at]
+		messages := slices.Clone(c.out.Buf[offset:])
+		c.out.Buf = c.out.Buf[:offset]
 		c.insertBeforeReply(messages)
 	}
 }
@@ -250,21 +250,21 @@ func (n *pushQueue) encode(m *pubsub.Message) []byte {
 // flushPublished orders pending messages around a change of subscriptions or protocol. It calls end, which may end
 // subscriptions; moves the messages published for the client so far before the reply of the running command; and
 // calls change, which may switch the protocol.
-func (c *conn) flushPublished(end, change func()) {
+func (c *conn) flushPublished(unsubscribe, switchProto func()) {
 	if c.subs == nil {
-		end()
-		change()
+		unsubscribe()
+		switchProto()
 		return
 	}
 	n, p := c.srv.messages, &c.pushes
 	n.sending.Lock()
 	defer n.sending.Unlock()
-	end()
+	unsubscribe()
 	p.mu.Lock()
 	before := n.takeFor(c, bytes.Clone(p.out.Buf))
 	p.clear()
 	p.mu.Unlock()
-	change()
+	switchProto()
 	if len(before) > 0 {
 		c.insertBeforeReply(before)
 		c.addCommitPoint(c.srv.eng.Latest())

@@ -134,14 +134,14 @@ func (c *conn) checkMode(a *trackingArgs) error {
 }
 
 // checkPrefixes returns an error if a given tracking prefix overlaps another one, or an existing prefix in was.
-func checkPrefixes(was []string, given [][]byte) error {
+func checkPrefixes(existing []string, given [][]byte) error {
 	overlap := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
-	suspect := overlapping(was, given)
+	suspect := overlapping(existing, given)
 	for i, p := range given {
 		if !suspect[string(p)] {
 			continue
 		}
-		for _, old := range was {
+		for _, old := range existing {
 			if overlap(old, string(p)) {
 				return arg.Errf("Prefix '%s' overlaps with an existing prefix '%s'. Prefixes for a single client must not overlap.", p, old)
 			}
@@ -156,8 +156,8 @@ func checkPrefixes(was []string, given [][]byte) error {
 }
 
 // overlapping returns the set of prefixes that overlap another one. O(n log n).
-func overlapping(was []string, given [][]byte) map[string]bool {
-	all := slices.Clone(was)
+func overlapping(existing []string, given [][]byte) map[string]bool {
+	all := slices.Clone(existing)
 	for _, p := range given {
 		all = append(all, string(p))
 	}
@@ -225,7 +225,7 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 
 // pushFor sends c an invalidation message that other has redirected to it, and reports whether c is still
 // connected. In RESP2 this is a pub/sub message, which c receives only if it has a subscription.
-func (c *conn) pushFor(other *conn, keys []string, own bool, by pushLane) (connected bool) {
+func (c *conn) pushFor(origin *conn, keys []string, own bool, lane pushLane) (connected bool) {
 	if !c.pushes.accepted.Load() && c.idleTimeout.subscribed.Load() {
 		return c.push(false, published, func(w *wire.Writer) {
 			w.Push(3)
@@ -234,10 +234,10 @@ func (c *conn) pushFor(other *conn, keys []string, own bool, by pushLane) (conne
 			putKeys(w, keys)
 		})
 	}
-	if c != other {
-		own, by = false, direct
+	if c != origin {
+		own, lane = false, direct
 	}
-	return c.push(own, by, func(w *wire.Writer) { putInvalidation(w, keys) })
+	return c.push(own, lane, func(w *wire.Writer) { putInvalidation(w, keys) })
 }
 
 func putInvalidation(w *wire.Writer, keys []string) {

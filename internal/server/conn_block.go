@@ -47,9 +47,9 @@ func (b *blocking) waitsForNoKey() bool {
 func (b *blocking) isPostponed() bool { return b.postponed.Load() && b.pause.on.Load() }
 
 // end unblocks the client as parking.end does. It reports false if the client is not in a blocking command.
-func (b *blocking) end(cancel func(*engine.Waiter) bool, why int32) bool {
+func (b *blocking) end(cancel func(*engine.Waiter) bool, reason int32) bool {
 	p := b.parked.Load()
-	return p != nil && p.end(cancel, why)
+	return p != nil && p.end(cancel, reason)
 }
 
 // parking is the state of a client that waits in a blocking command.
@@ -82,8 +82,8 @@ var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIE
 
 // end unblocks the client for the reason why. cancel is the Cancel method of the engine or of the caller's
 // transaction. It reports false if the client was already served or unblocked.
-func (p *parking) end(cancel func(*engine.Waiter) bool, why int32) bool {
-	if p.waiter != nil && !cancel(p.waiter) || !p.why.CompareAndSwap(0, why) {
+func (p *parking) end(cancel func(*engine.Waiter) bool, reason int32) bool {
+	if p.waiter != nil && !cancel(p.waiter) || !p.why.CompareAndSwap(0, reason) {
 		return false
 	}
 	close(p.woken)

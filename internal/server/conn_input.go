@@ -89,9 +89,9 @@ func (c *conn) updateBufferStats(n int) {
 }
 
 // storeIfChanged stores n in at. It skips the atomic store in the common case that the value is unchanged.
-func storeIfChanged(at *atomic.Int64, n int) {
-	if at.Load() != int64(n) {
-		at.Store(int64(n))
+func storeIfChanged(dst *atomic.Int64, n int) {
+	if dst.Load() != int64(n) {
+		dst.Store(int64(n))
 	}
 }
 

@@ -103,10 +103,10 @@ type clientState struct {
 func stateSize(length int) int64 { return stateOverhead + int64(length) }
 
 // checkState returns an error if adding more bytes to the connection's state would exceed client-state-limit.
-func (c *conn) checkState(more int64) error {
+func (c *conn) checkState(n int64) error {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
-	return c.checkStateLocked(more)
+	return c.checkStateLocked(n)
 }
 
 func (c *conn) checkStateLocked(more int64) error {

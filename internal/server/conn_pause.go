@@ -45,9 +45,9 @@ func (p *pause) begin(d time.Duration, all bool) {
 }
 
 // expire ends the pause that was due at end, unless it has been extended.
-func (p *pause) expire(end time.Time) {
+func (p *pause) expire(deadline time.Time) {
 	p.mu.Lock()
-	early := end.Before(p.until)
+	early := deadline.Before(p.until)
 	p.mu.Unlock()
 	if !early {
 		p.end()
@@ -115,8 +115,8 @@ func (p *pause) wait(c *conn, flags command.Flags) bool {
 
 // postpone waits until over is closed, and reports false if the client disconnects first. The client counts as
 // blocked in the meantime.
-func (c *conn) postpone(over <-chan struct{}) bool {
+func (c *conn) postpone(done <-chan struct{}) bool {
 	c.blocking.postponed.Store(true)
 	defer c.blocking.postponed.Store(false)
-	return c.waitReading(over, 0, true)
+	return c.waitReading(done, 0, true)
 }

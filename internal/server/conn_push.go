@@ -34,12 +34,12 @@ const (
 // push queues the message that f writes. A RESP2 client receives only messages in the published lane. own means
 // that the client's running command caused the message, which then follows its reply. push does not block. It
 // reports false if the client is disconnecting.
-func (c *conn) push(own bool, by pushLane, f func(*wire.Writer)) bool {
+func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 	p := &c.pushes
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case by != published && !p.accepted.Load():
+	case lane != published && !p.accepted.Load():
 	case own:
 		p.out.Proto = 3
 		f(&p.out)
@@ -47,10 +47,10 @@ func (c *conn) push(own bool, by pushLane, f func(*wire.Writer)) bool {
 	default:
 		w := wire.Writer{Proto: 3}
 		f(&w)
-		if by == published {
-			c.srv.messages.add(pushItem{recipient: recipient{c, by}, message: w.Buf}, false)
+		if lane == published {
+			c.srv.messages.add(pushItem{recipient: recipient{c, lane}, message: w.Buf}, false)
 		} else {
-			p.lastSeq.Store(c.srv.invalidations.add(pushItem{recipient: recipient{c, by}, message: w.Buf}, false))
+			p.lastSeq.Store(c.srv.invalidations.add(pushItem{recipient: recipient{c, lane}, message: w.Buf}, false))
 		}
 	}
 	return !p.closed
@@ -59,16 +59,16 @@ func (c *conn) push(own bool, by pushLane, f func(*wire.Writer)) bool {
 // notify writes push messages to the client, even while it runs a command. Unsent replies may contain values that
 // the messages invalidate, so the messages are repeated after such replies. Messages caused by serving a blocking
 // command are delayed until after its reply.
-func (c *conn) notify(messages []byte, by pushLane) {
+func (c *conn) notify(messages []byte, lane pushLane) {
 	p, n := &c.pushes, int64(len(messages))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || by != published && !p.accepted.Load() {
+	if p.closed || lane != published && !p.accepted.Load() {
 		return
 	}
 	held := p.held.Load()
-	later := held == heldFirst || by == served && held != 0
-	if later || by == direct && p.unsentReads.Load() {
+	later := held == heldFirst || lane == served && held != 0
+	if later || lane == direct && p.unsentReads.Load() {
 		p.hold(messages)
 	}
 	if !later {
@@ -80,17 +80,17 @@ func (c *conn) notify(messages []byte, by pushLane) {
 		c.srv.stats.sent.Add(n)
 		c.srv.stats.writes.Add(1)
 	}
-	c.enforcePushLimit(by)
+	c.enforcePushLimit(lane)
 }
 
 // enforcePushLimit disconnects the client if too many push messages are unsent. Backpressure bounds replies but not
 // push messages, so the pubsub output limit applies to them for every client. c.pushes.mu must be held.
-func (c *conn) enforcePushLimit(by pushLane) {
+func (c *conn) enforcePushLimit(lane pushLane) {
 	p, waiting := &c.pushes, c.sock.Buffered()
 	limit := c.srv.settings.Load().output[pubsubClass]
 	if limit.hard > 0 && min(p.pushed, waiting)+int64(p.out.Len()) > limit.hard {
 		c.disconnect()
-	} else if by == published && limit.soft > 0 && waiting > limit.soft {
+	} else if lane == published && limit.soft > 0 && waiting > limit.soft {
 		c.sock.EnforceSoftLimit(limit.soft, limit.within)
 	}
 }

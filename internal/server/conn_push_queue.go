@@ -235,13 +235,13 @@ func sameSubscribers(batch []pushItem) int {
 }
 
 // merge concatenates the messages of all into x, which must be all[0]. All items must have the same subscribers.
-func (x *pushItem) merge(all []pushItem) {
-	if len(all) == 1 {
+func (x *pushItem) merge(items []pushItem) {
+	if len(items) == 1 {
 		return
 	}
 	size, follow := 0, true // whether the messages are already adjacent in memory, as encode leaves them
-	for i := range all {
-		next := all[i].message
+	for i := range items {
+		next := items[i].message
 		follow = follow && size <= cap(x.message)-len(next) && &x.message[:size+1][size] == &next[0]
 		size += len(next)
 	}
@@ -249,11 +249,11 @@ func (x *pushItem) merge(all []pushItem) {
 	if !follow {
 		text = make([]byte, 0, size)
 	}
-	x.begins = make([]int, len(all))
-	for i := range all {
+	x.begins = make([]int, len(items))
+	for i := range items {
 		x.begins[i] = len(text)
-		if text = text[:len(text)+len(all[i].message)]; !follow {
-			copy(text[x.begins[i]:], all[i].message)
+		if text = text[:len(text)+len(items[i].message)]; !follow {
+			copy(text[x.begins[i]:], items[i].message)
 		}
 	}
 	x.message = text

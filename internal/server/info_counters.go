@@ -47,10 +47,10 @@ func (s *stats) fail(text string) {
 }
 
 // total returns the sum over all commands of the counter that the function selects.
-func (s *stats) total(of func(*commandStats) *atomic.Int64) int64 {
+func (s *stats) total(counter func(*commandStats) *atomic.Int64) int64 {
 	var n int64
 	for i := range s.commands {
-		n += of(&s.commands[i]).Load()
+		n += counter(&s.commands[i]).Load()
 	}
 	return n
 }

@@ -120,7 +120,7 @@ func (r *report) bytes(name string, n int64) {
 }
 
 // overhead writes the fields name_ratio and name_bytes with the ratio and the difference of two sizes.
-func (r *report) overhead(name string, more, than int64) {
-	r.line(name+"_ratio", fmt.Sprintf("%.2f", ratio(more, than)))
-	r.line(name+"_bytes", more-than)
+func (r *report) overhead(name string, size, base int64) {
+	r.line(name+"_ratio", fmt.Sprintf("%.2f", ratio(size, base)))
+	r.line(name+"_bytes", size-base)
 }

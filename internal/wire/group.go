@@ -50,24 +50,24 @@ func (r *Reader) findGroup() bool {
 
 // parsePlain parses the command at offset at of the buffer, and returns the offset after it. It returns 0 unless
 // the command is complete, short and within all limits.
-func (r *Reader) parsePlain(at int) int {
+func (r *Reader) parsePlain(offset int) int {
 	b := r.buf[:r.w]
-	n, at := plainHeader(b, at, '*')
+	n, offset := plainHeader(b, offset, '*')
 	if n < 1 || n > maxRetainedArgs || n > authArgs && r.Limits.Auth {
 		return 0
 	}
 	limit := min(r.bulkLimit(), authBulk)
 	for ; n > 0; n-- {
 		var size int
-		size, at = plainHeader(b, at, '$')
-		end := at + size
+		size, offset = plainHeader(b, offset, '$')
+		end := offset + size
 		if size < 0 || int64(size) > limit || end+2 > len(b) {
 			return 0
 		}
-		r.args = append(r.args, b[at:end:end])
-		at = end + 2
+		r.args = append(r.args, b[offset:end:end])
+		offset = end + 2
 	}
-	return at
+	return offset
 }
 
 // plainHeader parses a header at b[at:] that consists of mark and one to four digits. It returns the number and the

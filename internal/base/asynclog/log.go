@@ -46,8 +46,8 @@ type topic struct {
 
 // New returns a Log that writes to the given logger. Transactions that take at least slow are logged; a negative
 // value disables timing. The texts of the known errors are safe to log.
-func New(to *slog.Logger, slow time.Duration, known ...error) *Log {
-	return &Log{handler: to.Handler(), slow: slow, known: slices.Concat(known, standard), topics: map[string]*topic{}}
+func New(logger *slog.Logger, slow time.Duration, known ...error) *Log {
+	return &Log{handler: logger.Handler(), slow: slow, known: slices.Concat(known, standard), topics: map[string]*topic{}}
 }
 
 // Emit logs a message, rate-limited per topicName. The args are as for slog.Logger.Log, except that errors are
@@ -72,17 +72,17 @@ func (l *Log) Emit(topicName string, level slog.Level, message string, args ...a
 }
 
 // admit queues r, or suppresses it if its topic has exceeded the rate limit. l.mu must be held.
-func (l *Log) admit(about string, r slog.Record) {
+func (l *Log) admit(topicName string, r slog.Record) {
 	if r.Time.Sub(l.began) >= period {
 		l.endPeriod()
 	}
-	if l.topics[about] == nil && len(l.topics) >= maxTopics {
-		about = ""
+	if l.topics[topicName] == nil && len(l.topics) >= maxTopics {
+		topicName = ""
 	}
-	t := l.topics[about]
+	t := l.topics[topicName]
 	if t == nil {
 		t = new(topic)
-		l.topics[about] = t
+		l.topics[topicName] = t
 	}
 	if t.count++; t.count <= burst {
 		l.push(r)

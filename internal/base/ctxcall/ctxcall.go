@@ -111,7 +111,7 @@ func (p *PanicError) Unwrap() error {
 
 // Reader wraps from in a reader that stops blocking when ctx is done, as described at Call.Wait. It reads ahead by
 // up to 256 KiB.
-func Reader(ctx context.Context, from io.Reader) io.Reader { return &reader{ctx: ctx, from: from} }
+func Reader(ctx context.Context, src io.Reader) io.Reader { return &reader{ctx: ctx, from: src} }
 
 type reader struct {
 	ctx  context.Context

@@ -4,9 +4,9 @@ import "github.com/residedb/reside/internal/engine"
 
 // Streams walks the remaining arguments as the STREAMS token, keys, and one ID per key. It fails with uneven if the
 // counts differ. from is the index at which the key spec starts to search for STREAMS.
-func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int, uneven error) {
+func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, searchStart int, errUneven error) {
 	if w.mode == describing {
-		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: from, Last: -1, Step: 1, Keyword: "STREAMS", Limit: 2})
+		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: searchStart, Last: -1, Step: 1, Keyword: "STREAMS", Limit: 2})
 		w.spec.next.Token = "STREAMS"
 		w.Begin("streams", "block")
 		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Multiple: true})
@@ -24,7 +24,7 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, from int
 		return
 	}
 	if w.err == nil && w.Rest()%2 != 0 {
-		w.Fail(uneven)
+		w.Fail(errUneven)
 	}
 	*keys = w.takeKeys(w.Rest() / 2)
 	w.List("id", ids)

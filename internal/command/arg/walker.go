@@ -312,11 +312,11 @@ func (w *Walker) AnyList(name string, list *[][]byte) {
 
 // Tuples walks the remaining arguments as one or more groups of len(names) arguments, which list holds flattened.
 // It fails with uneven if there is no group or the last one is incomplete.
-func (w *Walker) Tuples(names []string, list *[][]byte, uneven error) {
+func (w *Walker) Tuples(names []string, list *[][]byte, errUneven error) {
 	switch w.mode {
 	case decoding:
 		if w.Rest() == 0 || w.Rest()%len(names) != 0 {
-			w.Fail(uneven)
+			w.Fail(errUneven)
 			return
 		}
 		w.List("", list)

@@ -199,10 +199,10 @@ func (s *side) arm(timer *time.Timer) {
 }
 
 // expire marks the deadline of s as passed, unless the timer of generation set has been replaced.
-func (l *halfPipe) expire(s *side, set int) {
+func (l *halfPipe) expire(s *side, generation int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.generation == set && !s.closed {
+	if s.generation == generation && !s.closed {
 		s.expired = true
 		l.change.Broadcast()
 	}

@@ -44,12 +44,12 @@ func (t timeoutConn) Read(b []byte) (int, error) {
 func (c *Conn) Close() error { return c.net.Close() }
 
 // Queue queues a command whose arguments are strings and numbers. Flush sends it and calls then with its reply.
-func (c *Conn) Queue(then func(Reply) error, words ...any) {
+func (c *Conn) Queue(onReply func(Reply) error, words ...any) {
 	c.out.Array(len(words))
 	for _, w := range words {
 		c.out.BulkString(fmt.Sprint(w))
 	}
-	c.waiting = append(c.waiting, then)
+	c.waiting = append(c.waiting, onReply)
 }
 
 // Flush sends the queued commands and passes each reply to its callback. It continues until the commands that
