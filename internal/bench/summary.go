@@ -37,9 +37,9 @@ func summaryTable(heading string, peers []string, rows []summaryRow) string {
 }
 
 func handlesSummary(r results) string {
-	row := func(title, contest, step string, workers int) summaryRow {
+	row := func(title, workload, step string, workers int) summaryRow {
 		return summaryRow{title, func(peer string) string {
-			return formatMedian("%.0f ns", r.pick("ns/op", handleKeys(contest, step, workers, peer)...))
+			return formatMedian("%.0f ns", r.pick("ns/op", handleKeys(workload, step, workers, peer)...))
 		}}
 	}
 	return summaryTable("Operation", []string{reside, oneMap, xsyncV4, bunt}, []summaryRow{

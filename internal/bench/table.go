@@ -38,7 +38,7 @@ func table(all []measurement) string {
 }
 
 // cells returns one table row, calling cell for each implementation that was measured.
-func (m measurement) cells(title string, cell func(entrant int) string) []string {
+func (m measurement) cells(title string, cell func(implIdx int) string) []string {
 	cells := []string{title, fmt.Sprint(m.workers)}
 	for _, name := range columns() {
 		if i := m.implIndex(name); i >= 0 {
