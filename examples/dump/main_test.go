@@ -144,7 +144,7 @@ func TestInvalidInputIsRejected(t *testing.T) {
 		"REDIS0009\xfe":            "unexpected end of file",
 		`{"key":"k","type":"odd"}`: `line 1, key "k": unknown type "odd"`,
 		`{"key":"k","typo":1}`:     `key "k": typo: unknown`,
-		`{"key":"k","db":16384}`:   "database 16384 is out of range",
+		`{"key":"k","db":16384}`:   "the input uses database 16384",
 		strings.Repeat(`{"key":"k","type":"list","value":["a"]}`+"\n", 2): `line 2, key "k": duplicate key`,
 	} {
 		_, err := call(t, in, "summary", "-")

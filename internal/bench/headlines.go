@@ -43,7 +43,7 @@ func (p page) headlines() []headline {
 	}
 	return []headline{
 		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()), [3]string{get(reside), get(oneMap)}},
-		{"`PopFront` from a list (a slice in the map)", [3]string{pop(reside), pop(oneMap)}},
+		{"`PopFront` from a list (the Go map stores the list as a slice)", [3]string{pop(reside), pop(oneMap)}},
 		{"Memory per 16-byte key with a 16-byte value", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
 		{fmt.Sprintf("CPU time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
 		{"GET over TCP (redis-benchmark, 50 clients)", [3]string{served("GET", resideServer), "", served("GET", redisServer)}},
@@ -61,12 +61,14 @@ func (p page) headlineTable() string {
 	for _, h := range p.headlines() {
 		fmt.Fprintf(&b, "| %s | %s |\n", h.what, strings.Join(h.figures[:], " | "))
 	}
-	var when []string
+	var dates, machines []string
 	for _, name := range []string{ofHandles, ofMemory, ofGC, ofServers} {
-		if m := p[name].machine(); !slices.Contains(when, m) {
-			when = append(when, m)
-		}
+		date, machine, _ := strings.Cut(p[name].machine(), ": ")
+		dates, machines = append(dates, date), append(machines, machine)
 	}
-	fmt.Fprintf(&b, "\nMeasured on %s.\n", strings.Join(when, "; and on "))
+	slices.Sort(dates)
+	slices.Sort(machines)
+	fmt.Fprintf(&b, "\nMeasured on %s, with %s.\n",
+		strings.Join(slices.Compact(dates), " and "), strings.Join(slices.Compact(machines), "; and with "))
 	return b.String()
 }

@@ -65,7 +65,7 @@ type LinkState struct {
 
 // ErrDiverged is returned when the store's data no longer matches the primary's stream, so that a full sync is
 // needed.
-var ErrDiverged = asynclog.Errorf("psync: full sync required: the local data no longer matches the primary's replication stream")
+var ErrDiverged = asynclog.Errorf("psync: full sync required: this replica's data has diverged from its primary's")
 
 // Context returns a context that is canceled when the link ends. Its cause is the reason.
 func (l *Link) Context() context.Context { return l.ctx }
