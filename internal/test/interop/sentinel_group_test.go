@@ -71,7 +71,7 @@ func serverProgram(t *testing.T) string {
 	return path
 }
 
-// startGroup starts a group whose first node is the primary. The nodes whose indexes are in kept persist their
+// startGroup starts a group whose first node is the primary. The nodes whose indexes are in persistent save their
 // data.
 func startGroup(t *testing.T, program string, persistent ...int) *group {
 	g, sentinel, dir := new(group), oracle.LookPath(t, "redis-sentinel"), t.TempDir()

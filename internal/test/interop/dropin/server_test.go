@@ -47,7 +47,7 @@ func TestCustomCommands(t *testing.T) {
 }
 
 // TestSameCommandNamesCanBeRegistered checks that Register accepts the same names as in miniredis. It fails for a
-// new command until package standin lists that command as replaceable.
+// new command until package standin lists that command as overridable.
 func TestSameCommandNamesCanBeRegistered(t *testing.T) {
 	m, theirs := miniredis.RunT(t), original.RunT(t).Server()
 	names, err := dial(t, m).DoStrings("COMMAND", "LIST")
