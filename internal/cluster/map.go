@@ -115,7 +115,7 @@ func (m *Map) Assign(owner int, ranges ...Range) *Map {
 	})
 }
 
-// Move returns a copy of m in which slot is migrating to the node to.
+// Move returns a copy of m in which slot is migrating to the node with index target.
 func (m *Map) Move(slot, target int) *Map { return m.with(func(m *Map) { m.moving[slot] = target }) }
 
 // Fail returns a copy of m in which node is marked as failed or healthy.

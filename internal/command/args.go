@@ -22,7 +22,7 @@ func (a *KeysArgs) del(w *arg.Walker)   { w.KeyList(&a.Keys, arg.RM|arg.Delete, 
 // NoArgs is the argument struct of a command without arguments.
 type NoArgs struct{}
 
-// Walk walks no arguments.
+// Walk does nothing, because the command takes no arguments.
 func (*NoArgs) Walk(*arg.Walker) {}
 
 // RestArgs accepts and ignores any arguments, as QUIT does.
@@ -31,7 +31,7 @@ type RestArgs struct {
 	args [][]byte
 }
 
-// Walk walks zero or more arguments.
+// Walk decodes or encodes zero or more arguments.
 func (a *RestArgs) Walk(w *arg.Walker) {
 	if w.Maybe(&a.has) {
 		w.List("ignored", &a.args)
@@ -41,5 +41,5 @@ func (a *RestArgs) Walk(w *arg.Walker) {
 // ContainerArgs are the arguments of a container command such as OBJECT. Only its subcommands are ever executed.
 type ContainerArgs struct{ args [][]byte }
 
-// Walk walks the subcommand and its arguments.
+// Walk decodes or encodes the subcommand and its arguments.
 func (a *ContainerArgs) Walk(w *arg.Walker) { w.List("subcommand", &a.args) }

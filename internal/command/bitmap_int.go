@@ -46,7 +46,7 @@ func MaxWidth(signed bool) int64 {
 	return 63
 }
 
-// read returns the value of the field in b. Bits past the end of b are zero.
+// read returns the integer stored in the bit field of b that o addresses. Bits past the end of b are zero.
 func (o *IntOp) read(b []byte) int64 {
 	if o.Offset >= int64(len(b))*8 {
 		return 0
@@ -66,8 +66,8 @@ func (o *IntOp) truncate(n int64) int64 {
 	return int64(uint64(n) << rest >> rest)
 }
 
-// patch copies the bytes of b that contain the field to scratch, sets the field to n in the copy, and returns the
-// copy.
+// patch returns the bytes of b that contain o's bit field, with the field set to n. It builds them in scratch and
+// does not modify b.
 func (o *IntOp) patch(b []byte, n int64, scratch *[9]byte) []byte {
 	at, shift := int(o.Offset/8), o.Offset%8
 	size := (int(shift) + int(o.Width) + 7) / 8
@@ -160,8 +160,8 @@ func (a *BitFieldArgs) fields(w *arg.Walker) {
 	}
 }
 
-// encode encodes the operation, preceded by an OVERFLOW option if its behavior differs from *rule, which it
-// updates.
+// encode encodes the BITFIELD operation o. *rule is the OVERFLOW mode in effect so far. If o is a write that needs
+// a different mode, encode first writes an OVERFLOW option and updates *rule.
 func (o *IntOp) encode(w *arg.Walker, rule *Overflow) {
 	if next := max(o.Overflow, Wrap); o.Kind != GetInt && next != *rule {
 		*rule = next
@@ -193,7 +193,7 @@ var (
 	errFieldType    = arg.Errf("Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
 )
 
-// encoding walks the field's type, such as u8 or i16.
+// encoding decodes or encodes the field's type, such as u8 or i16.
 func (o *IntOp) encoding(w *arg.Walker) {
 	sign := byte('u')
 	if o.Signed {
@@ -214,7 +214,8 @@ func (o *IntOp) encoding(w *arg.Walker) {
 	w.Fail(errFieldType)
 }
 
-// offset walks the field's offset, which is in bits or, with a "#" prefix, in multiples of the field's width.
+// offset decodes or encodes the field's offset, which is in bits or, with a "#" prefix, in multiples of the field's
+// width.
 func (o *IntOp) offset(w *arg.Walker) {
 	if !w.Decoding() {
 		w.Int("offset", &o.Offset)

@@ -176,8 +176,8 @@ func bitPos(tx *engine.Tx, a BitPosArgs) (int64, error) {
 	return at, nil
 }
 
-// firstBit returns the offset of the first bit in [first, last] that is 1 if set is true, or 0 otherwise. It
-// returns -1 if there is none. It scans a word at a time.
+// firstBit returns the offset of the first 1 bit (if set is true) or 0 bit (if it is false) of b in the bit range
+// [first, last]. It returns -1 if there is none. It scans a word at a time.
 func firstBit(b []byte, set bool, first, last int64) int64 {
 	flip := ^uint64(0)
 	if set {

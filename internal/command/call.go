@@ -77,8 +77,9 @@ func (r *untypedDef) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wi
 
 func (r *untypedDef) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }
 
-// beforeOp sets the transaction's lookup mode to read or write, according to the command's flags. It returns the
-// argument for afterOp.
+// beforeOp prepares tx for the command's op: according to the command's flags, key lookups count as reads or as
+// writes. In an invariants build it returns the number of changes made in tx so far, which the caller passes to
+// afterOp.
 func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	if r.Flags&(Write|Reads) == Write {
 		tx.ForWrite()
@@ -91,8 +92,9 @@ func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	return 0
 }
 
-// afterOp ends the op in tx. In an invariants build it panics if the op failed after changing data. engine.ErrEmpty
-// is exempt, because XREADGROUP records its consumer even if it finds nothing.
+// afterOp tells tx that the command's op has finished with err. In an invariants build it panics if the op failed
+// after changing data, which it detects by comparing with changes, the result of beforeOp. engine.ErrEmpty is
+// exempt, because XREADGROUP records its consumer even if it finds nothing.
 func (r *untypedDef) afterOp(tx *engine.Tx, changes int, err error) {
 	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
 		panic("command: " + r.Name + " failed after a change: " + err.Error())

@@ -107,15 +107,16 @@ func define[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A)
 	return r
 }
 
-// defineBy is like define, but calls by to select the reply codec from the arguments.
+// defineBy returns the definition of a command whose reply type depends on its arguments. codecFor selects the
+// reply codec for a call.
 func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, A) (R, error), codecFor func(*A) *reply.Codec[R]) *Def[A, R] {
 	r := define(i, walk, op, nil)
 	r.replyBy = codecFor
 	return r
 }
 
-// withBlocking makes r a blocking command and returns r. When the op returns engine.ErrEmpty, the caller may block
-// as described by wait.
+// withBlocking makes r a blocking command and returns r. When the op returns engine.ErrEmpty, the caller may block.
+// waitSpec returns the parameters of that wait, such as its keys, for the given arguments.
 //
 //go:noinline
 func withBlocking[A, R any](r *Def[A, R], waitSpec func(*A) *Wait) *Def[A, R] {
@@ -137,8 +138,8 @@ func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
 	return r
 }
 
-// replyInt writes the integer reply n if ok is true. It returns the results for a fastFunc: a zero commit point and
-// ok.
+// replyInt finishes the fast path of a command with an integer reply. It writes n to out if ok is true, and returns
+// the results that a fastFunc needs: a zero commit point and ok.
 func replyInt(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
 	if ok {
 		out.Int(n)

@@ -21,7 +21,8 @@ type Target struct {
 // WithDB returns a copy of t that uses database db.
 func (t *Target) WithDB(db int) *Target { return &Target{t.Engine, t.Tx, db, t.Remote} }
 
-// Needs returns the runner requirements of a command with flags f.
+// Needs returns what the transaction runner must provide for a command with flags f: permission to write, free
+// memory, or a lock on all keys.
 func (f Flags) Needs() (n runner.Needs) {
 	for _, x := range [...]struct {
 		flag Flags
@@ -34,7 +35,8 @@ func (f Flags) Needs() (n runner.Needs) {
 	return n
 }
 
-// needs returns the runner requirements of the command when a typed handle calls it.
+// needs returns what the transaction runner must provide when the command is called through the typed Go API: the
+// requirements of its flags, plus a shared lock for reads of collections.
 func (i *Info) needs() runner.Needs {
 	if i.sharedRead() {
 		return i.Flags.Needs() | runner.SharedRead
@@ -48,8 +50,8 @@ func (i *Info) sharedRead() bool {
 	return i.Flags.Has(ReadOnly) && (i.Group == "hash" || i.Group == "list" || i.Group == "set" || i.Group == "sorted_set" || i.Group == "geo")
 }
 
-// Do runs the op of r with arguments a on one key, and passes the result to take. The result may alias engine
-// memory, so take must copy any data that it retains. Do locks the key unless t is in a transaction.
+// Do runs the command r with arguments a on one key, and passes the result to onResult. The result may alias engine
+// memory, so onResult must copy any data that it retains. Do locks the key unless t is in a transaction.
 func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A, onResult func(R) error) error {
 	if len(key.B) > engine.MaxString {
 		return engine.ErrTooLong
@@ -69,7 +71,8 @@ func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, 
 	return t.runKey(ctx, r.untyped.needs, &key, work)
 }
 
-// runKey runs work with key locked, in t's transaction or else in a new one. It adds the key to an op's error.
+// runKey calls work with key locked, in t's transaction or else in a new one. If the command fails, runKey adds the
+// name of the key to the error.
 func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
 		return withKey(t.Tx.Run(ctx, needs, work), key)
@@ -81,7 +84,7 @@ func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key
 	return withKey(runner.AwaitCommit(ctx, t.Engine, m, err), key)
 }
 
-// runOp runs the op of r in tx and, on success, passes the result to take.
+// runOp runs the op of r in tx and, on success, passes the result to onResult.
 func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, onResult func(R) error) error {
 	changes := r.untyped.beforeOp(tx)
 	res, err := r.op(tx, a)
@@ -92,7 +95,8 @@ func runOp[A, R any](tx *engine.Tx, r *Def[A, R], a A, onResult func(R) error) e
 	return err
 }
 
-// DoKeys is like Do for any number of keys.
+// DoKeys runs the command r with arguments a on any number of keys, and passes the result to onResult, which must
+// copy any data that it retains. See Do.
 func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A, onResult func(R) error) error {
 	if err := checkKeyLengths(keys); err != nil {
 		return err
@@ -104,7 +108,8 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engin
 	return t.runKeys(ctx, r.untyped.needs, keys, work)
 }
 
-// runKeys is like runKey for any number of keys.
+// runKeys calls work with keys locked, in t's transaction or else in a new one. If the command fails, runKeys adds
+// the names of the keys to the error.
 func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
 		return WithKeys(t.Tx.Run(ctx, needs, work), keys...)
@@ -127,7 +132,8 @@ func checkKeyLengths(keys []engine.Key) error {
 	return nil
 }
 
-// Value is like Do but returns the result, which must not alias engine memory.
+// Value runs the command r with arguments a on one key, and returns its result. It may be used only for results
+// that do not alias engine memory; use Do for others.
 func Value[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A) (v R, err error) {
 	err = Do(ctx, t, r, key, a, func(res R) error {
 		v = res
@@ -136,7 +142,8 @@ func Value[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Ke
 	return v, err
 }
 
-// ValueKeys is like DoKeys but returns the result, which must not alias engine memory.
+// ValueKeys runs the command r with arguments a on any number of keys, and returns its result. It may be used only
+// for results that do not alias engine memory; use DoKeys for others.
 func ValueKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, a A) (v R, err error) {
 	err = DoKeys(ctx, t, r, keys, a, func(res R) error {
 		v = res

@@ -7,11 +7,12 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 )
 
-// DoWait is like DoKeys for a blocking command. If the op finds nothing, DoWait blocks until one of the keys has an
-// element, ctx is done or the engine is closed. A write command also returns engine.ErrReplica if the engine
-// becomes a replica. In a transaction, DoWait returns engine.ErrEmpty instead of blocking.
+// DoWait runs the blocking command r with arguments a, and passes the result to onResult. If the op finds nothing,
+// DoWait blocks until one of the command's keys has an element, ctx is done or the engine is closed. A write
+// command also returns engine.ErrReplica if the engine becomes a replica. In a transaction, DoWait returns
+// engine.ErrEmpty instead of blocking.
 //
-// take may run in the goroutine that added the element, so it must not block.
+// onResult may run in the goroutine that added the element, so it must not block.
 func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, onResult func(R) error) error {
 	spec := r.wait(&a)
 	all := append(append([]engine.Key(nil), spec.Keys...), spec.ExtraKeys...)
@@ -69,8 +70,9 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 	return WithKeys(runner.AwaitCommit(ctx, t.Engine, m, err), keys...)
 }
 
-// wait blocks until w is served and returns nil. If ctx is done, demoted is closed or the engine closes first, it
-// cancels w and returns the cause.
+// wait blocks until the blocked command of w has been run, and returns nil. It gives up earlier if ctx is done, the
+// engine closes, or the channel demoted is closed because the engine became a replica. It then cancels w and
+// returns the cause.
 func wait(ctx context.Context, e *engine.Engine, w *engine.Waiter, demoted <-chan struct{}) error {
 	var cause error
 	select {

@@ -75,8 +75,8 @@ func expire(tx *engine.Tx, a ExpireArgs, unit Unit, name string) (bool, error) {
 	return tx.SetDeadline(a.Key, at)
 }
 
-// allows reports whether the NX, XX, GT and LT options allow changing the expiration time from old to at. An old
-// value of 0 means no expiration, which counts as infinitely late.
+// allows reports whether the NX, XX, GT and LT options allow changing the expiration time old to newTime. If old is
+// 0, the key has no expiration, which counts as infinitely late.
 func (a *ExpireArgs) allows(old, newTime int64) bool {
 	return (!a.NX || WhenNoTTL.allows(old, newTime)) && (!a.XX || WhenHasTTL.allows(old, newTime)) &&
 		(!a.GT || WhenGreater.allows(old, newTime)) && (!a.LT || WhenLess.allows(old, newTime))

@@ -78,7 +78,7 @@ func (p *GeoMember) walk(w *arg.Walker) {
 	w.Bytes("member", &p.Member)
 }
 
-// walkPoint walks a longitude and a latitude, and fails if they are out of range.
+// walkPoint decodes or encodes a longitude and a latitude, and fails if they are out of range.
 func walkPoint(w *arg.Walker, p *Point) {
 	w.Float("longitude", &p.Lon)
 	w.Float("latitude", &p.Lat)
@@ -106,7 +106,7 @@ var GeoAdd = defineBy(Info{Name: "geoadd", Group: "geo", Since: "3.2.0", Flags: 
 		return zadd(tx, z)
 	}, func(a *GeoAddArgs) *reply.Codec[ZAddResult] { return zaddReply(&ZAddArgs{Changed: a.Changed}) })
 
-// geo walks the arguments of GEOPOS and GEOHASH: a key and zero or more members.
+// geo decodes or encodes the arguments of GEOPOS and GEOHASH: a key and zero or more members.
 func (a *MembersArgs) geo(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	if !w.Decoding() || w.Rest() > 0 {
@@ -158,7 +158,8 @@ func putPoint(w *wire.Writer, p Point) {
 	putDegrees(w, p.Lat)
 }
 
-// putDegrees writes a coordinate with 17 decimal places, less trailing zeros. A decoded geohash is never exactly 0.
+// putDegrees writes a coordinate with up to 17 decimal places, omitting trailing zeros. Zero needs no special case,
+// because a decoded geohash is never exactly 0.
 func putDegrees(w *wire.Writer, f float64) {
 	var scratch [32]byte
 	text := bytes.TrimRight(strconv.AppendFloat(scratch[:0], f, 'f', 17, 64), "0")

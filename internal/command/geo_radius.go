@@ -53,7 +53,7 @@ func (a *GeoSearchArgs) options(w *arg.Walker, mayStore bool) {
 	}
 }
 
-// store walks the STORE and STOREDIST options. The last one wins.
+// store decodes or encodes the STORE and STOREDIST options. The last one wins.
 func (a *GeoSearchArgs) store(w *arg.Walker) {
 	for i, word := range [...]string{"STORE", "STOREDIST"} {
 		byDistance := i == 1

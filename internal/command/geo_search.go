@@ -46,7 +46,7 @@ type GeoSearchArgs struct {
 	optionsErr  error    // with badRadius, the error in the options after the radius
 }
 
-// center walks the FROMMEMBER and FROMLONLAT options.
+// center decodes or encodes the FROMMEMBER and FROMLONLAT options.
 func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.Begin("from", "oneof")
 	before, again := a.Member, w.Decoding() && a.FromMember
@@ -70,8 +70,8 @@ func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.End()
 }
 
-// excluded reports whether an option must not be decoded because a conflicting option was seen, as indicated by the
-// argument by.
+// excluded reports whether the decoder must skip a GEOSEARCH option because it has already seen a conflicting one,
+// as conflict indicates. It is always false when w is not decoding.
 func excluded(w *arg.Walker, conflict bool) bool { return w.Decoding() && conflict }
 
 var (
@@ -80,7 +80,7 @@ var (
 	errRadius = arg.Errf("need numeric radius")
 )
 
-// shape walks the BYRADIUS and BYBOX options.
+// shape decodes or encodes the BYRADIUS and BYBOX options.
 func (a *GeoSearchArgs) shape(w *arg.Walker) {
 	w.Begin("by", "oneof")
 	w.Begin("circle", "block")
@@ -153,8 +153,8 @@ func (a *GeoSearchArgs) searchStore(w *arg.Walker) {
 	a.walk(w, "GEOSEARCHSTORE", 7)
 }
 
-// walk walks the arguments of the named command, starting at the source key. minArgs is the minimum number of
-// arguments that COMMAND reports.
+// walk decodes or encodes the arguments of the named command, starting at the source key. minArgs is the minimum
+// number of arguments that COMMAND reports.
 func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	w.Defer(&a.argErr, func() {
@@ -183,8 +183,8 @@ func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 	w.AtLeast(minArgs)
 }
 
-// check fails the walk if options conflict or a required option is missing. name and stores name the command and
-// its storing form in error texts.
+// check fails the decoding if the search options conflict or a required option is missing. Error texts refer to the
+// command as name, except that storeName is used if a WITH option is combined with storing the result.
 func (a *GeoSearchArgs) check(w *arg.Walker, name, storeName string) {
 	switch {
 	case a.Stores && (a.WithCoord || a.WithDist || a.WithHash):

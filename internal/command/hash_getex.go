@@ -24,8 +24,8 @@ func hgetDel(tx *engine.Tx, a HFieldsArgs) ([][]byte, error) {
 	return values, err
 }
 
-// clearDuplicates sets values[i] to nil where fields[i] repeats an earlier field, because the first occurrence
-// deletes the field.
+// clearDuplicates sets values[i] to nil where fields[i] repeats an earlier field. It is for commands that delete
+// the fields they read, where a repeated field no longer exists.
 func clearDuplicates(values, fields [][]byte) {
 	for i, before := range firstOccurrences(fields) {
 		if before >= 0 {

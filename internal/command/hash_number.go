@@ -79,7 +79,7 @@ func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTi
 	return replyInt(out, n, ok)
 }
 
-// overflows reports whether n+by overflows int64.
+// overflows reports whether n+delta overflows int64.
 func overflows(n, delta int64) bool {
 	return delta > 0 && n > math.MaxInt64-delta || delta < 0 && n < math.MinInt64-delta
 }

@@ -19,8 +19,8 @@ const (
 	FieldDeleted = 2 // the expiration time is in the past
 )
 
-// fieldList walks the remaining arguments as "FIELDS numfields field [field ...]". It fails with notPositive unless
-// numfields is a positive integer.
+// fieldList decodes or encodes the remaining arguments as "FIELDS numfields field [field ...]". It fails with
+// notPositive unless numfields is a positive integer.
 func fieldList(w *arg.Walker, fields *[][]byte, notPositive error) {
 	n := int64(len(*fields))
 	if !w.Decoding() {
@@ -75,8 +75,8 @@ const (
 	WhenLess         // LT: the new time is earlier
 )
 
-// allows reports whether c allows changing the expiration time from old to at. An old value of 0 means no
-// expiration, which counts as infinitely late.
+// allows reports whether the condition c allows changing the expiration time old to newTime. If old is 0, there is
+// no expiration, which counts as infinitely late.
 func (c When) allows(old, newTime int64) bool {
 	switch c {
 	case WhenNoTTL:
@@ -101,7 +101,8 @@ type HExpireArgs struct {
 	argErr error // deferred error in the arguments after the key, which is checked first
 }
 
-// hexpireWalk returns the walk function for HEXPIRE or a variant. name is the name of its time argument.
+// hexpireWalk returns the function that decodes and encodes the arguments of HEXPIRE or a variant. The parameter
+// name is what COMMAND DOCS calls the time argument.
 func hexpireWalk(name string) func(*HExpireArgs, *arg.Walker) {
 	return func(a *HExpireArgs, w *arg.Walker) {
 		w.Key(&a.Key, arg.RW|arg.Update)
@@ -169,8 +170,8 @@ func (a *HExpireArgs) result(tx *engine.Tx, h *hash.Hash, f []byte, at int64) in
 	return FieldSet
 }
 
-// repeatResult returns HEXPIRE's result for a field that the command names again, given the result for its first
-// occurrence.
+// repeatResult returns HEXPIRE's result for a field that appears more than once in the command. firstResult is the
+// result for the field's first occurrence, and the parameter at is the requested expiration time.
 func (a *HExpireArgs) repeatResult(firstResult, at int64) int64 {
 	switch {
 	case firstResult == FieldDeleted:
@@ -233,8 +234,8 @@ func hpersist(tx *engine.Tx, a HFieldsArgs) ([]int64, error) {
 	return results, tx.HashDeadline(a.Key, 0, changed...)
 }
 
-// fieldTimes returns one result per field: FieldMissing, FieldNoTTL, or show applied to the field's expiration
-// time.
+// fieldTimes returns one result for each hash field in a.Fields: FieldMissing, FieldNoTTL, or the field's
+// expiration time as transformed by convert.
 func fieldTimes(tx *engine.Tx, a HFieldsArgs, convert func(at int64) int64) ([]int64, error) {
 	h, err := findHash(tx, a.Key)
 	if err = cmp.Or(err, a.argErr); err != nil {

@@ -20,8 +20,9 @@ func (e *keyError) Unwrap() error { return e.err }
 // maxKeysInError is the number of keys that an error message lists.
 const maxKeysInError = 3
 
-// WithKeys adds the keys of a call to err if err is the error of an op. It returns other errors unchanged: those
-// of the context, of the store as a whole and of the caller's own functions, and those that already name a key.
+// WithKeys adds the names of keys to the text of err, if err was returned by a command's op. It returns other
+// errors unchanged: context errors, errors about the whole store, errors from the caller's own functions, and
+// errors that already name a key.
 func WithKeys(err error, keys ...engine.Key) error {
 	if err == nil {
 		return nil
@@ -29,7 +30,8 @@ func WithKeys(err error, keys ...engine.Key) error {
 	return withKeys(err, keys)
 }
 
-// withKey is like WithKeys for one key. It copies the key only on failure.
+// withKey adds the name of key to the text of err, if err was returned by a command's op; see WithKeys. It copies
+// the key only if there is an error.
 func withKey(err error, key *engine.Key) error {
 	if err == nil {
 		return nil
@@ -47,8 +49,9 @@ func withKeys(err error, keys []engine.Key) error {
 	return &keyError{"reside: " + describeKeys(keys) + ": " + strings.TrimPrefix(err.Error(), "reside: "), err}
 }
 
-// remoteError is like WithKeys for a command that a server ran. A server's WRONGTYPE reply names neither the key
-// nor the types, so they are taken from the call as far as it shows them.
+// remoteError adds the names of keys to err, the error of a command that ran on a remote server. A server's
+// WRONGTYPE reply names neither the key nor the types, so remoteError builds that message from keys and from the
+// type that the command expects.
 func remoteError(err error, info *Info, keys []engine.Key) error {
 	if err != engine.ErrWrongType || len(keys) == 0 {
 		return WithKeys(err, keys...)
@@ -60,7 +63,8 @@ func remoteError(err error, info *Info, keys []engine.Key) error {
 	return &keyError{"reside: " + subject + " does not hold " + want + "; " + engine.WrongTypeRemedy, err}
 }
 
-// typeOfGroup returns the type of value that the commands of a group operate on, with its article.
+// typeOfGroup returns the type of value that the commands of a command group operate on, as a phrase for error
+// messages, such as "a list".
 func typeOfGroup(group string) string {
 	switch group {
 	case "string", "bitmap", "hyperloglog":

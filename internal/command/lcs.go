@@ -143,7 +143,8 @@ func newLCSTable(x, y []byte) *lcsTable {
 	return t
 }
 
-// skipsX reports whether backtracking drops x[i] rather than y[j]. The two bytes must differ.
+// skipsX reports whether backtracking through the LCS table at (i, j) skips byte i of the string t.x rather than
+// byte j of t.y. The two bytes must differ.
 func (t *lcsTable) skipsX(i, j int) bool {
 	at := i*len(t.y) + j
 	return t.bits[at/64]>>(at%64)&1 != 0

@@ -96,7 +96,8 @@ type PopArgs struct {
 func (a *PopArgs) left(w *arg.Walker)  { a.walkNamed(w, "lpop") }
 func (a *PopArgs) right(w *arg.Walker) { a.walkNamed(w, "rpop") }
 
-// walkNamed is like walk, but reports excess arguments as an arity error of the named command.
+// walkNamed decodes or encodes the key and optional count of a pop command. It reports excess arguments as an arity
+// error of the named command.
 func (a *PopArgs) walkNamed(w *arg.Walker, name string) {
 	if w.Decoding() && w.Rest() > 2 {
 		w.Fail(arg.ErrArity(name))
@@ -248,7 +249,7 @@ type Run = packed.Run
 // Len returns the number of elements in s.
 func (s Span) Len() int { return s.n }
 
-// Runs calls fn for each run of elements in s, in order.
+// Runs calls fn for each Run, a batch of consecutive list elements, in s, in order.
 func (s Span) Runs(fn func(Run)) {
 	if s.n > 0 {
 		s.list.Runs(s.first, s.n, fn)

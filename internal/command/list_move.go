@@ -106,7 +106,7 @@ func (a *MoveArgs) wait() *Wait {
 		Null: (*wire.Writer).Null}
 }
 
-// timeout walks and validates the timeout of a blocking command, in seconds.
+// timeout decodes or encodes the timeout of a blocking command, in seconds, and validates it.
 func timeout(w *arg.Walker, seconds *float64) {
 	w.FloatRange("timeout", seconds, errTimeout)
 	switch {

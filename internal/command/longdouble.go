@@ -12,8 +12,8 @@ import (
 // floating-point numbers: INCRBYFLOAT and HINCRBYFLOAT must round as it does.
 const longDouble = 64
 
-// addFloat adds two numbers given as text and formats the sum as Redis does: with 17 decimal places, less trailing
-// zeros.
+// addFloat adds two numbers given as text and formats the sum as Redis does: with up to 17 decimal places, omitting
+// trailing zeros.
 func addFloat(a, b []byte) ([]byte, error) {
 	x, inf, ok := parseLongDouble(a)
 	y, inf2, ok2 := parseLongDouble(b)

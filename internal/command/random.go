@@ -17,7 +17,7 @@ type SampleArgs struct {
 	With     bool // WITHVALUES or WITHSCORES
 }
 
-// walkWith walks the key, the optional count, and the given option, which is WITHVALUES or WITHSCORES.
+// walkWith decodes or encodes the key, the optional count, and the given option, which is WITHVALUES or WITHSCORES.
 func (a *SampleArgs) walkWith(w *arg.Walker, word string) {
 	w.Key(&a.Key, arg.RO|arg.Access)
 	if w.Maybe(&a.HasCount) {
@@ -47,7 +47,7 @@ func (a *SampleArgs) members(w *arg.Walker) {
 	}
 }
 
-// count walks the count. It rejects math.MinInt64, which cannot be negated.
+// count decodes or encodes the count. It rejects math.MinInt64, which cannot be negated.
 func (a *SampleArgs) count(w *arg.Walker) {
 	w.Int("count", &a.Count)
 	if w.Decoding() && a.Count == math.MinInt64 {
@@ -67,9 +67,9 @@ const maxRepeated = 1 << 20
 // A putFunc writes the element in slot i, followed by its value or score if with is set.
 type putFunc func(out *wire.Writer, i int, with bool)
 
-// streamingPicks makes r write each random element directly to the reply when the count is negative. The size of
-// such a reply is not bounded by the stored data, so the op must not collect it first. open looks up the
-// collection.
+// streamingPicks changes r, a command such as SRANDMEMBER, so that with a negative count it writes each random
+// element directly to the reply. The size of such a reply is not bounded by the stored data, so the op must not
+// collect it first. The callback open looks up the collection at a key. streamingPicks returns r.
 func streamingPicks[R any](r *Def[SampleArgs, R], open func(*engine.Tx, engine.Key) (slotted, putFunc, error)) *Def[SampleArgs, R] {
 	collect := r.untyped.run
 	r.untyped.run = func(tx *engine.Tx, args anyArgs, out *wire.Writer) error {
@@ -147,7 +147,7 @@ type slotted interface {
 	Has(i int) bool
 }
 
-// pick returns the slot of a uniformly random element of c, which must not be empty.
+// pick returns the slot (the index in c's storage) of a uniformly random element of c, which must not be empty.
 func pick(tx *engine.Tx, c slotted) int {
 	for {
 		if i := tx.IntN(c.Span()); c.Has(i) {
@@ -156,7 +156,8 @@ func pick(tx *engine.Tx, c slotted) int {
 	}
 }
 
-// picks returns the slots of as many random elements of c as the count requests.
+// picks chooses a.Count random elements of c, or one if there is no count, and returns their slots (indexes in c's
+// storage). As in SRANDMEMBER, a negative count allows repetitions.
 func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	switch {
 	case !a.HasCount:
@@ -173,8 +174,8 @@ func (a *SampleArgs) picks(tx *engine.Tx, c slotted) ([]int, error) {
 	return sampleDistinct(tx, c, int(min(a.Count, int64(c.Len())))), nil
 }
 
-// sampleDistinct returns the slots of k distinct, uniformly random elements of c. Their order is random unless k is
-// c.Len().
+// sampleDistinct returns the slots (indexes in c's storage) of k distinct, uniformly random elements of c. Their
+// order is random unless k is c.Len().
 func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 	n := c.Len()
 	if k <= n/3 {
@@ -196,8 +197,8 @@ func sampleDistinct(tx *engine.Tx, c slotted, k int) []int {
 	return list[:k]
 }
 
-// rejectionSample returns the slots of k distinct random elements of c by rejection sampling. k should be much
-// smaller than c.Len().
+// rejectionSample returns the slots (indexes in c's storage) of k distinct random elements of c, chosen by
+// rejection sampling. k should be much smaller than c.Len().
 func rejectionSample(tx *engine.Tx, c slotted, k int) []int {
 	list, seen := make([]int, 0, k), make(map[int]bool, k)
 	for len(list) < k {

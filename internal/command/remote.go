@@ -142,8 +142,9 @@ func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)
 
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// doRemote runs r on t's remote server and passes the result to take. If the near cache or the transaction has
-// local copies of the keys, it runs work on those instead.
+// doRemote runs the command r on t's remote server and passes the result to onResult. If the near cache (the
+// client-side cache) or t's transaction has local copies of the keys, doRemote instead calls work, which runs the
+// command on those copies.
 func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, given A, onResult func(R) error, work func(*engine.Tx) error) error {
 	if done, err := t.beginRemote(ctx, &r.untyped.Base, keys, work); done {
 		return err
@@ -170,8 +171,9 @@ func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []eng
 	return remoteError(err, &r.untyped.Info, keys)
 }
 
-// beginRemote rejects a call that is not allowed, or serves it from the near cache. done is false if the call must
-// be sent to the server.
+// beginRemote handles a call to a remote store that needs no request: it rejects a call that is not allowed, and
+// serves a cacheable read from the near cache (the client-side cache). done is false if the call must be sent to
+// the server.
 func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
 	switch {
 	case t.Tx != nil:
@@ -183,8 +185,8 @@ func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, 
 	return t.runNear(ctx, def, keys, work)
 }
 
-// runNear runs work on the near cache, fetching its keys once if necessary. done is false if the
-// command has to be sent to the server.
+// runNear tries to serve a read command from the near cache (the client-side cache) by calling work. If keys are
+// not cached, it fetches them and tries once more. done is false if the command has to be sent to the server.
 func (t *Target) runNear(ctx context.Context, def *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
 	if len(keys) != 1 && def.Name != "mget" || !def.nearCacheable() {
 		return false, nil
@@ -221,8 +223,8 @@ func (r *untypedDef) newRemoteCall(ctx context.Context, t *Target, keys []engine
 	return c
 }
 
-// callRemote sends the command and decodes its reply. It delegates to the argument struct's remote method if there
-// is one.
+// callRemote sends the command r to a remote server and decodes its reply. If the argument struct a has a method
+// named remote, callRemote calls that method instead.
 func callRemote[A, R any](c *remoteCall, r *Def[A, R], a *A) (res R, err error) {
 	if special, ok := c.args.(interface{ remote(*remoteCall) (R, error) }); ok {
 		return special.remote(c)
@@ -242,7 +244,8 @@ func callRemote[A, R any](c *remoteCall, r *Def[A, R], a *A) (res R, err error) 
 	return res, err
 }
 
-// findPoppedKey sets the index of the key in the result of a pop from several keys. It ignores other results.
+// findPoppedKey completes the result of a pop from several keys, such as BLPOP: it sets KeyIndex to the index in
+// c.Keys of the key that the server popped from. It ignores results of other types.
 func (c *remoteCall) findPoppedKey(result any) {
 	switch p := result.(type) {
 	case *Popped:

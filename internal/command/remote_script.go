@@ -17,8 +17,8 @@ type Lua struct {
 	user        bool
 }
 
-// NewLua returns one of Reside's own scripts. Such a script must not fail after it has written, so that its errors
-// can be treated as those of a command.
+// NewLua returns a Lua script that Reside itself runs on a remote server. Such a script must not fail after it has
+// written, so that an error means that nothing changed, as for a command.
 func NewLua(source string) *Lua {
 	sum := sha1.Sum([]byte(source))
 	return &Lua{Source: source, SHA: hex.EncodeToString(sum[:])}
@@ -27,9 +27,9 @@ func NewLua(source string) *Lua {
 // returnedCode marks an error that a user's script has returned.
 const returnedCode = "SCRIPTERROR"
 
-// NewUserLua returns a user's script. Such a script can write and then return any error, even one that looks as if
-// the server had rejected it. It is therefore wrapped in a function that marks its errors. Line numbers do not
-// change.
+// NewUserLua returns a user's Lua script, prepared for a remote server. Such a script can write and then return any
+// error, even one that looks as if the server had rejected the script. To distinguish the two, the source is
+// wrapped in a function that prefixes returned errors with a special code. Line numbers do not change.
 func NewUserLua(source string) *Lua {
 	shebang := ""
 	if strings.HasPrefix(source, "#!") {
@@ -42,13 +42,15 @@ func NewUserLua(source string) *Lua {
 	return s
 }
 
-// Returned reports whether an error reply is the result of a user's script, and returns its original text.
+// Returned reports whether reply, an error reply, is an error value that a user's script returned. If so, it also
+// returns the text without the prefix that NewUserLua's wrapper added.
 func (s *Lua) Returned(reply []byte) (text []byte, ok bool) {
 	text, ok = bytes.CutPrefix(reply, []byte(returnedCode))
 	return bytes.TrimPrefix(text, []byte(" ")), ok && s.user
 }
 
-// Raised reports whether an error reply was raised while a user's script ran. Servers append its position.
+// Raised reports whether reply, an error reply, was raised while a user's script ran. It recognizes such a reply by
+// the script position that servers append to it.
 func (s *Lua) Raised(reply []byte) bool { return s.user && bytes.Contains(reply, []byte(" script: ")) }
 
 // eval runs s with the call's keys as KEYS and args as ARGV.

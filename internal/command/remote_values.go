@@ -20,8 +20,8 @@ func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
 	return SetResult{Written: a.Cond == Always || v.NotNull() == (a.Cond == ifPresent), Old: v.Text}, err
 }
 
-// remote runs the expiration command on a remote server. It first resolves combinations of conditions that Redis
-// rejects: NX with XX or GT, and GT with LT, can never hold, and NX implies LT.
+// remote runs the expiration command on a remote server. Redis rejects some combinations of conditions, so remote
+// resolves them first. NX with XX, NX with GT, and GT with LT can never hold. NX with LT is the same as NX.
 func (a *ExpireArgs) remote(c *remoteCall) (bool, error) {
 	if a.NX && (a.XX || a.GT) || a.GT && a.LT {
 		return false, c.ctx.Err()
@@ -39,8 +39,9 @@ func (a *LCSArgs) remote(c *remoteCall) (LCSResult, error) {
 	return LCSResult{Text: v.At(1).Text, Len: len(v.At(1).Text), Matches: matches(v.At(0).At(1))}, err
 }
 
-// remote runs BITPOS on a remote server. Redis accepts a unit only after an end index, so remote supplies one. For
-// an open range it then restores the rule that the string is padded with zeros.
+// remote runs BITPOS on a remote server. Redis accepts BYTE or BIT only after an end index, so remote adds the
+// index -1 if there is none. That would change the result when no 0 bit is found, so remote then returns the first
+// bit past the end of the string, as BITPOS does without an end index.
 func (a *BitPosArgs) remote(c *remoteCall) (int64, error) {
 	open := !a.Ended
 	if open {

@@ -23,8 +23,9 @@ func (a *GeoAddArgs) remote(c *remoteCall) (ZAddResult, error) {
 	return addRemote(c, a, a.Key, true)
 }
 
-// addRemote runs ZADD or GEOADD on a remote server. With CH the reply is the sum of added and updated members, so
-// addRemote separates them by comparing ZCARD before and after.
+// addRemote runs ZADD or GEOADD on a remote server. The parameter changed reports whether the command has the CH
+// option. Its reply is then the sum of added and updated members, so addRemote separates the two by comparing ZCARD
+// before and after.
 func addRemote(c *remoteCall, a any, k engine.Key, changed bool) (ZAddResult, error) {
 	if !changed {
 		v, err := c.addSelf(a).do()

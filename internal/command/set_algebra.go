@@ -18,7 +18,8 @@ type StoreArgs struct {
 
 func (a *StoreArgs) walk(w *arg.Walker) { a.as(w, arg.OW|arg.Update) }
 
-// inter walks the arguments of SINTERSTORE, whose destination has different key flags in Redis.
+// inter decodes or encodes the arguments of SINTERSTORE. It is separate because Redis gives that command's
+// destination other key flags than those of SUNIONSTORE and SDIFFSTORE.
 func (a *StoreArgs) inter(w *arg.Walker) { a.as(w, arg.RW|arg.Update) }
 
 func (a *StoreArgs) as(w *arg.Walker, f arg.KeyFlags) {
@@ -92,8 +93,9 @@ func intersect(sets []*set.Set) [][]byte {
 	return collect(sets, 0, eachInter)
 }
 
-// collect returns the members that walk yields for sets. sizeHint is the expected number. If any set is an intset
-// it copies the members, because the text of an integer is valid only during the callback.
+// collect returns the members that the callback walk, such as eachUnion, yields for sets. sizeHint is the expected
+// number of members. If any set is an intset, collect copies the members, because the text of an integer is valid
+// only while it is being yielded.
 func collect(sets []*set.Set, sizeHint int, walk func(sets []*set.Set, fn func(m []byte) bool)) [][]byte {
 	found := make([][]byte, 0, sizeHint)
 	ints := slices.ContainsFunc(sets, isIntset)

@@ -107,8 +107,8 @@ var (
 		Message: "cannot sort numerically: an element or weight is not a number; set SortOptions.Alpha"}
 )
 
-// tooLargeToStore reports whether the SORT result rows exceeds both the maximum string size and the size of the
-// dataset. GET patterns can repeat a large value so often that storing copies would exhaust memory.
+// tooLargeToStore reports whether rows, the result of SORT, is larger than both the maximum string size and the
+// whole dataset. GET patterns can repeat a large value so often that storing copies would exhaust memory.
 func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 	size := int64(0)
 	for _, r := range rows {
@@ -159,8 +159,9 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 // sorts reports whether the elements must be sorted. A BY pattern without "*" disables sorting.
 func (a *SortArgs) sorts() bool { return !a.HasBy || bytes.IndexByte(a.By, '*') >= 0 }
 
-// elements returns the elements of e: all of them if they are to be sorted, and otherwise those that LIMIT selects.
-// With STORE, it forces sorting for a set, so that replicas store the same order.
+// elements returns the elements of the list, set or sorted set in e that SORT must process. These are all elements
+// if they are to be sorted, and otherwise only those that LIMIT selects. With STORE, it turns sorting on for a set,
+// so that replicas store the same order.
 func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	if e == nil {
 		return nil, nil
@@ -188,8 +189,8 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	return items, nil
 }
 
-// eachElement calls fn with the elements of a list, a sorted set or a set, except the first skip, until fn returns
-// false. back reverses the order, except for a set.
+// eachElement calls fn for each element of the list, sorted set or set in e, until fn returns false. The parameter
+// skip is the number of leading elements to omit. If back is true, a list or sorted set is visited in reverse.
 func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
 	from := skip
 	if back {

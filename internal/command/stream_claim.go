@@ -29,8 +29,8 @@ type Claimed struct {
 	justID    bool
 }
 
-// claim adds the pending entry p, which must exist in s, to r. It increments the delivery count unless JustID is
-// set.
+// claim adds the pending entry p, which must exist in s, to the result r. It increments the delivery count unless
+// a.JustID is set.
 func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 	e, _ := s.Find(p.ID)
 	if r.justID = a.JustID; r.justID {
@@ -42,8 +42,8 @@ func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 	r.delivered = append(r.delivered, p)
 }
 
-// apply updates group g according to r: it assigns the claimed entries to the consumer and acknowledges the deleted
-// ones.
+// apply updates the consumer group g with r, the result of a claim. It assigns the claimed entries to a.Consumer,
+// and acknowledges pending entries that were deleted from the stream.
 func (a *ClaimArgs) apply(tx *engine.Tx, g *stream.Group, r *Claimed) error {
 	if err := checkNewConsumer(tx, g, a.Consumer); err != nil {
 		return err
@@ -138,7 +138,7 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 	}
 }
 
-// number walks an XCLAIM option with an integer value, and reports whether it decoded one.
+// number decodes or encodes an XCLAIM option with an integer value, and reports whether it decoded one.
 func (a *XClaimArgs) number(w *arg.Walker, word, name string, has *bool, n *int64) (found bool) {
 	if !w.OptionN(word, 1, has) {
 		return false

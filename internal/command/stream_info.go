@@ -212,8 +212,9 @@ func putKnown(w *wire.Writer, name string, n int64, known bool) {
 	}
 }
 
-// putPending writes the "pending" list with the entries that each yields. For every entry, begin writes the array
-// header and the leading fields, and putPending adds the delivery time and count.
+// putPending writes the "pending" list of XINFO STREAM FULL, with one array per element of the iterator entries.
+// For each one, putPrefix writes the array header and the leading fields, and putPending adds the delivery time and
+// count.
 func (i *StreamInfo) putPending(w *wire.Writer, entries func(func(stream.Pending) bool), putPrefix func(stream.Pending)) {
 	var all []stream.Pending
 	entries(func(p stream.Pending) bool {

@@ -135,8 +135,8 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 
 var errRepeatedStreams = arg.Errf("streams that are named more than once may return at most %d entries, use COUNT", maxRepeated)
 
-// checkRepeats returns an error if the command repeats large streams so often that its result could be far larger
-// than the stored data.
+// checkRepeats returns an error if the command names the same large streams so many times that its result could be
+// far larger than the stored data.
 func (a *XReadArgs) checkRepeats(tx *engine.Tx) error {
 	const few = 8
 	if len(a.Keys) <= few || tx.Replaying() {

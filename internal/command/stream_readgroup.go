@@ -109,8 +109,8 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 	return all, nil
 }
 
-// startAfter checks that the group exists and returns the ID after which to read stream i. It returns stream.Max
-// for ">".
+// startAfter checks that the consumer group exists, and returns the ID after which to read the stream a.Keys[i]. It
+// returns stream.Max for the special ID ">".
 func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	_, g, err := findReadGroup(tx, a.Keys[i], a.Group, " in XREADGROUP with GROUP option")
 	if err != nil {
@@ -128,8 +128,8 @@ func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err err
 	return idText(a.IDs[i]).strict()
 }
 
-// readNew delivers entries that are new to the group to the consumer, and returns them. It returns nil if there are
-// none.
+// readNew delivers to the consumer the entries of s that its group has not read yet, and returns them. It returns
+// nil if there are none.
 func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, _ stream.ID) (found Entries, err error) {
 	g := s.Group(a.Group)
 	last, read := g.Last, g.Read
@@ -152,8 +152,8 @@ func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, 
 	return found, tx.StreamDeliverNew(k, a.Group, a.Consumer, engine.Delivery{Last: last, Read: read, Time: tx.Wall(), Entries: ids})
 }
 
-// readPending redelivers the consumer's pending entries after ID from, and returns them. Deleted entries have no
-// fields.
+// readPending redelivers the consumer's pending entries with IDs greater than the given one, and returns them.
+// Entries that were deleted from the stream have no fields.
 func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stream, from stream.ID) (Entries, error) {
 	g, found, given := s.Group(a.Group), Entries{}, []stream.Pending(nil)
 	if c := g.Consumer(a.Consumer); c != nil {

@@ -31,7 +31,7 @@ var (
 	errNoTrim      = arg.Errf("syntax error, XTRIM must be called with a trimming strategy")
 )
 
-// option walks the MAXLEN, MINID and LIMIT options.
+// option decodes or encodes the MAXLEN, MINID and LIMIT options.
 func (t *TrimArgs) option(w *arg.Walker) {
 	if had := t.ByLen || t.ByID; !w.Describing() && w.OptionN("MAXLEN", 1, &t.ByLen) {
 		t.operator(w, had)
@@ -58,8 +58,8 @@ func (t *TrimArgs) option(w *arg.Walker) {
 	}
 }
 
-// operator walks the optional "=" or "~" before a threshold. had reports whether MAXLEN or MINID was already given,
-// which is an error.
+// operator decodes or encodes the optional "=" or "~" before a trimming threshold. Decoding fails if repeated is
+// true, which means that MAXLEN or MINID was already given.
 func (t *TrimArgs) operator(w *arg.Walker, repeated bool) {
 	if w.Decoding() {
 		if repeated {
@@ -88,7 +88,8 @@ func (t *TrimArgs) describe(w *arg.Walker) {
 	w.End()
 }
 
-// check fails the walk if the trimming options conflict, or if needed is true and neither MAXLEN nor MINID is set.
+// check fails the decoding if the trimming options conflict. If required is true, it also fails unless MAXLEN or
+// MINID is set.
 func (t *TrimArgs) check(w *arg.Walker, required bool) {
 	switch {
 	case !w.Decoding():

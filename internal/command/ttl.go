@@ -29,8 +29,8 @@ type TTL struct {
 	Value int64
 }
 
-// walk walks the options EX, PX, EXAT and PXAT, and the token keep, which is KEEPTTL, PERSIST or "" for none. Two
-// different options are a syntax error.
+// walk decodes or encodes the expiration options EX, PX, EXAT and PXAT. keepToken is one more option that the
+// command accepts: "KEEPTTL", "PERSIST", or "" for none. Two different options are a syntax error.
 func (t *TTL) walk(w *arg.Walker, keepToken string) {
 	w.Begin("expiration", "oneof")
 	defer w.End()
@@ -68,8 +68,8 @@ func (t *TTL) setUnit(w *arg.Walker, before, unit Unit) {
 	t.Unit = unit
 }
 
-// decodeOne decodes one expiration option, or the token keep, at the current position. It reports whether there was
-// one.
+// decodeOne decodes the next argument if it is an expiration option, such as EX, or equals keepToken (KEEPTTL or
+// PERSIST). It reports whether it did.
 func (t *TTL) decodeOne(w *arg.Walker, keepToken string) bool {
 	for i, word := range ttlTokens {
 		if w.Skip(word) {
@@ -109,7 +109,8 @@ func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 	return shiftTime(ms, -tx.Skew()), nil
 }
 
-// shiftTime returns at+by, clamped to [1, math.MaxInt64]. It returns at unchanged if at is not positive.
+// shiftTime returns the timestamp at plus delta, clamped to [1, math.MaxInt64]. A timestamp that is not positive is
+// returned unchanged.
 func shiftTime(at, delta int64) int64 {
 	if at <= 0 {
 		return at
@@ -117,8 +118,9 @@ func shiftTime(at, delta int64) int64 {
 	return max(at+min(delta, math.MaxInt64-at), 1)
 }
 
-// formatDeadline converts the expiration time at and the current time from the engine's clock to wall-clock time,
-// and returns the result of show for them.
+// formatDeadline returns an expiration time in the form that a command such as TTL reports. It translates the given
+// time and the current time from the engine's clock to wall-clock time, and returns the result of calling convert
+// with both.
 func formatDeadline(tx *engine.Tx, at int64, convert func(at, now int64) int64) int64 {
 	skew := tx.Skew()
 	return convert(at+min(skew, math.MaxInt64-at), tx.Now()+skew)

@@ -107,8 +107,8 @@ type ZAddResult struct {
 	Done           bool
 }
 
-// count records that a member was given a score: as added if had is false, or as updated if the score differs from
-// old.
+// count updates r for one member that ZADD gave a score. The member counts as added if existed is false, and as
+// updated if score differs from old, its previous score.
 func (r *ZAddResult) count(existed bool, old, score float64) {
 	switch {
 	case !existed:

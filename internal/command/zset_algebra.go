@@ -25,8 +25,8 @@ type ZAlgebraArgs struct {
 	argErr error // deferred error in the options; the keys are checked first
 }
 
-// walkAs walks the arguments of the named command. store adds a destination key, and diff disallows WEIGHTS and
-// AGGREGATE.
+// walkAs decodes or encodes the arguments of the named command, such as ZUNION. If store is true, they start with a
+// destination key. If diff is true, WEIGHTS and AGGREGATE are not allowed.
 func (a *ZAlgebraArgs) walkAs(w *arg.Walker, name string, store, diff bool) {
 	if store {
 		w.Key(&a.Dst, arg.OW|arg.Update)
@@ -51,7 +51,7 @@ func (a *ZAlgebraArgs) options(w *arg.Walker, store, diff bool) {
 	}
 }
 
-// inputs walks numkeys and the input keys of the named command.
+// inputs decodes or encodes numkeys and the input keys of the named command.
 func inputs(w *arg.Walker, keys *[]engine.Key, name string) {
 	w.NumKeys(keys, arg.RO|arg.Access, arg.ErrNotInt, arg.Errf("at least 1 input key is needed for '%s' command", name), arg.ErrSyntax)
 }

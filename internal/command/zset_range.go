@@ -117,7 +117,7 @@ func (a *ZRangeArgs) limit(w *arg.Walker) {
 	}
 }
 
-// limitBlock walks the offset and count of a LIMIT option.
+// limitBlock decodes or encodes the offset and count of a LIMIT option.
 func limitBlock(w *arg.Walker, offset, count *int64) {
 	w.Begin("limit", "block")
 	w.Int("offset", offset)
@@ -125,7 +125,7 @@ func limitBlock(w *arg.Walker, offset, count *int64) {
 	w.End()
 }
 
-// by walks the BYSCORE or BYLEX option, which may appear at most once.
+// by decodes or encodes the BYSCORE or BYLEX option, which may appear at most once.
 func (a *ZRangeArgs) by(w *arg.Walker) {
 	if w.Decoding() && a.By != ByRank {
 		return
@@ -201,7 +201,8 @@ func (a *ZRangeArgs) window(z *zset.ZSet) (from, n int) {
 	return first + skip, n
 }
 
-// entriesByRank returns n entries of z, starting at rank from. They are valid until the transaction ends.
+// entriesByRank returns n entries of z, starting at the given rank, in ascending order if forward is true and in
+// descending order otherwise. They are valid until the transaction ends.
 func entriesByRank(tx *engine.Tx, z *zset.ZSet, from, n int, forward bool) []zset.Entry {
 	return z.Append(tx.MakeEntries(min(n, z.Len())), from, n, forward)
 }
@@ -350,7 +351,8 @@ func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
 	return list
 }
 
-// beyond reports whether score lies past the given end bound, in the direction of the range.
+// beyond reports whether score lies past far, the bound at which the range ends. That is the upper bound, or the
+// lower bound if a.Rev is set.
 func (a *ZRangeArgs) beyond(far ScoreBound, score float64) bool {
 	return score == far.F && far.Open || score != far.F && score > far.F != a.Rev
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// arg returns argument n, counting from 1, or nil if it is absent. The check and opt functions below read arguments
-// in the same way, and raise the errors of C Lua's auxiliary library.
+// arg returns argument n of a native function, counting from 1, or nil if it is absent. Helpers such as checkInt
+// number arguments in the same way, and raise the errors of C Lua's auxiliary library.
 func arg(args []value, n int) value {
 	if n <= len(args) {
 		return args[n-1]

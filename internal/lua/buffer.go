@@ -17,7 +17,7 @@ func (in *Interp) newBuffer() buffer {
 	return b
 }
 
-// grow ensures space for n more bytes, plus a few hundred spare.
+// grow ensures that the buffer has space for n more bytes, plus a few hundred so that small writes need no check.
 func (b *buffer) grow(n int) {
 	if len(b.b)+n > max(b.held-smallBuffer, smallBuffer) {
 		b.reallocate(n)
@@ -64,7 +64,7 @@ func (b *buffer) writeValue(v value) bool {
 	return true
 }
 
-// finish returns the string. The buffer must not be used afterwards.
+// finish returns the buffer's contents as a Lua string. The buffer must not be used afterwards.
 func (b *buffer) finish() value {
 	b.in.heap.release(b.held)
 	if b.held == 0 {

@@ -87,7 +87,8 @@ func (d *jsonDecoder) descend() *table {
 	return t
 }
 
-// ascend leaves the nesting level that descend entered, unpins its table t, and returns t as a value.
+// ascend finishes decoding the JSON array or object t. It decrements the nesting depth, releases the pin that kept
+// t counted as script memory, and returns t as a Lua value.
 func (d *jsonDecoder) ascend(t *table) value {
 	d.depth--
 	d.in.unpin(1)
@@ -122,8 +123,8 @@ func (d *jsonDecoder) array() value {
 	return d.ascend(t)
 }
 
-// more consumes the comma or end token after an element, and reports whether another element follows. Any other
-// token raises an error that names wanted.
+// more consumes the comma or the token closer after an element of a JSON array or object, and reports whether
+// another element follows. Any other token raises an error, in which the text expected describes the valid tokens.
 func (d *jsonDecoder) more(closer jsonKind, expected string) bool {
 	switch d.next(); d.tok.kind {
 	case closer:

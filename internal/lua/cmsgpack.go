@@ -39,7 +39,8 @@ func msgPack(in *Interp, args []value) []value {
 	return return1(args, b.finish())
 }
 
-// packValue writes v as MessagePack.
+// packValue writes v as MessagePack. level is the current depth of nested tables; a table that is nested too deeply
+// is written as nil.
 func (b *buffer) packValue(v value, level int) {
 	b.in.spend(1)
 	b.grow(0)
@@ -243,7 +244,8 @@ func (r *msgReader) descend() *table {
 	return t
 }
 
-// ascend leaves the nesting level that descend entered, unpins its table t, and returns t as a value.
+// ascend finishes decoding the MessagePack array or map t. It decrements the nesting depth, releases the pin that
+// kept t counted as script memory, and returns t as a Lua value.
 func (r *msgReader) ascend(t *table) value {
 	r.depth--
 	r.in.unpin(1)

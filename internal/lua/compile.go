@@ -35,8 +35,8 @@ type compiler struct {
 	tokens int
 }
 
-// compileSource compiles source as a chunk with the given name. The result does not retain the memory of source or
-// name. If the interpreter in is not nil, the work counts against its limits, and only that interpreter may run the
+// compileSource compiles source as a Lua chunk with the given name. The result does not retain the memory of source
+// or name. If an interpreter is given, the work counts against its limits, and only that interpreter may run the
 // result.
 func compileSource(in *Interp, source, name string) (*proto, error) {
 	name = strings.Clone(clip(name))
@@ -57,14 +57,16 @@ func compileSource(in *Interp, source, name string) (*proto, error) {
 	return c.function(tree, 0), nil
 }
 
-// allocate accounts for n bytes that the compilation is about to use.
+// allocate charges n bytes that the compilation is about to use against the interpreter's memory limit, if there is
+// an interpreter.
 func (c *compiler) allocate(n int) {
 	if c.in != nil {
 		c.in.heap.hold(n)
 	}
 }
 
-// recurse accounts for the Go stack of depth levels of recursion.
+// recurse charges the Go stack that the compiler needs at the given recursion depth against the interpreter's
+// limits, if there is an interpreter.
 func (c *compiler) recurse(depth int) {
 	if c.in != nil {
 		c.in.needStack(depth * syntaxStackBytes)

@@ -93,7 +93,7 @@ func (in *Interp) resume(t *thread, args []value) (ret []value, err *luaError) {
 	return ret, err
 }
 
-// switchTo runs t on its own stack and reports whether it yielded.
+// switchTo runs the coroutine t on its own stack until it yields or ends, and reports whether it yielded.
 func (in *Interp) switchTo(t *thread) (yielded bool) {
 	resumer := in.thread
 	if resumer != nil {
@@ -124,8 +124,8 @@ func (in *Interp) closeThread(t *thread) {
 	*t = thread{state: dead}
 }
 
-// collectThreads ends the coroutines that the script can no longer resume. All values in use must
-// be in registers or pinned.
+// collectThreads closes the coroutines that the script can no longer reach. Every Lua value in use must be in a
+// register or registered with in.pin, or it is considered unreachable.
 func (in *Interp) collectThreads() {
 	in.heap.orphans = false
 	for _, t := range in.measureAll().orphans {

@@ -18,7 +18,7 @@ type luaError struct {
 // throw raises v as a Lua error.
 func (in *Interp) throw(v value) { in.raise(&luaError{v: v}) }
 
-// raise records the current source and line in t and raises it.
+// raise records the script's current source name and line in the error t, and raises t as a Lua error.
 func (in *Interp) raise(t *luaError) {
 	switch f := in.frame; {
 	case f.fn != nil:
@@ -29,8 +29,8 @@ func (in *Interp) raise(t *luaError) {
 	in.rethrow(t)
 }
 
-// rethrow unwinds the Go stack with t. Deferred functions recover only if in.raised is set, so
-// any other panic reaches the interpreter's caller untouched.
+// rethrow raises the Lua error t by panicking, without changing its position. It stores t in in.raised, and the
+// interpreter recovers only if that field is set, so other panics reach the interpreter's caller untouched.
 func (in *Interp) rethrow(t *luaError) {
 	in.raised = t
 	in.steps -= 20
@@ -98,8 +98,8 @@ func (in *Interp) where(level int) string {
 	return f.fn.proto.chunk.name + ":" + strconv.Itoa(f.line()) + ": "
 }
 
-// typeError raises an error such as "attempt to index a nil value". doing names the operation, and s, if not nil,
-// gives the position and the name of v.
+// typeError raises an error such as "attempt to index a nil value", where operation is "index". s, if not nil,
+// gives the source position and the variable name of v.
 func (in *Interp) typeError(operation string, v value, s *site) {
 	if s != nil {
 		in.frame.at = s
@@ -124,7 +124,7 @@ func (in *Interp) argError(n int, text string) {
 	in.fail("bad argument #%d to '%s' (%s)", n, name, text)
 }
 
-// argTypeError raises a "bad argument" error saying that argument n is not of the type want.
+// argTypeError raises a "bad argument" error saying that argument n does not have the wanted type.
 func (in *Interp) argTypeError(args []value, n int, want string) {
 	got := "no value"
 	if n <= len(args) {

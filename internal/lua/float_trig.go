@@ -69,8 +69,8 @@ func wideSin(r wide, quadrant int) (s wide) {
 	return s
 }
 
-// periodic returns f(r, quadrant), where r and quadrant are the result of reduceAngle(|x|). It returns NaN if x is
-// not finite.
+// periodic evaluates a trigonometric function at |x|. It reduces |x| to an angle r in [-π/4, π/4] and a quadrant,
+// and returns f(r, quadrant) as a float64. It returns NaN if x is not finite.
 func periodic(x float64, f func(r wide, quadrant int) wide) float64 {
 	switch {
 	case x != x:

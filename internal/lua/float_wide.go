@@ -70,8 +70,8 @@ type series struct {
 	tail []float64 // those of terms that are too small to need more precision
 }
 
-// newSeries returns a power series of n terms with the coefficients 1/divisor(i). The first precise coefficients
-// have double-double precision, so their divisors must be exact.
+// newSeries returns a power series of n terms with the coefficients 1/divisor(i). The parameter precise is the
+// number of leading coefficients that are stored in double-double precision; their divisors must be exact.
 func newSeries(precise, n int, divisor func(i int) float64) series {
 	s := series{make([]wide, precise), make([]float64, n-precise)}
 	for i := range s.head {
@@ -83,7 +83,8 @@ func newSeries(precise, n int, divisor func(i int) float64) series {
 	return s
 }
 
-// at evaluates the series by Horner's method, and collects the rounding errors in lo.
+// at evaluates the series at x by Horner's method. It accumulates the rounding errors in the low part of the
+// double-double result.
 func (s series) at(x wide) wide {
 	var hi, lo float64
 	for i := len(s.tail) - 1; i >= 0; i-- {

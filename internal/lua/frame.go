@@ -188,8 +188,8 @@ func (in *Interp) nativeClosure(f native, a, b value) value {
 // free returns the unused stack space after the frame's registers, as an empty slice to append to.
 func (f *frame) free() []value { return f.r[len(f.r):] }
 
-// callValue calls fn, which may be any callable value, from a native function. It pushes args onto free, which must
-// be unused stack space.
+// callValue calls fn, which may be any callable Lua value, from a native function. It copies args into the slice
+// free, which must be unused stack space.
 func (in *Interp) callValue(fn value, free []value, args ...value) []value {
 	return in.callFromNative(fn, append(free, args...))
 }

@@ -30,7 +30,8 @@ type gen struct {
 	maxDepth int // the greatest depth so far
 }
 
-// function compiles a function that is nested outer levels deep.
+// function compiles the syntax tree of a Lua function. The parameter outer is the nesting depth at which the
+// function is defined.
 func (c *compiler) function(tree *funcTree, outer int) *proto {
 	g := &gen{compiler: c, tree: tree, outer: outer, size: 1}
 	p := &proto{params: len(tree.params), isVararg: tree.isVararg, arg: -1, line: tree.line, chunk: c.chunk}
@@ -144,7 +145,8 @@ func (g *gen) addNode() {
 	g.chunk.size += nodeCode
 }
 
-// stepsSince returns the estimated cost, in steps, of running the code compiled since g.nodes was equal to from.
+// stepsSince estimates the cost of running the code that was compiled since the node counter g.nodes was
+// startNodes. The cost is in steps, the unit of work by which the interpreter schedules cancellation checks.
 func (g *gen) stepsSince(startNodes int) int { return 1 + (g.nodes-startNodes)/16 }
 
 func (g *gen) site(e *exp) *site { return g.siteAt(e.line) }
@@ -154,8 +156,8 @@ func (g *gen) siteAt(line int) *site {
 	return &site{line: line}
 }
 
-// sharedSlots returns the registers of those vars that closures use. Compiled code must not refer
-// to a variable, which would keep the whole syntax tree alive.
+// sharedSlots returns the registers of the variables in vars that closures capture. Compiled code keeps these
+// numbers instead of the variables, because a *variable would keep the whole syntax tree alive.
 func sharedSlots(vars []*variable) (slots []int) {
 	for _, v := range vars {
 		if v.shared {
@@ -165,8 +167,8 @@ func sharedSlots(vars []*variable) (slots []int) {
 	return slots
 }
 
-// namedSite returns a source position at line that also names the operand of, such as "local 'x'", for error
-// messages.
+// namedSite returns a source position for error messages. It holds line and a description of operand, such as
+// "local 'x'".
 func (g *gen) namedSite(line int, operand *exp) *site {
 	if operand.op == expRegister {
 		operand = operand.a

@@ -34,8 +34,10 @@ func (g *gen) assign(s *stat) exec {
 	}
 }
 
-// targetOperand compiles e, the table or key of an assignment target, as toRegister does. As in C Lua, a local
-// variable is instead read when the value is stored, unless it is itself one of the later targets.
+// targetOperand compiles e, the table or key of an assignment target such as t[k]. It normally appends to code a
+// statement that saves e in a register, and returns an eval that reads that register. As in C Lua, a local variable
+// that a call may change is instead read when the value is stored, unless it is also one of the statement's later
+// targets.
 func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 	v := e.volatile()
 	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.v == v }) {

@@ -6,7 +6,8 @@ import "slices"
 const maxSpine = 16
 
 // chain compiles a long left-associative chain, such as a+b+c or t.a:b()[c]. The grammar does not limit its length,
-// so to bound recursion it is split into parts that run in a loop and pass their value in a register.
+// so evaluating it recursively could overflow the stack. It is therefore split into segments that run in a loop and
+// pass the intermediate value in a register.
 func (g *gen) chain(e *exp) eval {
 	at := g.reserveRegs(1)
 	parts := []*exp{e}

@@ -2,8 +2,8 @@ package lua
 
 import "slices"
 
-// anchor wraps x to also store its value in a register if any expression in follows may run Lua code. Memory
-// measurement can then find the value.
+// anchor returns an eval that computes x and also stores the value in a register, so that memory accounting finds
+// it while laterExps are evaluated. It returns x itself if none of laterExps can run Lua code.
 func (g *gen) anchor(x eval, laterExps ...*exp) eval {
 	if !slices.ContainsFunc(laterExps, (*exp).mayCall) {
 		return x
@@ -16,8 +16,8 @@ func (g *gen) anchor(x eval, laterExps ...*exp) eval {
 	}
 }
 
-// volatile returns the local variable that e refers to if a nested function assigns to it, so that a call may
-// change it. Otherwise it returns nil.
+// volatile returns the local variable that e refers to, if a function call could change that variable because a
+// nested function assigns to it. Otherwise it returns nil.
 func (e *exp) volatile() *variable {
 	if e = e.simplified(); e.op == expLocal && e.v.volatile {
 		return e.v

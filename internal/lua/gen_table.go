@@ -57,8 +57,9 @@ func (g *gen) table(e *exp) eval {
 	}
 }
 
-// fields evaluates the entries of a table constructor into t, and returns the number of positional values stored so
-// far. The remaining ones are still in registers.
+// fields evaluates list, the entries of a table constructor, into t. Positional values are collected in registers
+// and copied to t in batches. fields returns how many of them it has copied; the last batch may still be in
+// registers.
 func (f *frame) fields(t *table, list []field, s *site) (n int) {
 	for i := range list {
 		x := &list[i]

@@ -45,8 +45,9 @@ func (in *Interp) SetMemory(limit int) {
 	}
 }
 
-// Live returns the bytes that the running script held when they were last measured. It is 0 until the script has
-// allocated 64 MiB, or its limit if that is less. The Host and the context may call it.
+// Live returns the memory, in bytes, that the running script held at the last measurement. It is 0 until the script
+// has allocated 64 MiB, or its limit if that is less. Live may be called from the methods of the Host and of the
+// script's context.
 func (in *Interp) Live() int { return in.heap.live }
 
 // Retained estimates the bytes that the loaded libraries keep between calls. It must not be called while a script
@@ -61,7 +62,7 @@ func (in *Interp) Retained() int {
 	return in.heap.retained
 }
 
-// reset prepares the heap for a run.
+// reset prepares the memory accounting for a new script run.
 func (h *heap) reset() {
 	h.building, h.live = 0, 0
 	switch {
@@ -80,8 +81,8 @@ func (h *heap) charge(n int) {
 	}
 }
 
-// hold charges n bytes of memory that no Lua value refers to, such as a buffer. They count against the limit until
-// release is called or an error unwinds the holder.
+// hold charges to the script n bytes of memory that no Lua value refers to, such as a buffer. They count against
+// the memory limit until h.release is called, or until a Lua error unwinds the function that holds them.
 func (h *heap) hold(n int) {
 	h.charge(n)
 	h.building += n
@@ -124,8 +125,9 @@ func (in *Interp) checkStringSize(size int64) {
 	}
 }
 
-// sweep clears the stale references that finished calls have left in free and the rest of the unused stack, and
-// closes unreachable coroutines. All live values must be pinned or in registers before free.
+// sweep lets Go's garbage collector free values that finished Lua calls have left on the stack. It clears the slice
+// free and all unused stack space after it, and closes unreachable coroutines. Every live value must be in a
+// register before that slice, or registered with in.pin.
 func (in *Interp) sweep(free []value) {
 	in.heap.sweep = false
 	clear(free[:cap(free)])
@@ -141,7 +143,7 @@ func (in *Interp) sweep(free []value) {
 // pin keeps v counted as script memory while no register or table refers to it.
 func (in *Interp) pin(v value) { in.pinned = append(in.pinned, v) }
 
-// unpin undoes the last n calls of pin.
+// unpin releases the last n values that in.pin registered to keep them counted as script memory.
 func (in *Interp) unpin(n int) {
 	for range n {
 		last := len(in.pinned) - 1

@@ -49,8 +49,9 @@ const (
 	keepRegisters = 2048 // in one chunk
 )
 
-// checkpoint checks for cancellation and, after a memory measurement, clears stale references from the unused stack
-// space free. It is called at the start of calls and loop iterations, where all live values are in registers.
+// checkpoint aborts the script if it was canceled. If memory has been measured since the last call, it also clears
+// stale references from the unused stack space, which starts at the slice free. It is called at the start of calls
+// and loop iterations, where all live values are in registers.
 func (in *Interp) checkpoint(free []value) {
 	in.steps = stepsBetween
 	in.checkContext()

@@ -199,8 +199,8 @@ func (l *lexer) level() int {
 	return -1
 }
 
-// longString scans a long string or comment and returns its content. unfinished is the error message for a missing
-// closing bracket.
+// longString scans a long string or comment, such as [[text]], and returns its content. The parameter unfinished is
+// the error message for a missing closing bracket.
 func (l *lexer) longString(unfinished string) string {
 	level := l.level()
 	if l.at += level + 2; isNewline(l.peek(0)) {

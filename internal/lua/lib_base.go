@@ -88,9 +88,9 @@ func baseXpcall(in *Interp, args []value) []value {
 	return return2(args, boolean(false), in.callErrorHandler(handler, err, args[2:2]))
 }
 
-// callErrorHandler passes err to the handler of xpcall and returns the result. As in C Lua, an error in the handler
-// is passed to the handler again, until those calls would overflow the C stack, and the handler is not called for a
-// memory error.
+// callErrorHandler passes err to the handler of xpcall and returns the handler's result. It follows C Lua in two
+// details. An error in the handler is passed to the handler again, until those calls would overflow the C stack.
+// The handler is not called for a memory error.
 func (in *Interp) callErrorHandler(handler value, err *luaError, free []value) value {
 	for depth := in.nested; !err.memory; depth++ {
 		if handler.n != kindFunction || depth >= maxNative+maxNative/8 {
@@ -144,8 +144,8 @@ func baseToString(in *Interp, args []value) []value {
 	return return1(args, in.toString(args[len(args):], in.checkAny(args, 1)))
 }
 
-// toString converts v as Lua's tostring does, calling its __tostring metamethod if it has one. free is unused stack
-// space for that call.
+// toString converts v as Lua's tostring does, calling its __tostring metamethod if it has one. The slice free is
+// unused stack space for that call.
 func (in *Interp) toString(free []value, v value) value {
 	if h := in.metamethod(v, nameToString); !h.isNil() {
 		return first(in.callValue(h, free, v))
@@ -156,7 +156,7 @@ func (in *Interp) toString(free []value, v value) value {
 	return in.text(plainText(v))
 }
 
-// plainText returns the text of v, ignoring metamethods.
+// plainText returns v as Lua's tostring formats it, but without calling metamethods.
 func plainText(v value) string {
 	if s, ok := toText(v); ok {
 		return s
@@ -246,8 +246,8 @@ func baseRawSet(in *Interp, args []value) []value {
 	return args[:1]
 }
 
-// rawSet sets t[k] = v without metamethods, for native functions. Unlike store, it raises errors without a source
-// position.
+// rawSet sets t[k] = v without metamethods, for native functions. Unlike in.store, it raises errors without a
+// source position.
 func (in *Interp) rawSet(t *table, k, v value) {
 	switch {
 	case t.readOnly:

@@ -39,7 +39,7 @@ func bitLibrary() library {
 	}
 }
 
-// checkBits returns argument n, rounded to the nearest even integer on ties, as its low 32 bits.
+// checkBits returns the low 32 bits of argument n, after rounding it to the nearest integer (ties to even).
 func (in *Interp) checkBits(args []value, n int) uint32 {
 	f := in.checkNumber(args, n) + (1<<52 + 1<<51)
 	return uint32(math.Float64bits(f))

@@ -60,7 +60,7 @@ func stringLen(in *Interp, args []value) []value {
 	return return1(args, number(float64(len(in.checkText(args, 1)))))
 }
 
-// mapBytes returns a copy of the first argument, a string, with change applied to each byte.
+// mapBytes returns a copy of the Lua string args[0] in which each byte c is replaced by change(c).
 func (in *Interp) mapBytes(args []value, change func(c byte) byte) []value {
 	s := in.checkText(args, 1)
 	v, b := in.allocText(len(s))
@@ -145,7 +145,7 @@ func (m *meter) isPlain(pattern string) bool {
 	return n == len(pattern) || pattern[n] == 0
 }
 
-// find implements string.find if find is true, and otherwise string.match, which returns only the captures.
+// find implements string.find or, if the parameter find is false, string.match, which returns only the captures.
 func (in *Interp) find(args []value, find bool) []value {
 	s, p := in.checkText(args, 1), in.checkText(args, 2)
 	from := min(max(relativePos(in.optLong(args, 3, 1), len(s))-1, 0), len(s))
@@ -235,7 +235,7 @@ func stringGsub(in *Interp, args []value) []value {
 	return append(args[:0], b.finish(), number(float64(n)))
 }
 
-// addValue writes to b the string.gsub replacement for the match m.src[s:e]. by is the replacement argument: a
+// addValue writes to b the string.gsub replacement for the match m.src[s:e]. repl is gsub's replacement argument: a
 // string, number, table or function.
 func (in *Interp) addValue(b *buffer, m *matcher, repl value, s, e int, free []value) {
 	var v value

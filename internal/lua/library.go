@@ -64,8 +64,8 @@ func loadError(e *Error) error {
 	return &Error{Text: "ERR Error registering functions: " + text, cause: e.cause}
 }
 
-// Call calls the library function f with keys and args, and writes its result to w. Errors and panics are handled
-// as in Run.
+// Call calls the library function f with keys and args, and writes its result to w. On failure it writes nothing
+// and returns an *Error. A panic propagates to the caller; see Run.
 func (in *Interp) Call(ctx context.Context, h Host, f *Function, keys, args [][]byte, w *wire.Writer) error {
 	return asError(in.run(ctx, h, f.Name, w, func() value {
 		in.globals = in.callGlobals
@@ -116,7 +116,8 @@ func redisRegister(in *Interp, args []value) []value {
 	return nil
 }
 
-// validName is like shebang.ValidName but charges its work and polls for cancellation.
+// validName reports whether name is a valid function name, as shebang.ValidName does. It also counts its work and
+// polls for cancellation.
 func (m *meter) validName(name string) bool {
 	for {
 		head, rest := m.nextSlice(name)

@@ -31,8 +31,8 @@ type measurer struct {
 	scanned map[*value]int // number of registers already added, keyed by the last element of their array
 }
 
-// measureAll traverses everything that the interpreter keeps alive, and returns the live and stale bytes and the
-// unreachable coroutines.
+// measureAll traverses everything that the interpreter keeps alive. It returns the bytes that the script can reach
+// (live), the bytes that it cannot reach but that are still referenced (stale), and the unreachable coroutines.
 func (in *Interp) measureAll() (w measurement) {
 	in.heap.epoch = max(in.heap.epoch+1, 1) // new objects have the mark zero
 	s := &measurer{in: in, epoch: in.heap.epoch, scanned: map[*value]int{}}
@@ -63,7 +63,8 @@ func (in *Interp) measureAll() (w measurement) {
 
 func (s *measurer) count(n int) { s.bytes += int64(n) }
 
-// mark sets *seen to the current epoch and reports whether the object was not already marked.
+// mark marks an object as visited in the current memory measurement, and reports whether this is the first visit.
+// The parameter seen points to the object's mark field.
 func (s *measurer) mark(seen *uint16) bool {
 	first := *seen != s.epoch
 	*seen = s.epoch
@@ -176,8 +177,8 @@ func (s *measurer) addClosure(f *function) {
 	}
 }
 
-// drainStale measures the objects that only unused registers and finished frames of the queued stacks refer to.
-// Scripts cannot reach them, but Go's garbage collector keeps them alive.
+// drainStale measures stale objects: those that only unused registers and finished frames refer to, on the stacks
+// visited so far. Scripts cannot reach them, but Go's garbage collector keeps them alive.
 func (s *measurer) drainStale() {
 	for s.drain(); len(s.stacks) > 0; s.drain() {
 		t := s.stacks[len(s.stacks)-1]

@@ -31,8 +31,8 @@ func first(ret []value) value {
 // maxChain limits the length of an __index or __newindex chain.
 const maxChain = 100
 
-// index returns o[k], following __index metamethods. free is unused stack space for calling them, and s is the
-// source position for errors.
+// index returns o[k], following __index metamethods. The slice free is unused stack space for calling them, and s
+// is the source position for errors.
 func (in *Interp) index(free []value, o, k value, s *site) value {
 	for range maxChain {
 		var h value
@@ -59,8 +59,8 @@ func (in *Interp) index(free []value, o, k value, s *site) value {
 	return value{}
 }
 
-// setIndex performs o[k] = v, following __newindex metamethods. free is unused stack space for calling them, and s
-// is the source position for errors.
+// setIndex performs o[k] = v, following __newindex metamethods. The slice free is unused stack space for calling
+// them, and s is the source position for errors.
 func (in *Interp) setIndex(free []value, o, k, v value, s *site) {
 	for range maxChain {
 		var h value

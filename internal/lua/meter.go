@@ -16,8 +16,8 @@ const (
 	sliceSize    = 64 << 10 // the most bytes processed without a poll
 )
 
-// spend charges steps of work and polls for cancellation when the interval is used up. It polls at most once per
-// call, so long operations must call it repeatedly.
+// spend counts the given amount of work, and polls for cancellation if enough work has accumulated since the last
+// poll. It polls at most once per call, so long operations must call it repeatedly.
 func (m *meter) spend(steps int) {
 	if m.work -= steps; m.work < 0 {
 		m.refill()
@@ -31,15 +31,16 @@ func (m *meter) refill() {
 	}
 }
 
-// nextSlice splits s after at most sliceSize bytes and charges the work of processing head.
+// nextSlice splits s into a head of at most sliceSize bytes and the rest, so that callers can process a long string
+// in cancelable steps. It counts the work of processing head toward the next cancellation check.
 func (m *meter) nextSlice(s string) (head, rest string) {
 	n := min(len(s), sliceSize)
 	m.spend(n / bytesPerStep)
 	return s[:n], s[n:]
 }
 
-// appendString appends s to b, polling for cancellation between slices. If s is long, b should have enough capacity
-// for it.
+// appendString appends s to b. It copies a long s piece by piece and polls for cancellation in between; b should
+// then have enough capacity for all of s.
 func (m *meter) appendString(b []byte, s string) []byte {
 	for s != "" {
 		var head string

@@ -87,7 +87,8 @@ func (p *parser) expect(t token) {
 	}
 }
 
-// checkMatch consumes the token what, which closes the opener on the given line, or raises a syntax error.
+// checkMatch consumes closer, a token such as "end" or ")", or raises a syntax error if it is missing. The error
+// refers to the matching token opener on the given line.
 func (p *parser) checkMatch(closer, opener token, line int) {
 	if p.accept(closer) {
 		return
@@ -107,7 +108,8 @@ func (p *parser) name() string {
 	return s
 }
 
-// enter increments the syntactic nesting depth and fails if it exceeds maxNesting. leave decrements it.
+// enter increments the syntactic nesting depth, and raises an error if it exceeds maxNesting. The caller undoes it
+// with p.leave.
 func (p *parser) enter() {
 	if p.depth++; p.depth > maxNesting {
 		p.fail("chunk has too many syntax levels", "")

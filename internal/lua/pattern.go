@@ -184,7 +184,8 @@ func (m *matcher) endCapture(s, p int) int {
 	return -1
 }
 
-// scanned charges one step for every 8 bytes of a loop over the subject. i is the loop index.
+// scanned counts the work of a loop over the subject string toward the next cancellation check: one unit for every
+// 8 iterations. i is the loop index.
 func (m *matcher) scanned(i int) {
 	if i%8 == 0 {
 		m.in.spend(1)
@@ -367,7 +368,8 @@ func (m *matcher) capture(i, s, e int) value {
 	return m.in.copyText(text)
 }
 
-// appendCaptures appends all captures to the slice to, or the whole match from s to e if the pattern has none.
+// appendCaptures appends the captures of the match m.src[s:e] to dst. If the pattern has no captures, it appends
+// the whole match.
 func (m *matcher) appendCaptures(dst []value, s, e int) []value {
 	for i := range max(m.level, 1) {
 		dst = append(dst, m.capture(i, s, e))

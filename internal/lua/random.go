@@ -16,7 +16,7 @@ const (
 	randomStart = 0x1234ABCD330E
 )
 
-// Seed restarts the sequence as math.randomseed does.
+// Seed restarts the sequence of random numbers as math.randomseed does.
 func (r *Random) Seed(seed int32) { r.state.Store((uint64(uint32(seed))<<16 | 0x330E) ^ randomStart) }
 
 func (r *Random) next() int32 {
@@ -34,7 +34,7 @@ func (r *Random) next() int32 {
 // By default each Interp has its own.
 func (in *Interp) ShareRandom(r *Random) { in.random = r }
 
-// Seed restarts the generator that the interpreter draws from. The sequence continues from one run
+// Seed seeds the generator behind math.random. Without a call of Seed, the sequence continues from one script run
 // to the next.
 func (in *Interp) Seed(seed int32) { in.random.Seed(seed) }
 

@@ -185,7 +185,7 @@ func (r *resultWriter) bigNumber(s string) bool {
 	return true
 }
 
-// blankNewlines replaces line breaks with spaces in the string of n bytes that was written last.
+// blankNewlines replaces line breaks with spaces in the most recently written string, which is n bytes long.
 func (r *resultWriter) blankNewlines(n int) {
 	end := len(r.w.Buf) - len("\r\n")
 	for i := end - n; i < end; i++ {

@@ -37,7 +37,8 @@ func Compile(source []byte) (*Script, error) {
 	return s, nil
 }
 
-// Size returns an estimate of the bytes that the script retains. It does not retain its source.
+// Size estimates the memory of the compiled script in bytes. The source text is not retained, so it is not
+// included.
 func (s *Script) Size() int { return scriptSize + s.fn.proto.chunk.size }
 
 // scriptSize is the size of a Script with its digest and its main function.
@@ -148,7 +149,7 @@ func (in *Interp) resetStack() {
 	in.highest = 0
 }
 
-// reset empties KEYS or ARGV, and keeps a small array for the next run.
+// reset empties t, which is the KEYS or ARGV table. It keeps a small array allocated for the next script run.
 func (t *table) reset() {
 	if t.nodes != nil || t.meta != nil {
 		t.nodes, t.free, t.meta = nil, 0, nil

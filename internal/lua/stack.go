@@ -43,8 +43,8 @@ func newStack(in *Interp) stack {
 	return stack{frame: &frame{in: in}, chunks: [][]value{make([]value, firstChunk)}, peak: baseStackBytes}
 }
 
-// grow moves to the next stack chunk, allocating it if necessary, and returns size registers from it. It is used
-// when a call's registers do not fit in the current chunk.
+// grow returns size registers for a call that does not fit in the current chunk of the value stack. The stack is a
+// list of separately allocated chunks; grow moves to the next one and allocates it if necessary.
 func (in *Interp) grow(size int) []value {
 	next := in.top + 1
 	if next == len(in.chunks) {
@@ -59,8 +59,8 @@ func (in *Interp) grow(size int) []value {
 	return in.chunks[next][:size]
 }
 
-// needStack accounts for n bytes of Go stack above the calls in progress. Every recursion whose
-// depth a script controls must call it.
+// needStack checks that the script may use n more bytes of Go stack than the calls in progress do, and charges them
+// to its memory. Every recursion whose depth a script controls must call it.
 func (in *Interp) needStack(n int) {
 	if in.stackBytes+n > in.peak {
 		in.growStack(in.stackBytes + n)
@@ -78,8 +78,8 @@ func (in *Interp) growStack(size int) {
 	in.peak = size
 }
 
-// push appends more to list, which must be at the top of the value stack. If the result does not fit in the chunk,
-// it is moved to the heap.
+// push appends values to list, which must be at the top of the value stack, and returns the result. If the stack's
+// current block of memory is too small, the result is allocated on the heap.
 func (f *frame) push(list, values []value) []value {
 	if len(values) > min(cap(list)-len(list), 16) {
 		return f.pushMany(list, values)

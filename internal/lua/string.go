@@ -34,7 +34,8 @@ func (m *meter) hash(s *str) {
 	s.h, s.hashed = hashBytes(h, rest), true
 }
 
-// text returns s as a value. The memory of s must not be part of a longer string.
+// text returns s as a Lua string, without copying it. s must not be a substring of a longer string, which it would
+// keep alive without being charged for it.
 func (in *Interp) text(s string) value {
 	in.heap.charge(textSize + len(s))
 	in.spend(len(s) / bytesPerStep)
@@ -57,7 +58,7 @@ type (
 	}
 )
 
-// allocText returns a new string of n bytes, and its memory for the caller to fill.
+// allocText returns a new Lua string of n bytes, and its memory for the caller to fill.
 func (in *Interp) allocText(n int) (v value, b []byte) {
 	in.heap.charge(textSize + n)
 	var s *str
@@ -78,7 +79,7 @@ func (in *Interp) allocText(n int) (v value, b []byte) {
 	return text(s), b
 }
 
-// copyText returns a copy of s as a value.
+// copyText returns a copy of s as a Lua string.
 func (in *Interp) copyText(s string) value {
 	if len(s) <= 8 {
 		in.heap.charge(textSize + len(s))
@@ -95,7 +96,7 @@ func (in *Interp) copyText(s string) value {
 	return v
 }
 
-// bytes returns a copy of b as a value.
+// bytes returns a copy of b as a Lua string.
 func (in *Interp) bytes(b []byte) value { return in.copyText(stringOf(b)) }
 
 // isSpace is C's isspace.

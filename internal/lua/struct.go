@@ -24,8 +24,8 @@ func (in *Interp) packFormat(args []value) *packFormat {
 	return &packFormat{in: in, format: in.cString(in.checkText(args, 1)), align: 1}
 }
 
-// next consumes the next format option. It returns the option, its size in bytes, and the padding needed to align
-// it at offset at.
+// next consumes the next option of a struct.pack format. It returns the option, its size in bytes, and the padding
+// needed to align it at the given offset.
 func (f *packFormat) next(offset int) (option byte, size, pad int) {
 	f.in.spend(1)
 	option = f.format[0]

@@ -35,14 +35,16 @@ func (t *table) hashOf(k *str) uint32 {
 	return k.h
 }
 
-// scanned charges the work of a loop over the slots of t, once every 256 iterations. i is the loop index.
+// scanned counts the work of a loop over the slots of t toward the next cancellation check, once every 256
+// iterations. i is the loop index.
 func (t *table) scanned(i int) {
 	if uint8(i) == 255 {
 		t.spendBlock()
 	}
 }
 
-// spendBlock charges the work of scanning 256 slots. It is a separate function so that scanned can be inlined.
+// spendBlock counts the work of scanning 256 table slots toward the next cancellation check. It is a separate
+// function so that its caller, t.scanned, can be inlined.
 //
 //go:noinline
 func (t *table) spendBlock() { t.heap.in.spend(128) }
@@ -181,8 +183,9 @@ func (t *table) set(k, v value) {
 	t.newKey(k, v)
 }
 
-// newKey inserts k, which must not be in t, with the value v. If k's main position is occupied by a key that does
-// not hash there, that key moves to a free node; otherwise k goes into a free node. It rehashes if no node is free.
+// newKey inserts k, which must not be in t, with the value v. If the node that k hashes to holds a key that hashes
+// elsewhere, that key moves to a free node and k takes its place. In any other collision, k goes into a free node.
+// newKey rehashes if no node is free.
 func (t *table) newKey(k, v value) {
 	if len(t.nodes) == 0 {
 		t.rehash(k)
@@ -242,8 +245,8 @@ func arrayIndex(k value) int {
 	return 0
 }
 
-// rehash resizes t to hold its current keys plus the key extra. The array part gets the largest power-of-two size
-// that is more than half full.
+// rehash resizes t to hold its current keys plus one new key, extra. The array part gets the largest power-of-two
+// size that is more than half full.
 func (t *table) rehash(extra value) {
 	var counts [27]int // keys k with 2^(i-1) < k <= 2^i
 	ints, all := 0, 1
@@ -392,7 +395,8 @@ type cursor struct {
 	nodes *node
 }
 
-// next returns the entry that follows k, as t.next does, but avoids looking up k unless t was resized.
+// next returns the entry of t that follows key k, as Lua's next does. The cursor remembers its position, so k is
+// looked up only on the first call and after t was resized. ok is false if k is not in t.
 func (c *cursor) next(t *table, k value) (key, val value, ok bool) {
 	if c.at == 0 || len(t.array) != c.array || unsafe.SliceData(t.nodes) != c.nodes {
 		if c.at, ok = t.indexAfter(k); !ok {

@@ -133,8 +133,8 @@ func (e *exp) truth() (known, truth bool) {
 	return false, false
 }
 
-// simplified returns e without the parts that C Lua compiles to nothing: parentheses, and a constant that
-// does not decide an "and" or an "or".
+// simplified returns e without the parts that C Lua compiles to nothing: parentheses, and the constant in
+// expressions such as "true and x" or "false or x".
 func (e *exp) simplified() *exp {
 	switch e.op {
 	case expParen:
@@ -147,7 +147,7 @@ func (e *exp) simplified() *exp {
 	return e
 }
 
-// markAssigned records that the variable e, if it is one, is the target of an assignment.
+// markAssigned records that a variable is the target of an assignment, if e refers to a variable.
 func (e *exp) markAssigned() {
 	if e.v != nil {
 		e.v.assigned = true

@@ -91,7 +91,8 @@ type member struct {
 	self int
 }
 
-// member returns the cluster membership that o describes. o.Cluster must not be nil.
+// member validates o.Cluster, which must not be nil, and returns the server's membership: the cluster and the
+// server's own node in it.
 func (o *Options) member() (*member, error) {
 	c, g := o.Cluster, o.Cluster.group
 	if o.ReplicaOf != "" {

@@ -18,7 +18,8 @@ var (
 	errFixedMap  = arg.Errf("The nodes and slots of this cluster cannot be changed by commands")
 )
 
-// clusterDef defines a command that is available only on a cluster node, or to a Guest on any server.
+// clusterDef defines a command that fails unless the server is a cluster node. A Guest, a client whose commands a
+// test server intercepts, may also use it on a standalone server.
 func clusterDef[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
 	return command.DefineSession(i, walk, func(c *conn, a A) (r R, err error) {
 		if c.srv.node == nil && c.guest == nil {

@@ -23,8 +23,9 @@ type Group struct {
 	turn    sync.RWMutex // prevents map changes between the routing of a command and its end
 }
 
-// NewGroup returns a simulated cluster. Before it is used, each node needs a server that was started with the
-// node's Member and with a Hook.
+// NewGroup returns a simulated cluster with the slot map m, whose nodes are servers in this process. Before it is
+// used, a server must be started for each node, with Options.Cluster set to the result of Group.Member and with
+// Options.Hook set.
 func NewGroup(m *cluster.Map, partialCoverage bool) *Group {
 	g := &Group{partial: partialCoverage, servers: make([]*Server, m.Len())}
 	g.current.Store(m)
@@ -37,15 +38,16 @@ func (g *Group) Member(node int) *Cluster { return &Cluster{Self: g.Map().Node(n
 // Map returns the current slot map.
 func (g *Group) Map() *cluster.Map { return g.current.Load() }
 
-// Hold calls f while no command with keys is running.
+// Hold calls f while no command with keys is running on any node of the simulated cluster.
 func (g *Group) Hold(f func()) {
 	g.turn.Lock()
 	defer g.turn.Unlock()
 	f()
 }
 
-// Set replaces the slot map. It must be called inside Hold. It disconnects the clients of failed nodes, redirects
-// clients that are blocked on keys that have moved, and ends subscriptions to shard channels that have moved.
+// Set replaces the cluster's slot map. It must be called from the function passed to g.Hold. It disconnects the
+// clients of failed nodes, redirects clients that are blocked on keys that have moved, and ends subscriptions to
+// shard channels that have moved.
 func (g *Group) Set(m *cluster.Map) {
 	g.current.Store(m)
 	for _, s := range g.servers {
@@ -67,8 +69,9 @@ func (n *member) simulated() bool { return n != nil && n.servers != nil }
 
 func (n *member) failed() bool { return n != nil && n.Map().Node(n.self).Failed }
 
-// pin routes a command again, because a pause or the hook may have delayed it, and locks the slot map so that the
-// result stays valid until unpin.
+// pin checks again that this node of a simulated cluster may run cmd, because the slot map may have changed while a
+// pause or Options.Hook delayed the command. It locks the slot map, so that the result stays valid until c.unpin is
+// called.
 func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
 	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node holds the lock and is waiting for this command
 		return c.route(cmd, argv)

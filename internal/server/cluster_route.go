@@ -137,8 +137,8 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 	return slot, redirection("MOVED", slot, m.Node(owner))
 }
 
-// haveAll returns nil if all named keys exist on this node, a TRYAGAIN error if only some do, and ifNone if none
-// does.
+// haveAll checks whether the named keys exist on this node. It returns nil if all do, a TRYAGAIN error if only some
+// do, and the error ifNone if none does.
 func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	keys := make([]engine.Key, len(names))
 	for i, name := range names {

@@ -120,7 +120,8 @@ func (a *killArgs) fits(c, target *conn) bool {
 	return true
 }
 
-// fitsPrimary reports whether the filters select the connection to the primary, which belongs to no user.
+// fitsPrimary reports whether the CLIENT KILL filters in a match p, this replica's connection to its primary. That
+// connection has no user, so a USER filter never matches it.
 func (a *killArgs) fitsPrimary(p *primaryClient) bool {
 	addr := string(a.addr)
 	switch {

@@ -92,7 +92,7 @@ func (c *conn) selectDB(a selectArgs) (r reply.None, err error) {
 
 func (c *conn) isDB(n int64) bool { return 0 <= n && n < int64(c.srv.eng.Databases()) }
 
-// selects returns the database that q switches to, if q is a valid SELECT.
+// selects returns the database that the queued command q switches to. ok is false unless q is a valid SELECT.
 func (c *conn) selects(q queued) (db int, ok bool) {
 	if q.cmd.ID != c.srv.selectID {
 		return 0, false
@@ -128,8 +128,8 @@ func timeDefs() []command.Command {
 	}
 }
 
-// time implements TIME. Time is frozen within a transaction, as it is for expiration: every call returns the result
-// of the first, clamped to the transaction's millisecond.
+// time implements TIME. Within a transaction the clock is frozen, as it is for expiration, so all calls return the
+// same value: the time of the first call, clamped to the millisecond of the transaction's clock.
 func (c *conn) time(command.NoArgs) ([][]byte, error) {
 	micros := c.srv.eng.Wall().UnixMicro()
 	if c.tx != nil {
@@ -142,7 +142,7 @@ func (c *conn) time(command.NoArgs) ([][]byte, error) {
 	return [][]byte{strconv.AppendInt(nil, micros/1e6, 10), strconv.AppendInt(nil, micros%1e6, 10)}, nil
 }
 
-// unbind detaches the client from the transaction set by bind.
+// unbind makes the client's commands stop running in the transaction that was passed to c.bind.
 func (c *conn) unbind() { c.tx, c.txMicros = nil, 0 }
 
 // bind makes the client's commands run in tx until unbind is called.
@@ -150,8 +150,9 @@ func (c *conn) bind(tx *engine.Tx) {
 	c.tx, c.routing.messages, c.aborting, c.memoryAtBegin = tx, nil, nil, c.srv.eng.Memory()
 }
 
-// afterWait schedules f to run when a client has waited for d. It uses c.AfterFunc unless the clock has an
-// AfterWait method. A test clock, which may never be advanced, can use that method to time out clients anyway.
+// afterWait schedules f, the timeout of a waiting client, to run after d on the clock c. It uses the clock's
+// AfterWait method if there is one, and c.AfterFunc otherwise. AfterWait lets a test clock time out clients even if
+// the test never advances it.
 func afterWait(c engine.Clock, d time.Duration, f func()) engine.Timer {
 	if own, ok := c.(interface {
 		AfterWait(d time.Duration, f func()) engine.Timer

@@ -86,7 +86,7 @@ func (c *conn) debug(a debugArgs) (reply replyFunc, err error) {
 }
 
 // debugReload implements DEBUG RELOAD and DEBUG LOADAOF: it saves the data, reads it back, and replaces the data in
-// memory. Because it always saves first, the options that resolve differences have no effect.
+// memory. Because it always saves first, disk and memory cannot differ, so RELOAD's options have no effect.
 func (c *conn) debugReload() (replyFunc, error) {
 	switch {
 	case c.srv.persist == nil:

@@ -112,7 +112,8 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 	return "OK", a.conclude(tx, to, keys)
 }
 
-// restores returns an encoded RESTORE command, with the given name, for each of a.keys that exists, and those keys.
+// restores encodes the commands that MIGRATE sends: one RESTORE for each key in a.keys that exists. The parameter
+// name is the command name to use, such as RESTORE-ASKING. It also returns the keys that exist.
 func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, keys []engine.Key, err error) {
 	for _, k := range a.keys {
 		payload, ttl, err := command.DumpWithTTL(tx, k)
@@ -137,8 +138,8 @@ func (a *migrateArgs) preamble() (commands [][]string) {
 	return append(commands, []string{"SELECT", strconv.FormatInt(a.db, 10)})
 }
 
-// conclude reads the target's reply for each key and, unless COPY was given, deletes the keys that it accepted. It
-// returns the first error.
+// conclude completes a MIGRATE by reading the target server's reply for each key. Unless COPY was given, it deletes
+// locally each key that the target accepted. It returns the first error.
 func (a *migrateArgs) conclude(tx *engine.Tx, to *replica.Conn, keys []engine.Key) (first error) {
 	for _, k := range keys {
 		err := targetsReply(to)

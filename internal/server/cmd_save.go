@@ -61,7 +61,7 @@ func saveError(err error) error {
 	return arg.Errf("%v", err)
 }
 
-// beginSaving starts a background save or rewrite by calling begin. Inside a transaction it returns
+// beginSaving starts a background save or log rewrite by calling start. Inside a transaction it returns
 // durable.ErrSaving instead, so that the caller schedules the work for after the transaction.
 func (c *conn) beginSaving(k *durable.Manager, start func() error) error {
 	if c.tx == nil {

@@ -188,7 +188,8 @@ type pendingShutdown struct {
 	failed bool          // the server keeps serving
 }
 
-// begin returns the pending shutdown, and reports whether this call began it. That caller must call end.
+// begin starts a shutdown unless one is already pending, and returns the pending shutdown. The result first reports
+// whether this call started it, in which case the caller must later call s.end.
 func (s *shutdowns) begin(ctx context.Context, timeout time.Duration) (p *pendingShutdown, first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -216,7 +217,8 @@ func (s *shutdowns) commit(p *pendingShutdown) bool {
 	return p.committed
 }
 
-// end publishes the outcome. A successful shutdown stays pending, so that no other one begins.
+// end records whether the shutdown p failed, and wakes the callers that wait for it. A successful shutdown stays
+// registered as pending, so that no other one can begin.
 func (s *shutdowns) end(p *pendingShutdown, failed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -107,8 +107,9 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	return nil
 }
 
-// unsubscribe ends the named subscriptions, or all of s's kind if names is nil. Messages that were already
-// published are sent before the confirmations.
+// unsubscribe ends the client's subscriptions to names, or all its subscriptions of one kind if names is nil. s
+// gives that kind: channels, patterns or shard channels. Messages that were already published are sent before the
+// confirmations.
 func (c *conn) unsubscribe(s *subscribing, names [][]byte) {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
@@ -147,8 +148,8 @@ func (c *conn) confirm(kind string, name []byte, count int) {
 	c.out.Int(int64(count))
 }
 
-// unmute ensures that the output from offset at is sent even if CLIENT REPLY has disabled replies. It is used for
-// push messages.
+// unmute ensures that the buffered output from the given offset onward is sent even if CLIENT REPLY has disabled
+// replies. It is used for push messages.
 func (c *conn) unmute(offset int) {
 	if c.mute != repliesOn {
 		messages := slices.Clone(c.out.Buf[offset:])
@@ -247,9 +248,9 @@ func (n *pushQueue) encode(m *pubsub.Message) []byte {
 	return w.Buf[at:]
 }
 
-// flushPublished orders pending messages around a change of subscriptions or protocol. It calls end, which may end
-// subscriptions; moves the messages published for the client so far before the reply of the running command; and
-// calls change, which may switch the protocol.
+// flushPublished keeps pub/sub messages in order when a client unsubscribes or changes its RESP version. First it
+// calls unsubscribe, which may end subscriptions. Then it moves the messages already published for the client in
+// front of the running command's reply, and calls switchProto, which may change the RESP version.
 func (c *conn) flushPublished(unsubscribe, switchProto func()) {
 	if c.subs == nil {
 		unsubscribe()

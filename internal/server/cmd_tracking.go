@@ -133,7 +133,8 @@ func (c *conn) checkMode(a *trackingArgs) error {
 	return checkPrefixes(was.prefixes, a.prefixes)
 }
 
-// checkPrefixes returns an error if a given tracking prefix overlaps another one, or an existing prefix in was.
+// checkPrefixes returns an error if one of the new CLIENT TRACKING prefixes in given overlaps another new prefix,
+// or one of the client's existing prefixes.
 func checkPrefixes(existing []string, given [][]byte) error {
 	overlap := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 	suspect := overlapping(existing, given)
@@ -155,7 +156,8 @@ func checkPrefixes(existing []string, given [][]byte) error {
 	return nil
 }
 
-// overlapping returns the set of prefixes that overlap another one. O(n log n).
+// overlapping returns the tracking prefixes, among the existing and the given ones, that overlap another prefix.
+// Two prefixes overlap if one begins with the other. O(n log n).
 func overlapping(existing []string, given [][]byte) map[string]bool {
 	all := slices.Clone(existing)
 	for _, p := range given {
@@ -201,7 +203,8 @@ func (c *conn) setTracking(next tracking) error {
 }
 
 // invalidate sends an invalidation message for keys to the client or its REDIRECT target. A nil slice means all
-// keys. It is called with the keys locked.
+// keys. It is called with the keys locked. If the client's running command changed the keys, own is true; if its
+// blocked command did, wasServed is true. The message is then ordered after that command's reply.
 func (c *conn) invalidate(keys []string, own, wasServed bool) {
 	by := direct
 	if wasServed {
@@ -223,8 +226,9 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 	}
 }
 
-// pushFor sends c an invalidation message that other has redirected to it, and reports whether c is still
-// connected. In RESP2 this is a pub/sub message, which c receives only if it has a subscription.
+// pushFor sends c an invalidation message on behalf of origin, a client that tracks keys with REDIRECT to c. It
+// reports whether c is still connected. In RESP2 this is a pub/sub message, which c receives only if it has a
+// subscription.
 func (c *conn) pushFor(origin *conn, keys []string, own bool, lane pushLane) (connected bool) {
 	if !c.pushes.accepted.Load() && c.idleTimeout.subscribed.Load() {
 		return c.push(false, published, func(w *wire.Writer) {

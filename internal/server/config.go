@@ -78,8 +78,8 @@ func (s *Server) draft() *draft {
 	return &draft{s, *s.settings.Load(), *s.eng.Config(), s.persistenceConfig(), s.repl.Config()}
 }
 
-// configSet implements CONFIG SET. It makes all changes on a draft first, so an invalid value leaves the
-// configuration unchanged.
+// configSet implements CONFIG SET. It makes all changes on a copy of the configuration first, so an invalid value
+// leaves the configuration unchanged.
 func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	srv := c.srv.config
 	srv.configMu.Lock()
@@ -101,7 +101,8 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	return r, srv.applyConfig(d, c.tx != nil)
 }
 
-// applyConfig makes d the current configuration. inTx reports whether the caller is in a transaction.
+// applyConfig makes d, a modified copy of the configuration, the current one. inTx reports whether the caller is in
+// a transaction.
 func (s *Server) applyConfig(d *draft, inTx bool) error {
 	s.configure(func(s *settings) { *s = d.settings })
 	s.eng.Configure(func(e *engine.Config) { *e = d.engine })

@@ -129,8 +129,9 @@ func (s *Server) rewriteFile() error {
 	})
 }
 
-// rewritten returns the text of the configuration file with the given lines updated to the current values. It adds
-// a line for each parameter that differs from the options, and preserves comments.
+// rewritten returns the new text of the configuration file for CONFIG REWRITE, given its present lines. It updates
+// the directives to the current values and preserves comments. It adds a line for each parameter whose value
+// differs from the one that the server would have without the file.
 func (s *Server) rewritten(lines []configLine) string {
 	d, listed := s.draft(), map[string]bool{}
 	var texts []string
@@ -150,7 +151,7 @@ func (s *Server) rewritten(lines []configLine) string {
 	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, settings)
 }
 
-// fileValue returns the value of p in d, formatted for the configuration file.
+// fileValue returns the value of parameter p in the configuration d, formatted for the configuration file.
 func fileValue(p *param, d *draft) string {
 	v := p.get(d)
 	switch {

@@ -94,7 +94,8 @@ func fixedParams() []param {
 	}
 }
 
-// packedParams returns a *-max-listpack-* parameter and its legacy *-max-ziplist-* alias.
+// packedParams returns a configuration parameter such as hash-max-listpack-entries, and its legacy alias with
+// "ziplist" for "listpack". The parameters kind and what are "hash" and "entries" in that example.
 func packedParams(kind, what string, low, high int64, at func(*draft) *int) []param {
 	p := intParam(kind+"-max-listpack-"+what, low, high, at)
 	return []param{p, p.alias(kind + "-max-ziplist-" + what)}

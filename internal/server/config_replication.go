@@ -77,8 +77,8 @@ func checkLoad(v string) error {
 	return nil
 }
 
-// setReplicaVersion sets repl-replica-version from a value such as "7", "7.2" or "7.2.6". Later versions are
-// clamped to the newest one that affects replication.
+// setReplicaVersion sets repl-replica-version in the configuration d from a Redis version such as "7", "7.2" or
+// "7.2.6". Versions after 8.0, the newest one that affects replication, are treated as 8.0.
 func setReplicaVersion(d *draft, v string) error {
 	parts := append(strings.Split(v, "."), "0")
 	major, err1 := strconv.ParseUint(parts[0], 10, 6)

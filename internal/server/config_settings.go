@@ -90,7 +90,8 @@ func (s *settings) keepAliveConfig() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: s.keepAlive > 0, Idle: every, Interval: every / 3, Count: 3}
 }
 
-// configure calls change on a copy of the settings, and then publishes the copy.
+// configure updates the server's settings. It passes a copy to the callback change, and then atomically replaces
+// the settings with that copy.
 func (s *Server) configure(change func(*settings)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -133,8 +133,8 @@ func (c *conn) finish() {
 	c.blocking.end(c.srv.eng.Cancel, wokenGone)
 }
 
-// kill closes the connection. If the client is blocked, kill unblocks it with cancel, which is the Cancel method of
-// the engine or of the caller's transaction.
+// kill closes the connection. If the client is blocked, kill unblocks it by calling cancel, which is the Cancel
+// method of the engine or of the caller's transaction.
 func (c *conn) kill(cancel func(*engine.Waiter) bool) {
 	c.markKilled()
 	c.blocking.end(cancel, wokenGone)
@@ -142,7 +142,8 @@ func (c *conn) kill(cancel func(*engine.Waiter) bool) {
 	_ = c.sock.Close()
 }
 
-// markKilled records that the connection was closed forcibly, and interrupts a hook's delay.
+// markKilled records that the connection was closed forcibly. It interrupts any delay that Options.Hook has imposed
+// on the client's command.
 func (c *conn) markKilled() {
 	if !c.killed.Swap(true) && c.killedCh != nil {
 		close(c.killedCh)
@@ -157,8 +158,8 @@ func (c *conn) start() {
 	c.sock.Serve(c.proceed)
 }
 
-// proceed serves the client until it disconnects, or until it is idle and back in the event loop. If replies were
-// deferred, the result tells the loop when to call proceed again.
+// proceed serves the client until it disconnects, or until it has no more input and is back in the event loop. If
+// sending the replies was deferred, the result tells the event loop when to call proceed again.
 func (c *conn) proceed() transport.Turn {
 	if c.turnWanted == transport.Idle {
 		c.received = false
@@ -214,9 +215,10 @@ func (c *conn) serve() error {
 	return nil
 }
 
-// prefetch loads the keys of a group of pipelined commands into the CPU cache before the first one runs, and passes
-// the precomputed hash to each command. It assumes that the first argument is a key, which is nearly always true
-// and harmless otherwise.
+// prefetch speeds up a group of pipelined commands; argv is the one about to run. Before the first command of the
+// group, it hashes the keys of all of them and loads their entries into the CPU cache. It then gives each command
+// its precomputed hash. It assumes that a command's first argument is a key, which is nearly always true and
+// harmless otherwise.
 func (c *conn) prefetch(argv [][]byte) {
 	c.walker.Prehashed = arg.Hashed{}
 	n, at := c.in.Group()
@@ -330,15 +332,15 @@ type profile struct {
 	space  atomic.Int64 // bytes of the query buffer
 }
 
-// update calls change with the profile locked.
+// update calls the callback change while holding the lock of p, the client state that other connections may read.
 func (p *profile) update(change func()) {
 	p.mu.Lock()
 	change()
 	p.mu.Unlock()
 }
 
-// serveContained calls serve and recovers from a panic in it. It then returns nil, so that only this connection is
-// closed.
+// serveContained calls c.serve and recovers from any panic in it. After a panic it returns nil, as for a
+// disconnect, so that only this connection is closed.
 func (c *conn) serveContained() (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -350,7 +352,8 @@ func (c *conn) serveContained() (err error) {
 	return c.serve()
 }
 
-// reportPanic sends the replies of the completed commands, and an error for the interrupted one.
+// reportPanic handles a panic during a client's command. It sends the replies of the completed commands and err as
+// the reply of the interrupted one, and makes the connection close.
 func (c *conn) reportPanic(err error) {
 	c.quit = true
 	c.blocking.end(c.srv.eng.Cancel, wokenGone)
@@ -376,5 +379,5 @@ func (c *conn) end() {
 	}
 }
 
-// goContained runs a task in a goroutine that Close waits for, and contains its panic.
+// goContained runs f in a goroutine that Close waits for. A panic in f is recovered and logged under the name task.
 func (s *Server) goContained(task string, f func()) { s.done.Go(s.eng.Contained(task, f)) }

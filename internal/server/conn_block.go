@@ -46,7 +46,8 @@ func (b *blocking) waitsForNoKey() bool {
 // even if the client has not woken up yet.
 func (b *blocking) isPostponed() bool { return b.postponed.Load() && b.pause.on.Load() }
 
-// end unblocks the client as parking.end does. It reports false if the client is not in a blocking command.
+// end unblocks the client and records reason. cancel is the Cancel method of the engine or of the caller's
+// transaction. It reports false if the client is not in a blocking command, or was already served or unblocked.
 func (b *blocking) end(cancel func(*engine.Waiter) bool, reason int32) bool {
 	p := b.parked.Load()
 	return p != nil && p.end(cancel, reason)
@@ -80,8 +81,8 @@ const (
 
 var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIENT UNBLOCK"}
 
-// end unblocks the client for the reason why. cancel is the Cancel method of the engine or of the caller's
-// transaction. It reports false if the client was already served or unblocked.
+// end unblocks the waiting client and records reason, a constant such as wokenGone. cancel is the Cancel method of
+// the engine or of the caller's transaction. It reports false if the client was already served or unblocked.
 func (p *parking) end(cancel func(*engine.Waiter) bool, reason int32) bool {
 	if p.waiter != nil && !cancel(p.waiter) || !p.why.CompareAndSwap(0, reason) {
 		return false
@@ -125,7 +126,8 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	return p, runner.ErrParked
 }
 
-// block waits until the parked client is served, times out or disconnects, and then writes its reply.
+// block waits until the client's blocking command, whose state is p, is served, times out or loses its connection.
+// It then writes the command's reply.
 func (c *conn) block(p *parking) error {
 	connected := c.await(p, p.waiter.Done())
 	err := c.writeBlockedReply(p)
@@ -178,8 +180,9 @@ func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, call command.Keyed
 // maxWaitSeconds is the timeout from which a wait is treated as indefinite.
 const maxWaitSeconds = 200 * 365 * 24 * 3600
 
-// endAfter unblocks p after the given number of seconds on the engine's clock, or never if seconds is 0. The
-// timer's callback acquires the key locks, so endAfter may be called while they are held. stop cancels the timeout.
+// endAfter starts the timeout of the blocking command p: it unblocks the client after the given number of seconds
+// on the engine's clock, or never if seconds is 0. endAfter may be called with the keys locked, because only the
+// timer's callback acquires those locks. The returned function cancels the timeout.
 func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 	if seconds <= 0 || seconds >= maxWaitSeconds {
 		return func() {}
@@ -188,8 +191,9 @@ func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 	return func() { timer.Stop() }
 }
 
-// await flushes pending replies and waits until done is closed, which means that p was served, or until p is
-// unblocked. It reports false if the flush failed and the client must get no more replies.
+// await flushes pending replies and waits for the blocking command p to end. It ends when done is closed, which
+// means that it was served, or when the client is unblocked. await reports false if the flush failed and the client
+// must get no more replies.
 func (c *conn) await(p *parking, done <-chan struct{}) (connected bool) {
 	c.unpin()
 	connected = c.flush()

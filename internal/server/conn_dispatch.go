@@ -141,7 +141,9 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	return err
 }
 
-// usesData reports whether the data-loss guard refuses a command. It refuses PING too, so that sentinels fail over.
+// usesData reports whether cmd must be rejected with engine.ErrBehind, the error of a store that has restarted
+// without data that a replica still has. This applies to commands that use data, and also to PING, so that
+// sentinels fail over.
 func (c *conn) usesData(cmd *command.Named) bool {
 	flags := cmd.Meta().Flags
 	if c.multi != nil && flags.Has(command.RunsQueue) {
@@ -150,14 +152,16 @@ func (c *conn) usesData(cmd *command.Named) bool {
 	return cmd.ID == c.srv.pingID || flags.Has(command.RunsScript) || !flags.Has(command.Stale|command.Admin)
 }
 
-// needsFreshData reports whether replica-serve-stale-data applies to a command. For EXEC it depends on the queue.
+// needsFreshData reports whether a replica with stale data must reject cmd when replica-serve-stale-data is off.
+// For EXEC this depends on the queued commands.
 func (c *conn) needsFreshData(cmd *command.Named) bool {
 	flags := cmd.Meta().Flags
 	return !flags.Has(command.Stale) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.fresh
 }
 
-// needs returns the preconditions for starting cmd. EXEC has those of the queued commands. A command that is being
-// queued also needs memory, because the queue grows.
+// needs returns the preconditions for starting cmd, such as permission to write or free memory. EXEC has the
+// preconditions of the queued commands. A command that MULTI is about to queue also needs free memory, because the
+// queue grows.
 func (c *conn) needs(cmd *command.Named) runner.Needs {
 	flags := cmd.Meta().Flags
 	switch {
@@ -276,8 +280,9 @@ func (c *conn) attempt(tx *engine.Tx, cmd *command.Named, call command.Keyed, w 
 	return err
 }
 
-// prepareTx sets the client's tracker on tx, and the access time for the keys that tx touches. That is the time of
-// the batch, or none under CLIENT NO-TOUCH.
+// prepareTx configures tx for a command of this client. It sets the client's CLIENT TRACKING state, and the access
+// time to record for the keys that tx uses. That time is the start of the current batch of commands; under CLIENT
+// NO-TOUCH none is recorded.
 func (c *conn) prepareTx(tx *engine.Tx, flags command.Flags) {
 	tx.SetTracker(c.tracker)
 	tx.SetAccessTime(c.accessTime(flags))
@@ -315,7 +320,9 @@ type statistics interface {
 	Followers() (f engine.Followers, kept bool)
 }
 
-// statistics returns the source of INFO and ROLE. Outside EXEC it waits for no script and no Update.
+// statistics returns the source of the store's statistics for INFO and ROLE. During EXEC this is the client's
+// transaction, which must lock all keys. Otherwise it is the engine, which can be read without waiting for running
+// scripts or transactions.
 func (c *conn) statistics() (statistics, error) {
 	switch {
 	case c.tx != nil:
@@ -336,7 +343,8 @@ const (
 	skipEvery           // CLIENT REPLY OFF
 )
 
-// apply drops the output after offset mark if the mode suppresses this reply, and advances the mode.
+// apply enforces the CLIENT REPLY mode m after a command. If the mode suppresses replies, it drops the command's
+// reply, which starts at offset mark of out. It also advances CLIENT REPLY SKIP by one command.
 func (m *replyMode) apply(out *wire.Writer, mark int) {
 	if *m == repliesOn {
 		return
@@ -402,7 +410,7 @@ func (c *calls) get(cmd *command.Named) command.Call {
 	return call
 }
 
-// reset drops all cached calls and the arguments that they hold.
+// reset drops the connection's reusable command.Call values, and with them the arguments that they hold.
 func (c *calls) reset() {
 	clear(c.index)
 	c.made = nil

@@ -44,7 +44,8 @@ type Guest struct {
 	gone     atomic.Pointer[<-chan bool] // the channel holds a value once a disconnect was seen
 }
 
-// NewGuest returns a Guest for nc whose commands go to h. It is not served until Start is called.
+// NewGuest returns a Guest for nc: a client whose commands are passed to h instead of being run directly. It is not
+// served until Start is called.
 func (s *Server) NewGuest(nc net.Conn, h Host) *Guest {
 	c := newClient(s)
 	c.sock = transport.New(nc)
@@ -70,14 +71,15 @@ func (g *Guest) serve(argv [][]byte) {
 	g.c.quit = g.c.quit || !stay
 }
 
-// Run runs a command and buffers its reply until Flush. Both must be called from Host.Command.
+// Run runs a command for the client and buffers its reply until Flush is called. Run and Flush must be called from
+// Host.Command.
 func (g *Guest) Run(words []string) {
 	g.endWatch()
 	g.c.beginBatch()
 	g.c.dispatch(argvOf(scanAll(words)))
 }
 
-// Flush sends the reply of Run.
+// Flush sends the reply that g.Run has buffered.
 func (g *Guest) Flush() { g.c.quit = !g.c.flush() || g.c.quit }
 
 // Profile returns the client's RESP version and name. It must be called from Host.Command.
@@ -86,7 +88,7 @@ func (g *Guest) Profile() (proto int, name string) { return g.c.proto, g.c.name 
 // Write sends p to the client without blocking. It may be called from any goroutine.
 func (g *Guest) Write(p []byte) (int, error) { return g.c.net.Write(p) }
 
-// Watch keeps reading from the connection while Host.Command blocks, so that Gone can detect a disconnect.
+// Watch keeps reading from the connection while Host.Command blocks, so that g.Gone can detect a disconnect.
 func (g *Guest) Watch() {
 	if g.unwatch == nil {
 		stop, gone := g.c.watchDisconnect(true)
@@ -114,7 +116,7 @@ func (g *Guest) EndScript() { g.c.script.Kill() }
 // Kill disconnects the client. If the client is blocked on keys, Kill waits for their locks.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
-// hasUsers reports whether g is non-nil and its host defines users.
+// hasUsers reports whether g is non-nil and its Host defines users, who then replace the server's password.
 func (g *Guest) hasUsers() bool { return g != nil && len(g.host.Users()) > 0 }
 
 func (g *Guest) authenticated() bool { return g.loggedIn || !g.hasUsers() }
@@ -159,8 +161,9 @@ func argvOf(words []string) [][]byte {
 	return argv
 }
 
-// scanAll adds a huge COUNT to a scan command, so that one call returns everything. The last COUNT wins, so it
-// overrides the client's for SCAN, but not for HSCAN, SSCAN and ZSCAN. Other commands are returned unchanged.
+// scanAll returns the command in words with a huge COUNT added if it is a scan, so that one call returns
+// everything. For SCAN this overrides the client's own COUNT. For HSCAN, SSCAN and ZSCAN the client's COUNT takes
+// precedence. Other commands are returned unchanged.
 func scanAll(words []string) []string {
 	all := []string{"COUNT", "100000000"}
 	switch name := strings.ToLower(words[0]); {

@@ -138,8 +138,9 @@ func isClusterError(code string) bool {
 	return false
 }
 
-// callHook passes a command to the hook and applies the verdict's delay. It returns where to cut the connection,
-// and the error to send instead of running the command, if any. refused is the error from earlier checks.
+// callHook passes a command to Options.Hook, which may inject faults, and waits for any delay that the hook
+// requests. It returns the point at which to close the connection, and the error to send instead of running the
+// command, if any. The parameter refused is the error from earlier checks, or nil.
 func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, error) {
 	if refused == errDisconnected {
 		return CutNever, refused
@@ -162,7 +163,7 @@ func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, 
 	return v.Cut, refused
 }
 
-// toHook returns the Call that describes a command to the hook.
+// toHook returns the Call that describes a command to Options.Hook.
 func (c *conn) toHook(cmd *command.Named, argv [][]byte) Call {
 	call := Call{ClientID: c.id, Remote: c.net.RemoteAddr(), ClientName: c.name, DB: c.db, Args: argv, conn: c, cmd: cmd}
 	if cmd != nil {

@@ -55,9 +55,9 @@ const (
 	maxQueuedMessageBytes = 64 << 20
 )
 
-// sendPublished delivers the messages that the client has published. In an event loop this is done last, unless now
-// is true, so that clients that already have their replies can send more commands during the fan-out. It reports
-// false if delivery was deferred.
+// sendPublished delivers the pub/sub messages that the client has published, and reports false if it defers that
+// instead. In an event loop, unless now is true, delivery is deferred until the loop has served its other
+// connections. Those clients then have their replies and can send more commands during the fan-out.
 func (c *conn) sendPublished(now bool) bool {
 	if !now && c.sock.InLoop() && c.betweenCommands() {
 		c.turnWanted = transport.Last
@@ -88,7 +88,7 @@ func (c *conn) updateBufferStats(n int) {
 	storeIfChanged(&c.space, c.in.Size())
 }
 
-// storeIfChanged stores n in at. It skips the atomic store in the common case that the value is unchanged.
+// storeIfChanged stores n in dst. It skips the atomic store in the common case that the value is unchanged.
 func storeIfChanged(dst *atomic.Int64, n int) {
 	if dst.Load() != int64(n) {
 		dst.Store(int64(n))
@@ -124,9 +124,9 @@ func (c *conn) betweenCommands() bool {
 	return c.mayIdle && c.in.Consumed() == 0 && c.in.Buffered() == 0
 }
 
-// prepareRead reloads the settings before a read and returns the maximum number of bytes to read. The maximum keeps
-// several complete arguments from exceeding the query buffer limit together: only an incomplete argument and the
-// MULTI queue count toward that limit.
+// prepareRead reloads the settings before a read and returns the maximum number of bytes to read. Only an
+// incomplete argument and the MULTI queue should count toward the query buffer limit. The maximum therefore
+// prevents one read from exceeding that limit with several complete arguments.
 func (c *conn) prepareRead() int64 {
 	c.set = c.srv.settings.Load()
 	query := c.set.query - c.queuedBytes
@@ -186,7 +186,8 @@ func (c *conn) waitReading(done <-chan struct{}, timeout time.Duration, stopOnEO
 	}
 }
 
-// watchDisconnect hands the event loop over to another goroutine and calls idleTimeout.watchDisconnect.
+// watchDisconnect starts watching for a disconnect while a command waits; see idleTimeout.watchDisconnect for the
+// parameter and results. It first hands the event loop over to another goroutine, so that the caller may block.
 func (c *conn) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
 	c.sock.HandOver()
 	return c.idleTimeout.watchDisconnect(noTimeout)

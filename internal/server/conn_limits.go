@@ -36,7 +36,8 @@ func (c *conn) maxOutputSize() int {
 	return int(size)
 }
 
-// hardLimitLeft returns the bytes that the hard output limit leaves for the reply buffer, if there is such a limit.
+// hardLimitLeft returns how many bytes the reply buffer may hold before the client reaches its hard output buffer
+// limit. The result limited is false if there is no such limit.
 func (c *conn) hardLimitLeft() (left int64, limited bool) {
 	hard := c.outputLimit().hard
 	return hard - c.sock.Buffered(), hard > 0
@@ -53,8 +54,9 @@ func (c *conn) errReplySize() error {
 	return arg.Errf("reply exceeds reply-size-limit (%d bytes)", c.maxReply())
 }
 
-// dropReply discards a reply that did not fit. It disconnects the client if the hard output limit was reached,
-// or if the command may have changed something: an error would say that it did not.
+// dropReply discards a reply that exceeded the size limit, and normally writes an error instead. It disconnects the
+// client if the hard output limit was reached. It also does so if the command may have changed data, because an
+// error reply would imply that nothing changed.
 func (c *conn) dropReply() {
 	c.out.Truncate(c.mark)
 	changed := c.runsWrite() && !c.unchanged
@@ -102,7 +104,8 @@ type clientState struct {
 // length.
 func stateSize(length int) int64 { return stateOverhead + int64(length) }
 
-// checkState returns an error if adding more bytes to the connection's state would exceed client-state-limit.
+// checkState returns an error if n more bytes of subscriptions, watched keys or tracking prefixes would make the
+// connection exceed client-state-limit.
 func (c *conn) checkState(n int64) error {
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()

@@ -59,9 +59,9 @@ func (c *conn) outputLimit() outputLimit {
 	return c.set.output[normalClass]
 }
 
-// awaitCommitAndNotify waits until the buffered replies may be sent, and sends the invalidations that must precede
-// them. These are the invalidations for this client, and all that were queued during this batch, which may have
-// caused them.
+// awaitCommitAndNotify waits until the writes behind the buffered replies are committed, and sends the queued
+// invalidation messages that must precede those replies. These are the messages addressed to this client, and all
+// messages queued during its current batch of commands, since the batch may have caused them.
 func (c *conn) awaitCommitAndNotify() {
 	n := c.srv.invalidations
 	last := n.last.Load()
@@ -92,7 +92,7 @@ func (c *conn) disconnect() {
 	_ = c.sock.Close()
 }
 
-// addCommitPoint records that the buffered replies must not be sent before m is committed.
+// addCommitPoint records that the buffered replies must not be sent until the writes up to m are committed.
 func (c *conn) addCommitPoint(m engine.CommitPoint) {
 	if m == (engine.CommitPoint{}) {
 		return

@@ -44,7 +44,8 @@ func (p *pause) begin(d time.Duration, all bool) {
 	p.on.Store(true)
 }
 
-// expire ends the pause that was due at end, unless it has been extended.
+// expire is the timer callback of a CLIENT PAUSE. It ends the pause, unless the pause has been extended past
+// deadline.
 func (p *pause) expire(deadline time.Time) {
 	p.mu.Lock()
 	early := deadline.Before(p.until)
@@ -54,7 +55,7 @@ func (p *pause) expire(deadline time.Time) {
 	}
 }
 
-// end ends the pause started by begin, if any. Pauses from hold stay in effect.
+// end ends the CLIENT PAUSE that p.begin started, if any. Internal write pauses started by p.hold stay in effect.
 func (p *pause) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,8 +114,8 @@ func (p *pause) wait(c *conn, flags command.Flags) bool {
 	return true
 }
 
-// postpone waits until over is closed, and reports false if the client disconnects first. The client counts as
-// blocked in the meantime.
+// postpone makes a paused client wait until done is closed, and reports false if the client disconnects first. The
+// client counts as blocked in the meantime.
 func (c *conn) postpone(done <-chan struct{}) bool {
 	c.blocking.postponed.Store(true)
 	defer c.blocking.postponed.Store(false)

@@ -31,8 +31,9 @@ const (
 	heldFirst                     // the reply of the running command must precede every message
 )
 
-// push queues the message that f writes. A RESP2 client receives only messages in the published lane. own means
-// that the client's running command caused the message, which then follows its reply. push does not block. It
+// push queues for the client the push message that f writes, without blocking. The parameter lane is the message's
+// class, which determines its order relative to replies; a RESP2 client receives only the class named published. If
+// own is true, the client's running command caused the message, which then follows that command's reply. push
 // reports false if the client is disconnecting.
 func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 	p := &c.pushes
@@ -56,9 +57,9 @@ func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 	return !p.closed
 }
 
-// notify writes push messages to the client, even while it runs a command. Unsent replies may contain values that
-// the messages invalidate, so the messages are repeated after such replies. Messages caused by serving a blocking
-// command are delayed until after its reply.
+// notify writes encoded push messages to the client, even while it runs a command. If the client has unsent
+// replies, they may contain values that the messages invalidate, so the messages are sent again after those
+// replies. Messages caused by serving a blocking command are only sent after its reply.
 func (c *conn) notify(messages []byte, lane pushLane) {
 	p, n := &c.pushes, int64(len(messages))
 	p.mu.Lock()

@@ -83,9 +83,9 @@ const (
 	lanes
 )
 
-// add queues x and returns its sequence number. The caller must ensure that the recipient cannot finish
-// disconnecting during the call. If answered is true, a reply will follow and trigger the send; otherwise add
-// starts the background sender.
+// add queues the push message x and returns its sequence number. The caller must ensure that the recipient cannot
+// finish disconnecting during the call. If answered is true, the message is sent when the calling client's replies
+// are flushed; otherwise add starts the background sender.
 func (n *pushQueue) add(x pushItem, answered bool) int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -106,7 +106,8 @@ func (n *pushQueue) startSender(s *Server) {
 	}
 }
 
-// sendAsync starts the background sender if there are unsent messages. s must have at least one client.
+// sendAsync starts the background sender if there are unsent messages. The caller must ensure that s has at least
+// one connected client during the call.
 func (n *pushQueue) sendAsync(s *Server) {
 	if n.sent.Load() == n.last.Load() {
 		return
@@ -135,7 +136,7 @@ func (n *pushQueue) more() bool {
 	return n.senderRunning
 }
 
-// send delivers all queued messages with sequence numbers up to last.
+// send delivers the queued push messages, up to and including the given sequence number.
 func (n *pushQueue) send(last int64) {
 	if n.sent.Load() >= last {
 		return
@@ -234,7 +235,8 @@ func sameSubscribers(batch []pushItem) int {
 	return len(batch)
 }
 
-// merge concatenates the messages of all into x, which must be all[0]. All items must have the same subscribers.
+// merge replaces the message of x with the concatenated messages of items, so that they can be sent in one write. x
+// must be items[0], and all items must have the same subscribers.
 func (x *pushItem) merge(items []pushItem) {
 	if len(items) == 1 {
 		return
@@ -259,8 +261,8 @@ func (x *pushItem) merge(items []pushItem) {
 	x.message = text
 }
 
-// text returns the message encoded in the recipient's RESP version. It returns nil if the recipient uses RESP2 and
-// the message is not a published one.
+// text returns x's message encoded in the recipient's RESP version. It returns nil if the recipient uses RESP2,
+// unless it is a pub/sub message.
 func (x *pushItem) text(to recipient) []byte {
 	mark := byte('*')
 	switch {
@@ -295,7 +297,8 @@ func (s *staged) text() []byte {
 	return s.all
 }
 
-// stage adds x to the recipient's staged messages, and reports whether it is the first.
+// stage adds x to the messages that are being collected for one write to the recipient. It reports whether x is the
+// first of them.
 func (n *pushQueue) stage(to recipient, x *pushItem) (first bool) {
 	s, text := &to.conn.pushes.staged[to.lane], x.text(to)
 	switch {
@@ -318,7 +321,7 @@ func (n *pushQueue) stage(to recipient, x *pushItem) (first bool) {
 // maxBuffers is the number of staging buffers kept for reuse, each of up to maxPending bytes.
 const maxBuffers = 128
 
-// unstage clears s after its messages were sent, and keeps its buffer for reuse.
+// unstage clears s, the messages collected for one client, after they were sent. It keeps the buffer for reuse.
 func (n *pushQueue) unstage(s *staged) {
 	if s.all != nil && cap(s.all) <= maxPending && len(n.buffers) < maxBuffers {
 		n.buffers = append(n.buffers, s.all[:0])

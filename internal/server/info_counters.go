@@ -46,7 +46,7 @@ func (s *stats) fail(text string) {
 	}
 }
 
-// total returns the sum over all commands of the counter that the function selects.
+// total returns the sum of one statistic over all commands. The callback counter selects that statistic.
 func (s *stats) total(counter func(*commandStats) *atomic.Int64) int64 {
 	var n int64
 	for i := range s.commands {
@@ -91,12 +91,13 @@ type callCounter struct {
 	at    time.Duration // start of the first accumulated call, relative to begun
 }
 
-// idle reports whether no batch is running.
+// idle reports whether the connection is between batches of commands, so that no call is being timed.
 func (t *callCounter) idle() bool { return t.begun.IsZero() }
 
 func (t *callCounter) start() { t.begun, t.at = time.Now(), 0 }
 
-// begin records that the command with ID cmd is starting. It flushes the counts of a different previous command.
+// begin records that the command with ID cmd is starting. If the previous command was a different one, begin first
+// adds its accumulated calls to the server's shared counters.
 func (t *callCounter) begin(cmd int) {
 	if cmd != t.cmd {
 		t.flush()

@@ -119,7 +119,7 @@ func (r *report) bytes(name string, n int64) {
 	r.line(name+"_human", humanBytes(n))
 }
 
-// overhead writes the fields name_ratio and name_bytes with the ratio and the difference of two sizes.
+// overhead writes two INFO fields: <name>_ratio with size/base, and <name>_bytes with size-base.
 func (r *report) overhead(name string, size, base int64) {
 	r.line(name+"_ratio", fmt.Sprintf("%.2f", ratio(size, base)))
 	r.line(name+"_bytes", size-base)

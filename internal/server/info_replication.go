@@ -15,9 +15,10 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// replication returns the replication status and backlog size for INFO and ROLE, including the followers of package
-// replicate. Those have no address that a client could use, and report positions as offsets. Such a follower also
-// does not know whether its primary is reachable.
+// replication returns the replication status and backlog size for INFO and ROLE. The status also covers followers,
+// the stores that replicate through package replicate rather than PSYNC. They are listed without an address, and
+// with their log position as the offset. If this store is itself such a follower, it cannot tell whether its
+// primary is reachable.
 func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	st, backlog = s.repl.Status(), s.repl.Config().Backlog
 	st.Replicas = append(st.Replicas, st.Refused...) // sentinel learns of replicas only from their primary

@@ -96,16 +96,16 @@ func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
 	}
 }
 
-// runLink replicates from the primary of l in the background, until the link ends or the server closes. promoted is
-// passed as replica.Options.Promoted.
+// runLink replicates from the primary of l in the background, until the link ends or the server closes. If the
+// callback promoted is not nil, the first connection sends PSYNC FAILOVER, and the callback receives the result.
 func (s *Server) runLink(l *repl.Link, promoted func(error)) {
 	s.inBackground(func() {
 		_ = replica.Run(l, replica.Options{Settings: s.linkSettings, RetryRefused: true, Promoted: promoted}) // INFO reports the error
 	})
 }
 
-// inBackground runs f in a goroutine that Close waits for. f must return when s.following is done. If the server is
-// already closing, f is called synchronously.
+// inBackground runs f, a replication task, in a goroutine that Close waits for. f must return when the context
+// s.following is canceled. If the server is already closing, f is called synchronously.
 func (s *Server) inBackground(f func()) {
 	s.mu.Lock()
 	closing := s.closing

@@ -46,8 +46,8 @@ func walkTimeout(w *arg.Walker, millis *int64) {
 	}
 }
 
-// wait implements WAIT. It returns the number of replicas and followers that have acknowledged the client's last
-// write.
+// wait implements WAIT. It returns the number of replicas that have acknowledged the client's last write, including
+// stores that follow this one through package replicate.
 func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.srv.isReplica() {
 		return 0, errWaits
@@ -81,8 +81,8 @@ func (a *waitaofArgs) walk(w *arg.Walker) {
 	walkTimeout(w, &a.timeout)
 }
 
-// waitaof implements WAITAOF. Followers of package replicate and replicas without a log do not report what they
-// have on disk, so they are never counted.
+// waitaof implements WAITAOF. It never counts replicas that have no log, or stores that follow this one through
+// package replicate, because neither reports what they have on disk.
 func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 	k := c.srv.persist
 	logged := k != nil && k.LogOn()
@@ -109,8 +109,8 @@ func (c *conn) waitaof(a waitaofArgs) ([]int64, error) {
 	return []int64{local(), synced.Count(c.wrote)}, nil
 }
 
-// whenSynced returns a channel that is closed when position is durable locally and on as many replicas as a
-// requires, or when ctx is done.
+// whenSynced returns a channel that is closed when the writes up to position are on disk as the WAITAOF arguments
+// require: locally if a.local is positive, and on a.replicas replicas. The channel is also closed when ctx is done.
 func (s *Server) whenSynced(ctx context.Context, a waitaofArgs, position int64) <-chan struct{} {
 	done := make(chan struct{})
 	if a.replicas > 0 {

@@ -52,7 +52,7 @@ var (
 	errKeysMany     = arg.Errf("Number of keys can't be greater than number of args")
 )
 
-// eval implements EVAL. The next three methods implement EVAL_RO, EVALSHA and EVALSHA_RO.
+// eval implements EVAL.
 func (c *conn) eval(a evalArgs) (reply.None, error)      { return c.evalSource(a, false) }
 func (c *conn) evalRO(a evalArgs) (reply.None, error)    { return c.evalSource(a, true) }
 func (c *conn) evalSHA(a evalArgs) (reply.None, error)   { return c.evalDigest(a, false) }

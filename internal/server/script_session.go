@@ -55,8 +55,9 @@ func (c *conn) attemptScript(e *scripting.Evaluator, tx *engine.Tx) error {
 	return err
 }
 
-// unlessAborted returns err, the result of a script or EXEC. But if c.aborting is set or the reply is too
-// large, it rolls the transaction back and returns runner.ErrParked; c.aborting is then the reason.
+// unlessAborted decides whether the transaction of a script or EXEC is kept. Normally it returns err, the result of
+// that script or EXEC. If the reply is too large or c.aborting holds another reason to abort, it rolls tx back and
+// returns runner.ErrParked, which ends the transaction. The caller then finds the reason in c.aborting.
 func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
 	if err == engine.ErrRestart {
 		return err

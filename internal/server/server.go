@@ -321,8 +321,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Start applies the configuration file, joins the cluster, and makes the store a replica, as far as the options ask
-// for these. dial opens connections to other servers. Start must be called before the server is used.
+// Start applies the configuration file, joins the cluster, and makes the store a replica, each only if the options
+// ask for it. The server uses dial to connect to other servers. Start must be called before the server is used.
 func (s *Server) Start(dial replica.Dial) error {
 	s.dial = dial
 	s.repl.AddHost(host{s})
@@ -386,8 +386,8 @@ func (t *task) end() {
 	close(t.over)
 }
 
-// abort cancels the task, and reports whether it was running. It waits for the task to end, unless c is in a
-// transaction.
+// abort cancels the task on behalf of the client c, and reports whether it was running. It waits for the task to
+// end, unless c is in a transaction.
 func (t *task) abort(c *conn) bool {
 	t.mu.Lock()
 	cancel, over := t.cancel, t.over

@@ -7,12 +7,13 @@ const MaxGroup = 16
 // send. They are parsed together, so that the caller can inspect all of them before it runs the first. During a
 // group, each of the reader's spans holds the end of one command: its index in args, and its offset in the buffer.
 
-// Group returns the size of the group that the last command from Next belongs to, and the command's index in it. n
-// is 0 if the command was not parsed as part of a group.
+// Group describes the current group: the pipelined commands that the reader parsed together from its buffer. It
+// returns their number, and the index among them of the command that Next last returned. n is 0 if that command was
+// parsed on its own.
 func (r *Reader) Group() (n, at int) { return int(r.found), int(r.at) - 1 }
 
-// InGroup returns the arguments of command i of the current group. i must not be less than the index that Group
-// returns.
+// InGroup returns the arguments of command i in the current group of pipelined commands that were parsed together.
+// i must not be less than the index that r.Group returns.
 func (r *Reader) InGroup(i int) [][]byte {
 	from := 0
 	if i > 0 {
@@ -22,7 +23,7 @@ func (r *Reader) InGroup(i int) [][]byte {
 	return r.args[from:to:to]
 }
 
-// fromGroup returns the next command of the current group, or nil if there is none.
+// fromGroup returns the next of the pipelined commands that were already parsed together, or nil if none is left.
 func (r *Reader) fromGroup() [][]byte {
 	i := int(r.at)
 	if r.at == r.found {
@@ -48,8 +49,9 @@ func (r *Reader) findGroup() bool {
 	return r.found > 0
 }
 
-// parsePlain parses the command at offset at of the buffer, and returns the offset after it. It returns 0 unless
-// the command is complete, short and within all limits.
+// parsePlain is the fast path for parsing a command. It parses the command at offset in the buffer, appends its
+// arguments to r.args, and returns the offset after it. It returns 0 unless the command is completely buffered,
+// short and within all limits.
 func (r *Reader) parsePlain(offset int) int {
 	b := r.buf[:r.w]
 	n, offset := plainHeader(b, offset, '*')

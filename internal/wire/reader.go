@@ -236,8 +236,9 @@ func (r *Reader) headerFast() (n int64, ok bool) {
 	return 0, false
 }
 
-// line reads a line and returns it without its CRLF. As in Redis, a NUL byte hides the line ending, so such a line
-// eventually fails with the protocol error tooLong.
+// line reads a line and returns it without its CRLF. If the line is too long, it returns a protocol error with the
+// text tooLong. As in Redis, a CRLF after a NUL byte is not recognized, so such a line eventually fails in the same
+// way.
 func (r *Reader) line(tooLong string) ([]byte, error) {
 	for {
 		b := r.buf[r.r:r.w]
@@ -331,8 +332,8 @@ func (r *Reader) checkBulkPrefix() error {
 	return nil
 }
 
-// inline reads an inline command: one line of space-separated arguments. As in Redis, a NUL byte hides the line
-// ending.
+// inline reads an inline command: one line of space-separated arguments. As in Redis, a line ending after a NUL
+// byte is not recognized.
 func (r *Reader) inline() error {
 	for searched := 0; ; {
 		b := r.buf[r.r:r.w]

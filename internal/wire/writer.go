@@ -25,15 +25,16 @@ func (w *Writer) Reset() { w.Truncate(0) }
 // Truncate drops all but the first n bytes.
 func (w *Writer) Truncate(n int) { w.Buf, w.overflowed = w.Buf[:n], false }
 
-// Overflowed reports whether a string was dropped since the last Reset or Truncate. The last reply is then
-// malformed, and must not be sent.
+// Overflowed reports whether a string was dropped for exceeding the writer's size limit since the last Reset or
+// Truncate. The last reply is then malformed, and must not be sent.
 func (w *Writer) Overflowed() bool { return w.overflowed }
 
 // framing is an upper bound on the protocol bytes around a string. Keeping that many free ensures that append does
 // not grow the buffer past the limit.
 const framing = 32
 
-// Reserve reports whether n more bytes may be written. If not, the writer has overflowed.
+// Reserve makes room for n more bytes, and reports whether they fit within the writer's size limit. If not, it
+// marks the writer as overflowed.
 func (w *Writer) Reserve(n int) bool { return n <= cap(w.Buf)-len(w.Buf)-framing || w.grow(n) }
 
 // smallBuffer is the size up to which a buffer grows without a call of Limit.

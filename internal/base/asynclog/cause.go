@@ -32,9 +32,9 @@ var standard = []error{
 	fs.ErrClosed, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission,
 }
 
-// Cause returns the text of err in a form that is safe to log. Errors may quote keys, data from a server, or any
-// text from the program's backends and followers. Cause therefore includes only the errors in the chain that are
-// known to be safe, and only the type of the others.
+// Cause returns the text of err in a form that is safe to log. An error may quote keys, data from a server, or any
+// text from the program's storage backends and followers. Cause therefore includes the text of an error in err's
+// chain only if it is known to be safe. Other errors are shown by their type.
 func (l *Log) Cause(err error) string {
 	if l == nil {
 		return ""

@@ -44,14 +44,14 @@ type topic struct {
 	last  slog.Record
 }
 
-// New returns a Log that writes to the given logger. Transactions that take at least slow are logged; a negative
-// value disables timing. The texts of the known errors are safe to log.
+// New returns a Log that writes to logger. The parameter slow is the duration from which a transaction is logged as
+// slow; a negative value disables timing. The parameter known lists errors whose texts are safe to log.
 func New(logger *slog.Logger, slow time.Duration, known ...error) *Log {
 	return &Log{handler: logger.Handler(), slow: slow, known: slices.Concat(known, standard), topics: map[string]*topic{}}
 }
 
-// Emit logs a message, rate-limited per topicName. The args are as for slog.Logger.Log, except that errors are
-// formatted by Cause.
+// Emit logs a message. Messages with the same topicName share a rate limit. The args are as for slog.Logger.Log,
+// except that errors are formatted by l.Cause, which omits text that may contain stored data.
 func (l *Log) Emit(topicName string, level slog.Level, message string, args ...any) {
 	if l == nil {
 		return
@@ -71,7 +71,8 @@ func (l *Log) Emit(topicName string, level slog.Level, message string, args ...a
 	}
 }
 
-// admit queues r, or suppresses it if its topic has exceeded the rate limit. l.mu must be held.
+// admit queues r for the log handler, or suppresses it if the messages with this topicName have exceeded their rate
+// limit. l.mu must be held.
 func (l *Log) admit(topicName string, r slog.Record) {
 	if r.Time.Sub(l.began) >= period {
 		l.endPeriod()
@@ -97,8 +98,8 @@ func (l *Log) admit(topicName string, r slog.Record) {
 	}
 }
 
-// endPeriod logs the last suppressed record of each topic, so that the log ends with the current state, and starts
-// a new period. l.mu must be held.
+// endPeriod ends the current rate-limiting period and starts a new one. For each topic that exceeded its limit, it
+// logs the last suppressed record, so that the log shows the latest state. l.mu must be held.
 func (l *Log) endPeriod() {
 	for _, t := range l.topics {
 		if t.count > burst {
@@ -152,8 +153,8 @@ func (l *Log) pop() (r slog.Record, ok bool) {
 	return r, true
 }
 
-// Flush waits until the handler has received all queued records, for at most flushTimeout. The timeout is needed
-// because the handler may hang, or may be the caller.
+// Flush waits until the slog handler has received all queued records, for at most flushTimeout. The timeout is
+// needed because the handler may hang, or may itself have called Flush.
 func (l *Log) Flush() {
 	if l == nil {
 		return
@@ -170,7 +171,8 @@ func (l *Log) Flush() {
 	}
 }
 
-// Close logs the suppressed records and flushes the queue. Later records are discarded.
+// Close logs the last record of each topic that the rate limit has suppressed, and flushes the queue. Later records
+// are discarded.
 func (l *Log) Close() {
 	if l == nil {
 		return

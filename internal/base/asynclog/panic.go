@@ -23,12 +23,12 @@ type PanicError struct {
 	Value any    // the argument of panic
 }
 
-// Error returns a message that names the interrupted task.
+// Error returns a message that names the task that panicked.
 func (e *PanicError) Error() string {
 	return fmt.Sprintf("%v: panic in %s; the log has the stack", ErrInternal, e.Task)
 }
 
-// Public returns the same text as Error.
+// Public returns the same text as Error. It marks that text as safe to log.
 func (e *PanicError) Public() string { return e.Error() }
 
 // Is reports whether target is ErrInternal.
@@ -80,8 +80,8 @@ func withoutArguments(stack []byte) string {
 	return b.String()
 }
 
-// Inconsistent logs that a store has closed itself after a panic. A nil Log is silent, because the panic is
-// logged or reaches the caller.
+// Inconsistent logs that a store has closed itself because a panic interrupted a write. It does nothing if l is
+// nil, because the panic itself is either logged or propagated to the caller.
 func (l *Log) Inconsistent() {
 	l.Emit("inconsistent", slog.LevelError, "store closed: a panic interrupted a write")
 }

@@ -20,7 +20,8 @@ type Stopwatch struct {
 // Start starts timing a transaction. Call it only if Timing reports true.
 func (l *Log) Start() Stopwatch { return Stopwatch{l, time.Now()} }
 
-// Stop logs a warning if the transaction was slow.
+// Stop ends the timing of a transaction, and logs a warning if it was slow. The parameter kind names the type of
+// transaction in the warning.
 func (s Stopwatch) Stop(kind string) {
 	took := time.Since(s.began)
 	if took < s.log.slow {

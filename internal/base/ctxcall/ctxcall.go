@@ -51,7 +51,8 @@ func (c *Call) Err() error {
 	return c.err
 }
 
-// Outcome is like Err, but returns the *PanicError instead of panicking.
+// Outcome returns the error of the finished call. If the call panicked, Outcome returns a *PanicError, whereas Err
+// would panic with it.
 func (c *Call) Outcome() error {
 	if c.panicked != nil {
 		return c.panicked
@@ -103,14 +104,14 @@ func (p *PanicError) Origin() (value any, stack []byte) { return p.Value, p.Stac
 // Error returns the panic value and its stack.
 func (p *PanicError) Error() string { return fmt.Sprintf("%v\n\n%s", p.Value, p.Stack) }
 
-// Unwrap returns the value if it is an error.
+// Unwrap returns the panic value if it is an error, and nil otherwise.
 func (p *PanicError) Unwrap() error {
 	err, _ := p.Value.(error)
 	return err
 }
 
-// Reader wraps from in a reader that stops blocking when ctx is done, as described at Call.Wait. It reads ahead by
-// up to 256 KiB.
+// Reader wraps src in a reader that stops blocking when ctx is done. A blocked read of src is then abandoned, as
+// described at Call.Wait. The reader reads ahead by up to 256 KiB.
 func Reader(ctx context.Context, src io.Reader) io.Reader { return &reader{ctx: ctx, from: src} }
 
 type reader struct {

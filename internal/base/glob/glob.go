@@ -65,8 +65,8 @@ func matchByte(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	return p[1:], lower(p[0], fold) == lower(c, fold)
 }
 
-// matchClass matches c against the bracket expression that p starts inside, and returns the rest of the pattern. An
-// unclosed expression extends to the end of the pattern.
+// matchClass matches c against a bracket expression such as "[a-z]", and returns the rest of the pattern. p starts
+// after the opening bracket. An unclosed expression extends to the end of the pattern.
 func matchClass(p []byte, c byte, fold bool) (rest []byte, ok bool) {
 	not := len(p) > 0 && p[0] == '^'
 	if not {

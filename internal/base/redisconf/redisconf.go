@@ -82,9 +82,10 @@ type Rewriter struct {
 	AtFirst bool
 }
 
-// Rewrite returns the text of lines, as returned by SplitLines, with the settings applied. Each setting replaces all
-// directives of its name. It is appended if there is none after the last include, which could otherwise override it.
-// New lines end in CRLF if the first line does, and in LF otherwise.
+// Rewrite applies settings to the lines of a configuration file, as returned by SplitLines, and returns the new
+// text of the file. Each setting replaces all directives of its name. If no such directive follows the last include
+// directive, the setting is appended to the file, so that an included file cannot override it. New lines end in
+// CRLF if the first line does, and in LF otherwise.
 func (r Rewriter) Rewrite(lines []string, settings []Setting) string {
 	lines = slices.Clone(lines)
 	eol := "\n"

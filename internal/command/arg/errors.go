@@ -12,7 +12,7 @@ type Error struct {
 	Kind       error  // the general error that this is a case of, for errors.Is; may be nil
 }
 
-// Error returns the message for the typed API, or Redis's text if there is none.
+// Error returns e.Message, the text meant for Go callers, or the text of Redis's error reply if e.Message is empty.
 func (e Error) Error() string {
 	if e.Message != "" {
 		return "reside: " + e.Message

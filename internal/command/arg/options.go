@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Maybe begins an optional trailing argument or group, and reports whether the caller should walk it. Decoding
-// stores the result in *has; encoding reads it from there.
+// Maybe begins an optional argument, or group of arguments, at the end of a command. It reports whether the
+// argument is present, in which case the caller must process it next. Decoding stores that result in *has; encoding
+// reads it from *has.
 func (w *Walker) Maybe(has *bool) bool {
 	switch w.mode {
 	case decoding:
@@ -26,8 +27,8 @@ func (w *Walker) EndMaybe() {
 	}
 }
 
-// Options is the condition of a loop over options that may appear in any order. It reports whether to run another
-// iteration. An iteration that consumes no argument is a syntax error.
+// Options drives a loop over command options that may appear in any order, as in "for w.Options() { ... }". It
+// reports whether to run another iteration. An iteration that consumes no argument is a syntax error.
 func (w *Walker) Options() bool {
 	switch w.mode {
 	case decoding:
@@ -67,7 +68,7 @@ func equalFold(b []byte, token string) bool {
 	return len(b) == len(token) && bytes.EqualFold(b, []byte(token))
 }
 
-// Flag walks an option without a value. *set records whether the option is present.
+// Flag decodes, encodes or describes an option without a value. *set records whether the option is present.
 func (w *Walker) Flag(token string, set *bool) {
 	switch w.mode {
 	case decoding:
@@ -83,8 +84,8 @@ func (w *Walker) Flag(token string, set *bool) {
 	}
 }
 
-// Option walks the token of an option and reports whether the caller should walk its value. *set records whether
-// the option is present.
+// Option decodes, encodes or describes the token of an option that has a value, such as COUNT. It reports whether
+// the caller must process that value next. *set records whether the option is present.
 func (w *Walker) Option(token string, set *bool) bool {
 	switch w.mode {
 	case decoding:
@@ -103,8 +104,8 @@ func (w *Walker) Option(token string, set *bool) bool {
 	return true
 }
 
-// Choice walks at most one of the mutually exclusive tokens. *choice holds its 1-based index, or 0 if there is
-// none. Two different tokens are a syntax error.
+// Choice decodes, encodes or describes at most one of the mutually exclusive tokens. *choice holds its 1-based
+// index, or 0 if there is none. Two different tokens are a syntax error.
 func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	switch w.mode {
 	case decoding:
@@ -129,8 +130,8 @@ func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	}
 }
 
-// Word walks a required argument that must be one of tokens. *choice holds its 1-based index. Any other argument is
-// a syntax error.
+// Word decodes, encodes or describes a required argument that must be one of tokens. *choice holds its 1-based
+// index. Any other argument is a syntax error.
 func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	if w.mode != decoding {
 		w.Choice(name, choice, tokens...)
@@ -147,7 +148,7 @@ func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	}
 }
 
-// Token walks a required literal token.
+// Token decodes, encodes or describes a required literal token.
 func (w *Walker) Token(token string) {
 	switch w.mode {
 	case decoding:
@@ -178,7 +179,8 @@ func (w *Walker) At(tokens ...string) bool {
 	return false
 }
 
-// OptionalWord is like Word, but the argument may be omitted.
+// OptionalWord decodes, encodes or describes an optional argument that is one of tokens. *choice holds the token's
+// 1-based index.
 func (w *Walker) OptionalWord(name string, choice *uint8, tokens ...string) {
 	if w.mode == decoding && !w.At(tokens...) {
 		return
@@ -190,7 +192,8 @@ func (w *Walker) OptionalWord(name string, choice *uint8, tokens ...string) {
 	w.Word(name, choice, tokens...)
 }
 
-// Once is like Option, but repeating the option is a syntax error.
+// Once handles the token of an option that has a value, and reports whether the caller must process that value
+// next. *set records whether the option is present. Unlike with Option, repeating the option is a syntax error.
 func (w *Walker) Once(token string, set *bool) bool {
 	before := w.mode == decoding && *set
 	if !w.Option(token, set) {
@@ -202,8 +205,8 @@ func (w *Walker) Once(token string, set *bool) bool {
 	return true
 }
 
-// OptionsWhile is like Options for options that precede other arguments. The loop ends at the first argument that
-// is not one of tokens.
+// OptionsWhile drives a loop over options that precede other arguments, and reports whether to run another
+// iteration. The loop ends at the first argument that is not one of tokens.
 func (w *Walker) OptionsWhile(tokens ...string) bool {
 	if w.mode == decoding && !w.At(tokens...) {
 		return false
@@ -211,7 +214,8 @@ func (w *Walker) OptionsWhile(tokens ...string) bool {
 	return w.Options()
 }
 
-// OptionsOr is like Options, but calls unknown to build the error for an unrecognized option.
+// OptionsOr drives a loop over options in any order, and reports whether to run another iteration. Unlike Options,
+// it builds the error for an unrecognized option with the callback unknown.
 func (w *Walker) OptionsOr(unknown func(token []byte) error) bool {
 	if w.mode == decoding && w.err == nil && w.round == w.pos && w.pos < len(w.argv) {
 		w.err = unknown(w.argv[w.pos])
@@ -219,7 +223,8 @@ func (w *Walker) OptionsOr(unknown func(token []byte) error) bool {
 	return w.Options()
 }
 
-// OptionN is like Option, but recognizes token only if at least n arguments follow it.
+// OptionN handles the token of an option, and reports whether the caller must process its values next. *set records
+// whether the option is present. Unlike Option, it recognizes token only if at least n arguments follow it.
 func (w *Walker) OptionN(token string, n int, set *bool) bool {
 	if w.mode == decoding && w.Rest() <= n {
 		return false
@@ -227,7 +232,8 @@ func (w *Walker) OptionN(token string, n int, set *bool) bool {
 	return w.Option(token, set)
 }
 
-// WordOr is like Word, but fails with bad instead of a syntax error.
+// WordOr decodes, encodes or describes a required argument that must be one of tokens. *choice holds the token's
+// 1-based index. Any other argument fails with the error bad.
 func (w *Walker) WordOr(name string, choice *uint8, bad error, tokens ...string) {
 	if w.mode == decoding && w.err == nil && !w.At(tokens...) {
 		w.Fail(bad)
@@ -243,7 +249,8 @@ func (w *Walker) Variadic() {
 	}
 }
 
-// LateGroup calls arguments, and reports a failure in it only if the rest of the walk succeeds. See Late.
+// LateGroup runs the callback arguments, which processes a group of arguments. An error in that group has low
+// priority: it is reported only if all other arguments are valid. See Late.
 func (w *Walker) LateGroup(arguments func()) {
 	if w.err != nil {
 		return
@@ -255,8 +262,8 @@ func (w *Walker) LateGroup(arguments func()) {
 	}
 }
 
-// Defer calls options to walk the remaining arguments. It stores a decoding error in *bad instead of failing the
-// walk, so that the op can check its keys first, as Redis does.
+// Defer runs the callback options, which processes the remaining arguments. A decoding error is stored in *bad
+// instead of failing the command immediately. The op can then report errors about its keys first, as Redis does.
 func (w *Walker) Defer(bad *error, options func()) {
 	if w.err != nil {
 		return
@@ -268,10 +275,11 @@ func (w *Walker) Defer(bad *error, options func()) {
 	}
 }
 
-// DropLate discards the error recorded by Late.
+// DropLate discards the low-priority decoding error that w.Late has recorded, if any.
 func (w *Walker) DropLate() { w.late = nil }
 
-// DeferN is like Defer for the next n arguments. After an error, the walk continues after those arguments.
+// DeferN runs the callback arguments, which processes the next n arguments. A decoding error is stored in *bad, for
+// the op to return later, and decoding continues after those n arguments.
 func (w *Walker) DeferN(n int, bad *error, arguments func()) {
 	at, before := w.pos, w.err
 	arguments()
@@ -280,7 +288,8 @@ func (w *Walker) DeferN(n int, bad *error, arguments func()) {
 	}
 }
 
-// DeferLate moves the error recorded by Late to *bad, for the op to return.
+// DeferLate moves the low-priority decoding error that w.Late has recorded to *bad, so that the op returns it
+// instead of the decoder.
 func (w *Walker) DeferLate(bad *error) {
 	if w.mode == decoding {
 		*bad, w.late = w.late, nil

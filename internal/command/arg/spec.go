@@ -38,10 +38,11 @@ type KeySpec struct {
 	Limit   int  // with Keyword: 1/Limit of the remaining arguments are keys; 0 means one key
 }
 
-// Plain reports whether the keys form a range at a fixed position.
+// Plain reports whether the keys that k describes form a range at a fixed position in the command's arguments.
 func (k *KeySpec) Plain() bool { return !k.Unknown && !k.Num && k.Keyword == "" }
 
-// End returns the index of the last key. A negative index counts from the end.
+// End returns the argument index of the last key that k describes. A negative index counts from the end of the
+// arguments.
 func (k *KeySpec) End() int {
 	if k.Last < 0 {
 		return k.Last
@@ -124,7 +125,8 @@ func (s *Spec) option(word []byte) *Argument {
 	return nil
 }
 
-// NamesKeys reports whether a key spec covers the argument.
+// NamesKeys reports whether the argument is covered by one of the command's key specs, which tell clients where to
+// find the keys.
 func (a *Argument) NamesKeys() bool { return a.Type == "key" || a.KeySpec > 0 }
 
 // numArgs returns the number of command-line arguments that a occupies, excluding its token.
@@ -158,8 +160,8 @@ type describeState struct {
 	before []int         // the number of required arguments before each such group
 }
 
-// Describe runs walk in describing mode and returns the command's Spec. nameLen is 1 for a command and 2 for a
-// subcommand.
+// Describe returns the Spec of a command: its arity, keys and arguments. It derives them by calling the command's
+// walk function with a Walker in describing mode. nameLen is 1 for a command and 2 for a subcommand.
 func Describe(nameLen int, walk func(*Walker)) *Spec {
 	s := &Spec{nameLen: nameLen}
 	w := &Walker{mode: describing, round: -1, describeState: &describeState{spec: s, open: []*[]Argument{&s.Arguments}}}
@@ -174,7 +176,7 @@ func Describe(nameLen int, walk func(*Walker)) *Spec {
 	return s
 }
 
-// add appends a to the innermost open argument list.
+// add appends a to the description of the command's arguments, in the innermost group that is still open.
 func (w *Walker) add(a Argument) {
 	s := w.spec
 	if s.depth == 0 && !a.Optional {
@@ -184,7 +186,8 @@ func (w *Walker) add(a Argument) {
 	*list = append(*list, s.annotate(a))
 }
 
-// annotate applies the pending annotations in s.next to a, clears them, and returns the result.
+// annotate returns a with the attributes that calls such as As and Repeats have declared for the next argument. It
+// then clears those attributes from s.next.
 func (s *Spec) annotate(a Argument) Argument {
 	if s.next.Token != "" {
 		a.Token = s.next.Token
@@ -206,8 +209,8 @@ func (w *Walker) As(typ string) {
 	}
 }
 
-// AsKeyPattern declares that the next argument is a pattern for key names. It belongs to the key spec of the first
-// UnknownKeys call.
+// AsKeyPattern declares, for COMMAND DOCS, that the next argument is a pattern for key names, as in SORT BY. The
+// argument is linked to the key spec that the first call of UnknownKeys declared.
 func (w *Walker) AsKeyPattern() {
 	if w.mode == describing {
 		w.spec.next.Type = "pattern"
@@ -260,15 +263,16 @@ func (w *Walker) End() {
 	}
 }
 
-// Optionally calls arguments and marks all the arguments that it describes as optional. It is for describing only.
+// Optionally runs the callback arguments, and marks every argument that it describes as optional in COMMAND DOCS.
+// It must be used only in describing mode.
 func (w *Walker) Optionally(arguments func()) {
 	w.optional()
 	arguments()
 	w.close()
 }
 
-// AtLeast declares, for COMMAND, that at least n arguments are required. It overrides the minimum derived from the
-// walk.
+// AtLeast declares, for COMMAND, that at least n arguments are required. It overrides the minimum that would be
+// derived from the described arguments.
 func (w *Walker) AtLeast(n int) {
 	if w.mode == describing {
 		w.spec.min, w.spec.Variadic = n, true

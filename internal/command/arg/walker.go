@@ -73,21 +73,24 @@ func (w *Walker) Err() error {
 	return w.err
 }
 
-// Decoding reports whether w is decoding and has not failed. Walk methods use it to guard validation.
+// Decoding reports whether w is decoding and has not failed. A command's walk method uses it to validate arguments
+// only after decoding them.
 func (w *Walker) Decoding() bool { return w.mode == decoding && w.err == nil }
 
-// Describing reports whether w is in describing mode.
+// Describing reports whether w is collecting a description of the arguments for COMMAND, rather than decoding or
+// encoding them.
 func (w *Walker) Describing() bool { return w.mode == describing }
 
-// Fail stops the walk with err, unless it has already failed.
+// Fail makes err the result of processing the arguments, unless an earlier error has occurred. The remaining
+// arguments are not processed.
 func (w *Walker) Fail(err error) {
 	if w.err == nil {
 		w.err = err
 	}
 }
 
-// Late records a low-priority error, which Err returns only if the walk does not otherwise fail. The first such
-// error wins.
+// Late records a low-priority decoding error, which Err returns only if no other error occurs. If Late is called
+// several times, the first error wins.
 func (w *Walker) Late(err error) {
 	if w.late == nil {
 		w.late = err
@@ -104,7 +107,7 @@ func (w *Walker) Rest() int { return len(w.argv) - w.pos }
 // length.
 func (w *Walker) next() ([]byte, bool) { return w.take(engine.MaxString) }
 
-// take is like next for an argument of at most maxLen bytes.
+// take consumes and returns one argument. Decoding fails if the argument is missing or longer than maxLen bytes.
 func (w *Walker) take(maxLen int) ([]byte, bool) {
 	switch {
 	case w.err != nil:
@@ -130,7 +133,7 @@ func (w *Walker) putInt(n int64) {
 	w.put(w.text[at:len(w.text):len(w.text)])
 }
 
-// Key walks one key.
+// Key decodes, encodes or describes one key.
 func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	switch w.mode {
 	case decoding:
@@ -145,8 +148,8 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	}
 }
 
-// KeyOption walks an option whose value is a key, and reports whether it is present. When encoding, set specifies
-// whether to write the option.
+// KeyOption decodes, encodes or describes an option whose value is a key, and reports whether it is present. When
+// encoding, set specifies whether to write the option.
 func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: w.spec.nameLen + w.spec.min, Step: 1})
@@ -169,7 +172,7 @@ func (w *Walker) addKey(b []byte) engine.Key {
 	return k
 }
 
-// Keys2 walks two keys that COMMAND describes as one range, as in LCS.
+// Keys2 decodes, encodes or describes two keys that COMMAND describes as one range, as in LCS.
 func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 	if w.mode == describing {
 		w.spec.keyRange(1, 1, f)
@@ -181,7 +184,8 @@ func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 	w.Key(b, f)
 }
 
-// KeyList walks one or more keys: all remaining arguments except the last trailing ones.
+// KeyList decodes, encodes or describes one or more keys. The keys take up all remaining arguments except the last
+// few, whose number is given by trailing.
 func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 	switch w.mode {
 	case decoding:
@@ -211,8 +215,8 @@ func (w *Walker) takeKeys(n int) []engine.Key {
 // A Pair is a key and a value.
 type Pair = engine.Pair
 
-// KeyValues walks the remaining arguments as key-value pairs, as in MSET. A key without a value is an arity error
-// for the named command.
+// KeyValues decodes, encodes or describes the remaining arguments as key-value pairs, as in MSET. A key without a
+// value is an arity error for the named command.
 func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 	switch w.mode {
 	case decoding:
@@ -249,7 +253,7 @@ func (w *Walker) UnknownKeys(f KeyFlags) {
 	}
 }
 
-// Bytes walks one string argument. The decoded value aliases the input.
+// Bytes decodes, encodes or describes one string argument. The decoded value aliases the input.
 func (w *Walker) Bytes(name string, b *[]byte) {
 	switch w.mode {
 	case decoding:
@@ -263,8 +267,8 @@ func (w *Walker) Bytes(name string, b *[]byte) {
 	}
 }
 
-// Payload is like Bytes, but the argument may exceed the maximum string length. It is for data that is not stored
-// verbatim.
+// Payload decodes, encodes or describes one string argument that, unlike with Bytes, may exceed the maximum string
+// length. It is for data that is not stored verbatim.
 func (w *Walker) Payload(name string, b *[]byte) {
 	if w.mode != decoding {
 		w.Bytes(name, b)
@@ -275,7 +279,8 @@ func (w *Walker) Payload(name string, b *[]byte) {
 	}
 }
 
-// List walks all remaining arguments, of which there must be at least one. The decoded list aliases the input.
+// List decodes, encodes or describes all remaining arguments, of which there must be at least one. The decoded list
+// aliases the input.
 func (w *Walker) List(name string, list *[][]byte) {
 	switch w.mode {
 	case decoding:
@@ -299,7 +304,7 @@ func (w *Walker) List(name string, list *[][]byte) {
 	}
 }
 
-// AnyList is like List but allows an empty list.
+// AnyList decodes, encodes or describes all remaining arguments. Unlike List, it allows there to be none.
 func (w *Walker) AnyList(name string, list *[][]byte) {
 	switch {
 	case w.mode == describing:
@@ -310,8 +315,9 @@ func (w *Walker) AnyList(name string, list *[][]byte) {
 	}
 }
 
-// Tuples walks the remaining arguments as one or more groups of len(names) arguments, which list holds flattened.
-// It fails with uneven if there is no group or the last one is incomplete.
+// Tuples decodes, encodes or describes the remaining arguments as one or more groups of len(names) arguments, such
+// as field-value pairs. *list holds the groups flattened. It fails with errUneven if there is no group or the last
+// one is incomplete.
 func (w *Walker) Tuples(names []string, list *[][]byte, errUneven error) {
 	switch w.mode {
 	case decoding:
@@ -337,10 +343,11 @@ func (w *Walker) Tuples(names []string, list *[][]byte, errUneven error) {
 	}
 }
 
-// Int walks an integer.
+// Int decodes, encodes or describes an integer.
 func (w *Walker) Int(name string, n *int64) { w.IntOr(name, n, ErrNotInt) }
 
-// IntOr is like Int, but fails with bad if the argument is not an integer.
+// IntOr decodes, encodes or describes an integer argument. Decoding fails with the error bad if the argument is not
+// an integer.
 func (w *Walker) IntOr(name string, n *int64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -359,7 +366,8 @@ func (w *Walker) IntOr(name string, n *int64, bad error) {
 	}
 }
 
-// Int32 is like IntOr, but also fails with tooBig if the integer does not fit in 32 bits.
+// Int32 decodes, encodes or describes an integer argument. Decoding fails with notInt if the argument is not an
+// integer, and with tooBig if it does not fit in 32 bits.
 func (w *Walker) Int32(name string, n *int64, notInt, tooBig error) {
 	w.IntOr(name, n, notInt)
 	if w.Decoding() && *n != int64(int32(*n)) {
@@ -367,10 +375,12 @@ func (w *Walker) Int32(name string, n *int64, notInt, tooBig error) {
 	}
 }
 
-// LateInt is like Int, but reports a parse error only if the other arguments are valid.
+// LateInt decodes, encodes or describes an integer argument. A parse error is reported only if all other arguments
+// are valid.
 func (w *Walker) LateInt(name string, n *int64) { w.LateIntOr(name, n, ErrNotInt) }
 
-// LateIntOr is like LateInt, but reports bad if the argument is not an integer.
+// LateIntOr decodes, encodes or describes an integer argument. If it is not an integer, decoding fails with the
+// error bad, but only if all other arguments are valid.
 func (w *Walker) LateIntOr(name string, n *int64, bad error) {
 	if w.mode != decoding {
 		w.Int(name, n)
@@ -385,7 +395,8 @@ func (w *Walker) LateIntOr(name string, n *int64, bad error) {
 	}
 }
 
-// Ints walks all remaining arguments as integers. It fails with bad if one is not an integer.
+// Ints decodes, encodes or describes all remaining arguments as integers. It fails with the error bad if one is not
+// an integer.
 func (w *Walker) Ints(name string, list *[]int64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -405,10 +416,11 @@ func (w *Walker) Ints(name string, list *[]int64, bad error) {
 	}
 }
 
-// Float walks a floating-point number.
+// Float decodes, encodes or describes a floating-point number.
 func (w *Walker) Float(name string, f *float64) { w.FloatOr(name, f, ErrNotFloat) }
 
-// FloatOr is like Float, but fails with bad if the argument is not a number.
+// FloatOr decodes, encodes or describes a floating-point argument. Decoding fails with the error bad if the
+// argument is not a number.
 func (w *Walker) FloatOr(name string, f *float64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -429,8 +441,8 @@ func (w *Walker) FloatOr(name string, f *float64, bad error) {
 	}
 }
 
-// FloatRange is like FloatOr, but decodes a number that overflows float64 as an infinity. The caller checks the
-// range.
+// FloatRange decodes, encodes or describes a floating-point argument whose range the caller checks. A number that
+// overflows float64 is decoded as an infinity. Decoding fails with the error bad if the argument is not a number.
 func (w *Walker) FloatRange(name string, f *float64, bad error) {
 	if w.mode != decoding {
 		w.FloatOr(name, f, bad)
@@ -448,8 +460,8 @@ func (w *Walker) FloatRange(name string, f *float64, bad error) {
 	}
 }
 
-// LazyInt is like Int, but stores a parse error in *bad instead of failing the walk, so that the op can check its
-// key first.
+// LazyInt decodes, encodes or describes an integer argument. A parse error is stored in *bad instead of failing the
+// command immediately, so that the op can report errors about its key first.
 func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	if w.mode != decoding {
 		w.Int(name, n)
@@ -462,8 +474,8 @@ func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	}
 }
 
-// KeyUnlisted walks a key whose position no key spec gives. It belongs to the key spec of the last UnknownKeys
-// call.
+// KeyUnlisted decodes, encodes or describes a key whose position COMMAND cannot report, such as the destination of
+// SORT STORE. The key is linked to the key spec that the last call of UnknownKeys declared.
 func (w *Walker) KeyUnlisted(k *engine.Key) {
 	if w.mode == describing {
 		w.add(Argument{Name: "destination", Type: "key", KeySpec: len(w.spec.Keys) - 1})

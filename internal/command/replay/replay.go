@@ -172,7 +172,7 @@ func (r *Runner) runInTx(tx *engine.Tx, call command.Keyed, now int64) error {
 	return err
 }
 
-// runInNewTx is like runInTx but runs call in a transaction of its own.
+// runInNewTx runs call in a transaction of its own, with the transaction's clock set to now.
 func (r *Runner) runInNewTx(call command.Keyed, needs runner.Needs, now int64) error {
 	_, err := runner.Run(context.Background(), r.eng, needs&(runner.AllKeys|runner.Undo), r.walker.Keys, func(tx *engine.Tx) error {
 		if r.Before != nil {

@@ -17,13 +17,13 @@ import (
 // This file translates the commands and options that Valkey propagates and Redis does not have. A server propagates a
 // conditional write only if its condition held, so conditions are dropped.
 
-// Expands reports whether Runner.Do runs a command as any number of other commands. It does not call Runner.Before
-// for such a command.
+// Expands reports whether the command in argv is MSETEX or CLUSTER, which Runner.Do replays as zero or more simpler
+// commands. The Runner.Before hook is not called for the original command.
 func Expands(argv [][]byte) bool {
 	return len(argv) > 0 && (Is(argv[0], "msetex") || Is(argv[0], "cluster"))
 }
 
-// plainSet removes IFEQ from SET.
+// plainSet returns the SET command in argv without Valkey's IFEQ option and its value.
 func plainSet(argv [][]byte) [][]byte {
 	for i := 3; i+1 < len(argv); i++ {
 		if Is(argv[i], "ifeq") {
@@ -33,7 +33,8 @@ func plainSet(argv [][]byte) [][]byte {
 	return argv
 }
 
-// plainHSetEx removes NX and XX from HSETEX, and limits its expiration time.
+// plainHSetEx returns the HSETEX command in argv without Valkey's NX and XX options, and with its PXAT time clamped
+// to the latest that Redis allows.
 func plainHSetEx(argv [][]byte) [][]byte {
 	for i := 2; i+1 < len(argv) && !Is(argv[i], "fields"); i++ {
 		switch {
@@ -49,7 +50,8 @@ func plainHSetEx(argv [][]byte) [][]byte {
 
 func isCondition(word []byte) bool { return Is(word, "nx") || Is(word, "xx") }
 
-// clampDeadline limits the expiration time of hash fields in argv[i] to the latest that Redis allows. Valkey allows any.
+// clampDeadline returns argv with argv[i], an expiration time for hash fields, clamped to the latest time that
+// Redis allows. Valkey has no such limit, so its commands may exceed it.
 func clampDeadline(argv [][]byte, i int) [][]byte {
 	if at, ok := arg.ParseInt(argv[i]); ok && at > command.MaxFieldDeadline {
 		argv = slices.Clone(argv)
@@ -70,7 +72,8 @@ func splitMSetEx(argv [][]byte) (pairs, options [][]byte, err error) {
 	return argv[2 : 2+2*n], argv[2+2*n:], nil
 }
 
-// FilterMSetEx returns an MSETEX command for the keys that keep accepts, or nil if it accepts none.
+// FilterMSetEx returns the MSETEX command in argv with only the keys for which the callback keep returns true, or
+// nil if no key remains.
 func FilterMSetEx(argv [][]byte, keep func(key []byte) bool) ([][]byte, error) {
 	pairs, options, err := splitMSetEx(argv)
 	var kept [][]byte
@@ -101,8 +104,8 @@ func (r *Runner) msetex(tx *engine.Tx, argv [][]byte) error {
 	return nil
 }
 
-// cluster runs a subcommand of CLUSTER. SETSLOT and SYNCSLOTS change only the topology: the keys of a migrating slot
-// arrive and leave by ordinary commands.
+// cluster replays a CLUSTER subcommand. SETSLOT and SYNCSLOTS leave the data unchanged, because the keys of a
+// migrating slot are added and deleted by ordinary commands.
 func (r *Runner) cluster(tx *engine.Tx, argv [][]byte) error {
 	switch {
 	case len(argv) < 3:

@@ -38,7 +38,8 @@ func (s *runState) has(bits uint64) bool { return s.Load()&bits == bits }
 // beginWrite makes the script unkillable. It reports false if the script was already killed.
 func (s *runState) beginWrite() bool { return s.has(hasWritten) || s.Or(hasWritten)&isKilled == 0 }
 
-// kill stops the running job if it is of the given kind and has not written.
+// kill marks the running script or function as killed. The parameter kind selects scripts or functions, and found
+// reports whether one of that kind is running. If it has already written, kill returns an UNKILLABLE error instead.
 func (s *runState) kill(kind uint64) (found bool, err error) {
 	for {
 		n := s.Load()
@@ -135,8 +136,9 @@ func (r *Runtime) BusyErr() error {
 	return busyError(r.busy[0].job.Function != nil)
 }
 
-// UntilBusy returns a context that is canceled when the server closes or, with a BUSY error as its cause,
-// when a script is busy. A client whose own script is busy is exempt from the latter.
+// UntilBusy returns a context that is canceled when the server closes or when a script exceeds
+// busy-reply-threshold. In the second case its cause is a BUSY error. If c's own script is already busy, the
+// context is canceled only when the server closes.
 func (r *Runtime) UntilBusy(c *Client) context.Context {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,8 +162,8 @@ type BusyCall struct {
 	Duration time.Duration
 }
 
-// BusyFunction returns the job that became busy first, or nil if there is none.
-// If that job is a script, it returns a BUSY error.
+// BusyFunction returns the function call that has been past busy-reply-threshold the longest, or nil if nothing is
+// busy. It returns a BUSY error if a script, rather than a function, became busy first.
 func (r *Runtime) BusyFunction() (call *BusyCall, err error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -175,7 +177,7 @@ func (r *Runtime) BusyFunction() (call *BusyCall, err error) {
 	return call, nil
 }
 
-// commandLine returns a copy of the FCALL command that started a function's job.
+// commandLine returns a copy of the FCALL command that invoked the function of j.
 func (j *Job) commandLine() [][]byte {
 	name := "fcall"
 	if j.ReadOnly {

@@ -34,10 +34,11 @@ type cachedScript struct {
 	used   atomic.Int64 // the cache's clock at the last use
 }
 
-// size estimates the bytes of the entry.
+// size estimates the memory that s uses in the script cache, in bytes.
 func (s *cachedScript) size() int64 { return 128 + int64(s.Size()) }
 
-// Compile returns the compiled form of source, and caches it within limit bytes. pin is true for SCRIPT LOAD.
+// Compile returns the compiled form of source and caches it. limit is the maximum size of the cache in bytes. If
+// pin is true, as for SCRIPT LOAD, the script is never evicted.
 func (c *Cache) Compile(source []byte, pin bool, limit int64) (*lua.Script, error) {
 	sum := sha1.Sum(source)
 	var digest [2 * sha1.Size]byte
@@ -55,7 +56,9 @@ func (c *Cache) Compile(source []byte, pin bool, limit int64) (*lua.Script, erro
 	return s, c.add(&cachedScript{Script: s, source: int64(len(source))}, pin, limit)
 }
 
-// add inserts a script, or pins the one with the same digest.
+// add inserts s into the cache, evicting other scripts to stay within limit bytes. If pin is true, the script is
+// never evicted, even if it was already cached as evictable. If s does not fit, add returns an error if pin is
+// true, and otherwise does not cache s.
 func (c *Cache) add(s *cachedScript, pin bool, limit int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

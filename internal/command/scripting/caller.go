@@ -82,8 +82,8 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 	return c.out.Buf, err
 }
 
-// Cause returns the error of the last command that failed in the script if text begins with that error's text.
-// Otherwise it returns nil.
+// Cause returns the Go error behind text, a script's error message. That is the error of the last command that
+// failed in the script, provided that text begins with its message. Otherwise Cause returns nil.
 func (c *Caller) Cause(text string) error {
 	if err := c.client.lastErr; err != nil && strings.HasPrefix(text, command.ErrorText(err)) {
 		return err

@@ -108,7 +108,8 @@ func (e *Evaluator) Admit() error {
 	return nil
 }
 
-// DeclaresFlags reports whether the job is a function or a script with a shebang line.
+// DeclaresFlags reports whether the code being run declares its flags, which is true of a function and of a script
+// with a shebang line.
 func (e *Evaluator) DeclaresFlags() bool { return e.job.Function != nil || e.job.Script.Shebang }
 
 // HasFlag reports whether the script or function declares f.
@@ -119,7 +120,8 @@ func (e *Evaluator) HasFlag(f lua.Flags) bool {
 	return e.job.Script.Flags&f != 0
 }
 
-// ReadOnly reports whether the job's command or flags forbid writes.
+// ReadOnly reports whether the script or function may not write, because it was invoked by a command such as
+// EVAL_RO or declares the no-writes flag.
 func (e *Evaluator) ReadOnly() bool { return e.job.ReadOnly || e.HasFlag(lua.NoWrites) }
 
 // Keys returns the KEYS of the running script.
@@ -193,8 +195,8 @@ func (e *Evaluator) Do(argv [][]byte, proto int) []byte {
 	return e.Execute(argv, proto)
 }
 
-// Execute runs a command in the script's transaction, bypassing the Interceptor. It returns the reply,
-// which is valid until the next call, or nil if the script must stop.
+// Execute runs a command in the script's transaction. Unlike Do, it does not offer the command to the Interceptor
+// hook. It returns the reply, which is valid until the next call, or nil if the script must stop.
 func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 	e.out.Reset()
 	e.out.Proto = proto
@@ -309,8 +311,8 @@ func (e *Evaluator) Err() error {
 
 func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
 
-// checkDuration makes waits for the script's locks cancelable after longTxThreshold,
-// and marks the script as busy after busy-reply-threshold.
+// checkDuration reacts to a script that has been running for d. After longTxThreshold, callers that wait for the
+// script's locks become able to cancel their wait. After busy-reply-threshold, the script is marked as busy.
 func (e *Evaluator) checkDuration(d time.Duration) {
 	if d >= longTxThreshold && e.longTx == nil {
 		e.longTx = e.tx.BeginLong()
@@ -323,8 +325,9 @@ func (e *Evaluator) checkDuration(d time.Duration) {
 // guaranteedMemory is the smallest limit that shareMemory leaves to a script.
 const guaranteedMemory = 64 << 20
 
-// shareMemory lowers the limit of a running script by the memory of the others, so that one runaway script behind
-// a connection pool does not take the limit once for each connection.
+// shareMemory makes concurrent scripts share one memory limit: it lowers the limit of e's script by the memory that
+// the other running scripts hold. Otherwise a runaway script sent through a connection pool could use the full
+// limit once per connection.
 func (e *Evaluator) shareMemory() {
 	all := e.rt.memory
 	if live := int64(e.in.Live()); live != e.liveMemory {

@@ -61,8 +61,9 @@ func (r *Runtime) Catalog() *Catalog {
 	return c
 }
 
-// newCatalog compiles all, reusing the unchanged libraries of old, which may be nil. A library that does not
-// compile, such as one from another server's dump file, is listed without functions.
+// newCatalog compiles the given function libraries into a Catalog. It reuses unchanged libraries from the previous
+// catalog old, which may be nil. A library that does not compile, such as one from another server's dump file, is
+// listed without functions.
 func newCatalog(eng *engine.Engine, all engine.Libraries, old *Catalog) *Catalog {
 	c := &Catalog{source: all, functions: map[string]*Function{}}
 	for _, source := range all {
@@ -111,8 +112,8 @@ func (c *Catalog) checkName(name string, replace bool) error {
 	return nil
 }
 
-// checkFunctions returns an error if a function of the added libraries has the same name as another of theirs,
-// or as a function of a library that they do not replace.
+// checkFunctions returns an error if loading the libraries in added would define a function name twice. The
+// functions of existing libraries that they replace do not count.
 func (c *Catalog) checkFunctions(added ...*Library) error {
 	seen, replaced := map[string]bool{}, map[string]bool{}
 	for _, l := range added {
@@ -223,10 +224,11 @@ func (r *Runtime) Restore(tx *engine.Tx, libs []*Library, policy RestorePolicy) 
 	return nil
 }
 
-// size estimates the bytes of the library's source, code and variables.
+// size estimates the memory of the library's source, code and variables, in bytes.
 func (l *Library) size() int64 { return int64(len(l.Source)) + l.memory.Load() }
 
-// measure updates e's share of the library's memory, and reports whether it has grown.
+// measure recomputes the memory that the evaluator e retains for the library, and updates the library's total. It
+// reports whether e's memory has grown since the last call.
 func (l *Library) measure(e *Evaluator) (grown bool) {
 	size := int64(interpreterSize + e.loaded.Size + e.in.Retained())
 	if size == e.libraryMemory {
@@ -287,8 +289,8 @@ func (l *Library) acquire(eng *engine.Engine) (*Evaluator, error) {
 	return l.newEvaluator(eng)
 }
 
-// release keeps e for the next call. It drops e, and so its variables, if they have made all libraries together
-// exceed the memory limit.
+// release returns the evaluator e to the library's idle pool for the next call. If e's Lua variables have grown so
+// that all libraries together exceed the memory limit, it discards e and those variables instead.
 func (l *Library) release(r *Runtime, e *Evaluator) {
 	keep := !l.measure(e) || r.catalog.Load().checkSize(r.eng.ScriptMemory()) == nil
 	if !keep {

@@ -122,7 +122,7 @@ func (r *Runtime) Acquire(c *Client, s Session, j Job, result *wire.Writer) (e *
 	return e, nil
 }
 
-// Release ends e's job and keeps its interpreter for reuse.
+// Release ends the script or function call that e was acquired for, and keeps e's interpreter for reuse.
 func (r *Runtime) Release(e *Evaluator) {
 	e.client.state.end()
 	if e.busy {

@@ -115,7 +115,8 @@ func (l *halfPipe) writable() error {
 
 func (l *halfPipe) buffered() int { return len(l.buf) - l.head }
 
-// put buffers as much of p as the window allows, and returns the number of bytes. l.mu must be held.
+// put buffers as much of p as fits within l.window, the limit on unread bytes, and returns the number of bytes
+// buffered. l.mu must be held.
 func (l *halfPipe) put(p []byte) int {
 	if l.window > 0 {
 		p = p[:min(len(p), max(l.window-l.buffered(), 0))]
@@ -198,7 +199,8 @@ func (s *side) arm(timer *time.Timer) {
 	s.deadline = timer
 }
 
-// expire marks the deadline of s as passed, unless the timer of generation set has been replaced.
+// expire marks the deadline of s as passed and wakes blocked calls. It does nothing if the deadline has been
+// changed since the timer was started, which it detects by comparing generation with s.generation.
 func (l *halfPipe) expire(s *side, generation int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

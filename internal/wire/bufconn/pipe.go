@@ -56,8 +56,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, c.wrap("read", err)
 }
 
-// Write writes all of p, blocking only while the window is full. It fails with io.ErrClosedPipe if the other end is
-// closed. Concurrent writes are not interleaved.
+// Write writes all of p, blocking only while the buffer of unread data is at its limit. It fails with
+// io.ErrClosedPipe if the other end is closed. Concurrent writes are not interleaved.
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.out.write(p)
 	return n, c.wrap("write", err)

@@ -43,7 +43,8 @@ func (t timeoutConn) Read(b []byte) (int, error) {
 // Close closes the connection.
 func (c *Conn) Close() error { return c.net.Close() }
 
-// Queue queues a command whose arguments are strings and numbers. Flush sends it and calls then with its reply.
+// Queue queues a command whose arguments are strings and numbers. Flush sends the command and passes its reply to
+// onReply.
 func (c *Conn) Queue(onReply func(Reply) error, words ...any) {
 	c.out.Array(len(words))
 	for _, w := range words {

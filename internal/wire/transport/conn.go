@@ -54,10 +54,12 @@ func (c *Conn) Reject(message string) {
 	_ = c.Close()
 }
 
-// Serve starts serving the connection with serve. Unless CanIdle reports true, serve is called once, in a new
-// goroutine. Otherwise it is called whenever the idle connection becomes readable, reaches its read deadline or is
-// closed. It then owns the connection until SetIdle reports true. If it returns Soon or Last instead, it is called
-// again at that turn.
+// Serve starts handling the connection with the callback serve. If no event loop polls the connection (see
+// CanIdle), the callback is called once, in a new goroutine.
+//
+// Otherwise the callback is called whenever the idle connection becomes readable, reaches its read deadline or is
+// closed. It then owns the connection until SetIdle reports true. It may instead return Soon or Last, to be called
+// again after the event loop has served the other ready connections.
 func (c *Conn) Serve(serve func() Turn) {
 	c.serve = serve
 	if c.poll == nil {

@@ -172,8 +172,9 @@ func (l *loop) serve(s *socket) bool {
 	return has
 }
 
-// serveAgain serves the connections that have asked for turn. In the Last turn, the first connection may block on
-// behalf of all of them. It reports false if the loop was handed over to another goroutine.
+// serveAgain serves the connections that asked to be served again in the given phase of the loop's iteration, Soon
+// or Last. In the Last phase, the first connection may block on behalf of all of them, for example on an fsync. It
+// reports false if the loop was handed over to another goroutine.
 func (l *loop) serveAgain(turn Turn) bool {
 	sockets := l.again[turn]
 	if len(sockets) == 0 {
@@ -187,8 +188,9 @@ func (l *loop) serveAgain(turn Turn) bool {
 	return true
 }
 
-// serveTurns serves the connections in l.turns, which may be left over from before a handover. It reports false if
-// the loop was handed over again.
+// serveTurns serves the connections queued in l.turns, which asked to be served again. They may have been left
+// there by the goroutine that ran the loop before. It reports false if the loop was handed over to another
+// goroutine in the meantime.
 func (l *loop) serveTurns() bool {
 	for len(l.turns) > 0 {
 		s := l.turns[0]
@@ -208,7 +210,9 @@ func serveAlone(sockets []*socket) {
 	}
 }
 
-// handOver starts a new goroutine to run the loop, unless the given step has already ended or been handed over.
+// handOver starts a new goroutine to run the loop, because the current one is blocked or about to block while
+// serving a connection. The counter value step identifies that call of serve; handOver does nothing if the call has
+// ended or was already handed over.
 func (l *loop) handOver(step int64) {
 	if l.step.CompareAndSwap(step, step+1) {
 		go l.run()
@@ -252,8 +256,8 @@ func (l *loop) poll() bool {
 	return l.open > 0
 }
 
-// wait calls epoll_pwait through call and returns the number of events. The timeout is in milliseconds; -1 means
-// none.
+// wait calls epoll_pwait and returns the number of events. The parameter call is the function that makes the system
+// call. The timeout is in milliseconds; -1 means none.
 func (l *loop) wait(call func(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err syscall.Errno), millis int) int {
 	n, _, err := call(syscall.SYS_EPOLL_PWAIT, uintptr(l.epoll), uintptr(unsafe.Pointer(&l.events[0])), uintptr(len(l.events)), uintptr(millis), 0, 0)
 	if err != 0 {

@@ -220,7 +220,7 @@ func (s *socket) usable(limit *deadline) error {
 	return nil
 }
 
-// transfer makes a read or write system call through call, and retries it on EINTR.
+// transfer reads or writes p on fd with the given system call function, and retries on EINTR.
 func transfer(call func(fd int, p []byte) (int, error), fd int, p []byte) (n int, err error) {
 	for n, err = call(fd, p); err == syscall.EINTR; {
 		n, err = call(fd, p)
@@ -272,7 +272,8 @@ func (s *socket) SetWriteDeadline(t time.Time) error {
 	return s.setDeadline(&s.writes, t, s.changed.Broadcast)
 }
 
-// setDeadline sets limit to t. When t has passed, onExpiry is called with s.mu held.
+// setDeadline sets *limit, the socket's read or write deadline, to t. When t has passed, onExpiry is called with
+// s.mu held.
 func (s *socket) setDeadline(limit *deadline, t time.Time, onExpiry func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
