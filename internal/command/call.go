@@ -97,7 +97,7 @@ func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 // exempt, because XREADGROUP records its consumer even if it finds nothing.
 func (r *untypedDef) afterOp(tx *engine.Tx, changes int, err error) {
 	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
-		panic("command: " + r.Name + " failed after a change: " + err.Error())
+		panic("command: " + r.Name + " failed after changing data: " + err.Error())
 	}
 	tx.EndOp()
 }

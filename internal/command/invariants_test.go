@@ -33,5 +33,5 @@ func TestFailureAfterChangePanics(t *testing.T) {
 	require.NoError(t, c.Decode(new(arg.Walker), [][]byte{k.B}, 0))
 	tx := e.Begin([]engine.Key{k}, false, false)
 	defer tx.Commit()
-	require.PanicsWithValue(t, "command: broken failed after a change: too late", func() { _ = c.Run(tx, new(wire.Writer)) })
+	require.PanicsWithValue(t, "command: broken failed after changing data: too late", func() { _ = c.Run(tx, new(wire.Writer)) })
 }

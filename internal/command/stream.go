@@ -56,7 +56,7 @@ var (
 	errEntryLarge = error(arg.Error{Code: "ERR", Text: "Elements are too large to be stored", Kind: engine.ErrTooLong,
 		Message: "stream entry is too large"})
 	// ErrOldID is returned when the ID of a new entry is not greater than the stream's last ID.
-	ErrOldID = error(arg.Error{Code: "ERR", Text: "the ID is not behind the last one of the stream",
+	ErrOldID = error(arg.Error{Code: "ERR", Text: "entry ID must be greater than the stream's last ID",
 		Message: "entry ID must be greater than the stream's last ID"})
 )
 

@@ -114,7 +114,7 @@ var XGroupCreate = define(Info{Name: "xgroup|create", Group: "stream", Since: "5
 	}, &reply.OK)
 
 // ErrNoGroup is returned when the consumer group or its stream does not exist.
-var ErrNoGroup = error(arg.Error{Code: "NOGROUP", Text: "there is no such group of consumers",
+var ErrNoGroup = error(arg.Error{Code: "NOGROUP", Text: "consumer group does not exist",
 	Message: noGroupMessage})
 
 const noGroupMessage = "consumer group does not exist; create it with Group.Create"

@@ -154,10 +154,10 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 	for db := range tx.Engine().Databases() {
 		err := tx.EachEntry(db, func(e *engine.Entry) error {
 			if db != 0 {
-				return fmt.Errorf("resp: the store has keys in database %d, and a cluster has only database 0", db)
+				return fmt.Errorf("resp: cannot join the cluster: the store has keys in database %d, but a cluster has only database 0", db)
 			}
 			if slot := cluster.KeySlot(e.Key()); m.Owner(slot) != m.PrimaryOf(n.self) {
-				return fmt.Errorf("resp: the store has keys of slot %d, which node %s does not serve", slot, m.Node(n.self).ID)
+				return fmt.Errorf("resp: cannot join the cluster: the store has keys of slot %d, which node %s does not serve", slot, m.Node(n.self).ID)
 			}
 			return nil
 		})

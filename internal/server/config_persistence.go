@@ -93,7 +93,7 @@ func rulesText(rules []durable.Rule) string {
 var errRules = errors.New("Invalid save parameters")
 
 // errNoBackend is returned when CONFIG SET enables persistence on an in-memory store.
-var errNoBackend = errors.New("the store is in memory only")
+var errNoBackend = errors.New("cannot configure persistence: the store is in memory only")
 
 func setRules(d *draft, v string) error {
 	rules, err := ParseRules(v)

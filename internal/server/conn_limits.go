@@ -78,7 +78,7 @@ func (c *conn) checkGrowth(tx *engine.Tx) error {
 		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: its undo log exceeds script-memory-limit"}
 	}
 	if maxMemory := e.Config().MaxMemory; maxMemory > 0 && tx.Changes() > 0 && e.Memory() > c.memoryAtBegin && e.Memory()-limit > maxMemory {
-		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: it exceeds maxmemory by more than script-memory-limit"}
+		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: memory use exceeds maxmemory by more than script-memory-limit"}
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, a
 
 var (
 	errFailsOver   = arg.Errf("FAILOVER already in progress.")
-	errInterrupted = errors.New("interrupted by an internal error")
+	errInterrupted = errors.New("failover interrupted by an internal error")
 )
 
 func (s *Server) mayFailOver(f repl.Failover) error {
