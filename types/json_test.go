@@ -45,7 +45,7 @@ func TestJSONThroughRedisCLI(t *testing.T) {
 func TestJSONErrorsNameTheCauseAndNoValue(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	raw := types.NewString[string](s, "k")
-	for stored, why := range map[string]string{"": "invalid JSON", `{} 4711`: "invalid JSON", `{"age":4711}`: "int8 cannot be read"} {
+	for stored, why := range map[string]string{"": "invalid JSON", `{} 4711`: "invalid JSON", `{"age":4711}`: "cannot be decoded as int8"} {
 		require.NoError(t, raw.Set(ctx, stored))
 		_, _, err := types.NewStringCodec(s, "k", types.JSON[member]{}).Get(ctx)
 		require.ErrorIs(t, err, types.ErrDecode)

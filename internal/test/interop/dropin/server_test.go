@@ -32,7 +32,7 @@ func TestCustomCommands(t *testing.T) {
 	c.do("EVAL return(redis.call('config','y')) 0", proto.Strings("CONFIG", "y"))
 	c.do("EVAL_RO return(redis.call('config')) 0", "-ERR Write commands")
 	c.do("EVAL_RO return(redis.call('half')) 0", proto.String("0.5"))
-	c.do("EVAL return(redis.call('mute')) 0", "-ERR the command's handler")
+	c.do("EVAL return(redis.call('mute')) 0", "-ERR the command handler")
 	c.do("HELLO 3", "%7")
 	c.do("HALF", proto.Float(0.5))
 
