@@ -127,9 +127,9 @@ func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 // victim advances the clock hand and returns the best entry to evict, never the one whose hash is spared. It
 // examines sampleSize entries if the previous victim is gone, and one group otherwise. It returns nil if there is
 // no other entry.
-func (c *Cache[K, V]) victim(spared uint64) *Entry[K, V] {
+func (c *Cache[K, V]) victim(spareHash uint64) *Entry[K, V] {
 	p := &c.policy
-	worst, left := c.byHash(p.victim, spared), 1
+	worst, left := c.byHash(p.victim, spareHash), 1
 	if worst == nil {
 		left = min(sampleSize, int(c.entries.Load())-1)
 	}
@@ -137,7 +137,7 @@ func (c *Cache[K, V]) victim(spared uint64) *Entry[K, V] {
 	for first := p.handShard; left > 0 && highest <= once && p.handShard-first <= len(c.shards); {
 		g := c.nextGroup()
 		for m := g.tags.Load() & highs; m != 0; m &= m - 1 {
-			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash != spared {
+			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash != spareHash {
 				if left--; c.score(e) > highest {
 					worst, highest = e, c.score(e)
 				}

@@ -32,10 +32,10 @@ func newLookups() []lookups { return make([]lookups, 1<<bits.Len(uint(16*runtime
 
 // countLookup counts a lookup with outcome from. It picks the stripe by hashing a stack address, so that different
 // goroutines mostly write to different cache lines.
-func countLookup(all []lookups, from Origin) {
+func countLookup(all []lookups, outcome Origin) {
 	var here byte
 	at := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32
-	all[at&uint64(len(all)-1)][from&7].Add(1)
+	all[at&uint64(len(all)-1)][outcome&7].Add(1)
 }
 
 // Stats returns the current statistics, summed over all stripes.

@@ -101,16 +101,16 @@ func (c *Cache[K, V]) Delete(key K) bool {
 
 // drop removes the entry that table.find returns for hash and key. It returns the entry, or nil, and the reason for
 // the removal as recordRemoval reports it. The caller must hold the shard lock.
-func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, why Change) (*Entry[K, V], Change) {
+func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, reason Change) (*Entry[K, V], Change) {
 	t := p.table.Load()
 	e, at := t.find(hash, key)
 	if e == nil {
-		return nil, why
+		return nil, reason
 	}
 	t.remove(hash, at)
 	c.account(p, -1, -e.weight)
 	c.resize(p)
-	return e, c.recordRemoval(why, e)
+	return e, c.recordRemoval(reason, e)
 }
 
 // Clear removes all entries.
@@ -129,16 +129,16 @@ func (c *Cache[K, V]) Clear() {
 
 // recordRemoval counts the removal of e, notifies the readers, and returns the reason that it reported. The reason
 // is Expired if e had already expired, and why otherwise.
-func (c *Cache[K, V]) recordRemoval(why Change, e *Entry[K, V]) Change {
+func (c *Cache[K, V]) recordRemoval(reason Change, e *Entry[K, V]) Change {
 	switch {
-	case why == Expired || c.freshness(e) == Miss:
-		why = Expired
+	case reason == Expired || c.freshness(e) == Miss:
+		reason = Expired
 		c.expirations.Add(1)
-	case why == Evicted:
+	case reason == Evicted:
 		c.evictions.Add(1)
 	}
-	c.notify(why, e)
-	return why
+	c.notify(reason, e)
+	return reason
 }
 
 func (c *Cache[K, V]) account(p *shard[K, V], entries int, weight int64) {

@@ -203,10 +203,10 @@ func (tx *Tx) Reseed(seed uint64) {
 
 // newRand returns a random number generator derived from the engine's seed. use selects an independent sequence:
 // each stripe, the evictor and each shared transaction pass a different number.
-func (e *Engine) newRand(use int) *rand.Rand {
+func (e *Engine) newRand(sequence int) *rand.Rand {
 	seed := e.seed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	return rand.New(rand.NewPCG(seed, uint64(use)))
+	return rand.New(rand.NewPCG(seed, uint64(sequence)))
 }

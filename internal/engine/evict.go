@@ -276,29 +276,29 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 
 // sample calls take with up to n random entries of the stripe. Under a volatile policy it picks only entries with a
 // TTL.
-func (s *stripe) sample(p Policy, n int, take func(*space, *Entry)) {
+func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
 	total := 0
 	for _, sp := range s.spaces {
 		total += sp.candidates(p)
 	}
 	if total <= n {
-		s.allCandidates(p, take)
+		s.allCandidates(p, fn)
 		return
 	}
 	for range n {
-		take(s.candidate(p, s.random().IntN(total)))
+		fn(s.candidate(p, s.random().IntN(total)))
 	}
 }
 
 // allCandidates calls take with every entry of the stripe that policy p may evict.
-func (s *stripe) allCandidates(p Policy, take func(*space, *Entry)) {
+func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
 	for _, sp := range s.spaces {
 		if sp.candidates(p) == 0 {
 			continue
 		}
 		for e := range sp.keys.all() {
 			if !p.volatile() || e.Deadline() != 0 {
-				take(sp, e)
+				fn(sp, e)
 			}
 		}
 	}

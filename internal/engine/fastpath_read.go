@@ -158,13 +158,13 @@ func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, see
 
 // keyEqual reports whether the len(key) bytes at the pointer equal key. It compares keys of 8 to 16 bytes as two
 // words, which is faster than a call.
-func keyEqual(at unsafe.Pointer, key string) bool {
+func keyEqual(p unsafe.Pointer, key string) bool {
 	n := len(key)
 	if n < 8 || n > 16 {
-		return unsafe.String((*byte)(at), n) == key
+		return unsafe.String((*byte)(p), n) == key
 	}
 	k := unsafe.Pointer(unsafe.StringData(key))
-	return *(*uint64)(at) == *(*uint64)(k) && *(*uint64)(unsafe.Add(at, n-8)) == *(*uint64)(unsafe.Add(k, n-8))
+	return *(*uint64)(p) == *(*uint64)(k) && *(*uint64)(unsafe.Add(p, n-8)) == *(*uint64)(unsafe.Add(k, n-8))
 }
 
 // skipExpiry advances b, the block of a packed string with a TTL, by the size of the expiration field, so that the

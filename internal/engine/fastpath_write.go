@@ -32,7 +32,7 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint3
 // IncrByFast is the fast path of INCRBY. It adds by to the integer at k, which is 0 if the key is missing, and
 // returns the sum. If ok is false, nothing has changed and the caller must use a transaction. second is as for
 // SetFast.
-func (e *Engine) IncrByFast(ctx context.Context, k *Key, by int64, second uint32) (n int64, ok bool) {
+func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, ok bool) {
 	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
 	if s == nil {
 		return 0, false
@@ -42,9 +42,9 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, by int64, second uint32
 	if ok = old == nil; !ok {
 		n, ok = ParseShortInt(old.Bytes())
 	}
-	if ok = ok && -maxFastIncr < by && by < maxFastIncr; ok {
+	if ok = ok && -maxFastIncr < delta && delta < maxFastIncr; ok {
 		var text [20]byte
-		n += by
+		n += delta
 		ok = s.put(k, old, strconv.AppendInt(text[:0], n, 10), second)
 	}
 	c.unlock()

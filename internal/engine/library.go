@@ -120,13 +120,13 @@ func (l *loader) loadLibrary(ef *effect.Effect) error {
 
 // mergeLibraries adds the libraries in from in one transaction. If keep is set, an existing library of the same
 // name is not replaced.
-func (e *Engine) mergeLibraries(from Libraries, keep bool) error {
-	if len(from) == 0 {
+func (e *Engine) mergeLibraries(src Libraries, keepExisting bool) error {
+	if len(src) == 0 {
 		return nil
 	}
 	tx := e.beginAll(true)
-	for _, l := range from {
-		if keep && e.Libraries().Find(l.Name) != nil {
+	for _, l := range src {
+		if keepExisting && e.Libraries().Find(l.Name) != nil {
 			continue
 		}
 		if err := tx.PutLibrary(l); err != nil {

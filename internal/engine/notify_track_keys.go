@@ -36,10 +36,10 @@ func (x *trackers) each(f func(*Tracker)) {
 
 // invalidate sends an invalidation for key to the trackers in x. by is the tracker that changed the key, and self is
 // the tracker whose transaction is committing; either may be nil.
-func (x *trackers) invalidate(key string, by, self *Tracker) {
+func (x *trackers) invalidate(key string, writer, self *Tracker) {
 	x.each(func(t *Tracker) {
-		if t.mode.On && !t.mode.Broadcast && (!t.mode.NoLoop || t != by) {
-			t.Invalidate([]string{key}, t == self, t == by)
+		if t.mode.On && !t.mode.Broadcast && (!t.mode.NoLoop || t != writer) {
+			t.Invalidate([]string{key}, t == self, t == writer)
 		}
 	})
 }

@@ -93,10 +93,10 @@ func (tx *Tx) retire(w *Waiter) {
 
 // retire removes w from the wait queue of each of its keys. with must call dequeue while the given stripe is
 // locked.
-func (w *Waiter) retire(e *Engine, with func(s *stripe, dequeue func())) {
+func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 	for i := range w.nodes {
 		n := &w.nodes[i]
-		with(n.stripe, func() {
+		withLock(n.stripe, func() {
 			q := n.stripe.queue(n.id)
 			if q.remove(n); q.len == 0 {
 				delete(n.stripe.interest.waiters, n.id)

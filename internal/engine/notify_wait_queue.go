@@ -27,16 +27,16 @@ type waitNeeds struct {
 }
 
 // count adds the stripes and extra keys of w to the counts if by is 1, or subtracts them if by is -1.
-func (n *waitNeeds) count(e *Engine, w *Waiter, by int) {
+func (n *waitNeeds) count(e *Engine, w *Waiter, delta int) {
 	for _, s := range w.stripes {
-		n.stripes[s.index] += int32(by)
+		n.stripes[s.index] += int32(delta)
 	}
 	for _, k := range w.ExtraKeys {
 		i, id := e.stripe(k.Hash).index, idOf(k)
 		if n.extra[i] == nil {
 			n.extra[i] = map[keyID]int{}
 		}
-		if n.extra[i][id] += by; n.extra[i][id] == 0 {
+		if n.extra[i][id] += delta; n.extra[i][id] == 0 {
 			delete(n.extra[i], id)
 		}
 	}

@@ -41,11 +41,11 @@ func (e *Engine) Recover() *Recovery {
 // End finishes the recovery and makes the engine available. It must be called even after an error. It fails if a
 // key is missing elements. Otherwise it calls last, if not nil, with all stripes held and before keys begin to
 // expire, so a journal that last attaches misses no change.
-func (r *Recovery) End(last func(tx *Tx)) error {
+func (r *Recovery) End(onEnd func(tx *Tx)) error {
 	r.lockAll()
 	err := r.checkComplete()
-	if err == nil && last != nil {
-		last(r.tx)
+	if err == nil && onEnd != nil {
+		onEnd(r.tx)
 	}
 	tx := r.tx
 	r.tx = nil

@@ -101,11 +101,11 @@ func (l *loader) flushCounts() {
 }
 
 // putString creates a string key from its complete value. as is the string's form.
-func (l *loader) putString(k Key, deadline, as int64, value []byte) error {
-	if deadline < 0 || !isForm(as) {
+func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error {
+	if deadline < 0 || !isForm(encoding) {
 		return ErrMalformed
 	}
-	p := packedSpec{k.B, len(value), deadline, form(as), l.tx.initialAccess(k)}
+	p := packedSpec{k.B, len(value), deadline, form(encoding), l.tx.initialAccess(k)}
 	if !canPack(k.B, len(value)) {
 		l.s.link(newLongString(k, p, value, false), k.DB)
 		return nil

@@ -16,21 +16,21 @@ const mergeBatchSize = 64
 // Keys move in small transactions, so other callers can run meanwhile; done is called after each with its number of
 // keys. On error, the keys merged so far remain. Merge returns ErrIncompatible if the engines differ in stripes or
 // databases. O(keys), regardless of the size of collections.
-func (e *Engine) Merge(ctx context.Context, from *Engine, keep bool, done func(keys int)) (skipped int64, err error) {
-	if len(e.stripes) != len(from.stripes) || len(e.counts) != len(from.counts) {
+func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, progress func(keys int)) (skipped int64, err error) {
+	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return 0, ErrIncompatible
 	}
-	defer from.Close()
-	if err := e.mergeLibraries(from.Libraries(), keep); err != nil {
+	defer src.Close()
+	if err := e.mergeLibraries(src.Libraries(), keepExisting); err != nil {
 		return 0, err
 	}
-	for i := range from.stripes {
-		s := &from.stripes[i]
+	for i := range src.stripes {
+		s := &src.stripes[i]
 		for _, sp := range s.spaces {
 			if sp == nil {
 				continue
 			}
-			n, err := e.mergeSpace(ctx, sp, keep, done)
+			n, err := e.mergeSpace(ctx, sp, keepExisting, progress)
 			if skipped += n; err != nil {
 				return skipped, err
 			}
@@ -62,7 +62,7 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 
 // mergeBatch merges entries, which all belong to one stripe, under the given keys in one transaction. It returns
 // the number of keys skipped because of keep.
-func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keep bool) (skipped int64, err error) {
+func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keepExisting bool) (skipped int64, err error) {
 	if e.Closed() {
 		return 0, e.Err()
 	}
@@ -81,7 +81,7 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 	tx.Guard(func() {
 		for i, k := range keys {
 			var n int64
-			if n, err = tx.mergeKey(k, entries[i], keep); err != nil {
+			if n, err = tx.mergeKey(k, entries[i], keepExisting); err != nil {
 				skipped = 0
 				tx.Rollback()
 				return
@@ -95,8 +95,8 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 
 // mergeKey stores the value of e, an entry of another engine, at k. If keep is set and k exists, it changes nothing
 // and returns 1.
-func (tx *Tx) mergeKey(k Key, e *Entry, keep bool) (skipped int64, err error) {
-	if keep {
+func (tx *Tx) mergeKey(k Key, e *Entry, keepExisting bool) (skipped int64, err error) {
+	if keepExisting {
 		if old, err := tx.LookupNoEffects(k); old != nil || err != nil {
 			return 1, err
 		}

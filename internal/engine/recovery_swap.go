@@ -21,42 +21,42 @@ func (e *Engine) NewTemp() *Engine {
 //
 // SwapData returns ErrSnapshotInProgress if from has an open snapshot, and ErrIncompatible if the engines differ in
 // stripes or databases. O(stripes * databases).
-func (e *Engine) SwapData(from *Engine) error { return e.SwapDataAt(from, nil) }
+func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(src, nil) }
 
 // SwapDataAt is like SwapData, but if at is not nil, it calls at with all stripes held to get the new position. If
 // at fails, neither engine is changed.
-func (e *Engine) SwapDataAt(from *Engine, at func(*Tx) (position int64, err error)) error {
-	if len(e.stripes) != len(from.stripes) || len(e.counts) != len(from.counts) {
+func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, err error)) error {
+	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible
 	}
 	select {
-	case from.snapshotSem <- struct{}{}:
+	case src.snapshotSem <- struct{}{}:
 	default:
 		return ErrSnapshotInProgress
 	}
-	tx, other := e.beginAll(false), from.beginAll(false)
+	tx, other := e.beginAll(false), src.beginAll(false)
 	position := other.Position()
-	if at != nil {
+	if getPosition != nil {
 		var err error
-		if position, err = at(tx); err != nil {
+		if position, err = getPosition(tx); err != nil {
 			other.unlock()
 			tx.unlock()
-			<-from.snapshotSem
+			<-src.snapshotSem
 			return err
 		}
 	}
 	tx.untrackAll()
 	tx.signalAll()
 	for i := range e.stripes {
-		e.stripes[i].takeData(&from.stripes[i])
+		e.stripes[i].takeData(&src.stripes[i])
 	}
 	for db := range e.counts {
-		e.counts[db].Store(from.counts[db].Swap(0))
+		e.counts[db].Store(src.counts[db].Swap(0))
 	}
-	e.libraries.Store(from.libraries.Load())
-	e.addMemory(from.memory.Swap(0) - e.memory.Load())
-	e.copyFrequencies(from)
-	e.lastSnapshotID = max(e.lastSnapshotID, from.lastSnapshotID) // the objects carry snapshot IDs of from
+	e.libraries.Store(src.libraries.Load())
+	e.addMemory(src.memory.Swap(0) - e.memory.Load())
+	e.copyFrequencies(src)
+	e.lastSnapshotID = max(e.lastSnapshotID, src.lastSnapshotID) // the objects carry snapshot IDs of from
 	reloaded := position == tx.Position()
 	tx.setPosition(position)
 	if tx.notifyReplaced(); !reloaded {
@@ -67,7 +67,7 @@ func (e *Engine) SwapDataAt(from *Engine, at func(*Tx) (position int64, err erro
 	e.timer.arm(tx.nextExpiry())
 	tx.publish()
 	tx.unlock()
-	from.Close()
+	src.Close()
 	return nil
 }
 
@@ -81,11 +81,11 @@ func (tx *Tx) signalAll() {
 }
 
 // takeData replaces the data of s with that of from, which becomes empty. Open snapshots keep reading the old data.
-func (s *stripe) takeData(from *stripe) {
+func (s *stripe) takeData(src *stripe) {
 	s.beginWrite()
-	from.beginWrite()
-	s.viewStale, from.viewStale = true, true
-	s.spaces, from.spaces = from.spaces, nil
+	src.beginWrite()
+	s.viewStale, src.viewStale = true, true
+	s.spaces, src.spaces = src.spaces, nil
 	for _, sp := range s.spaces {
 		s.needsCompaction = s.needsCompaction || sp != nil && s.sparse(sp)
 	}
@@ -93,8 +93,8 @@ func (s *stripe) takeData(from *stripe) {
 
 // copyFrequencies copies the TinyLFU state of from, because the access fields of its keys refer to the logical
 // clocks of its stripes.
-func (e *Engine) copyFrequencies(from *Engine) {
-	own, uses := e.config.Load().frequencies, from.config.Load().frequencies
+func (e *Engine) copyFrequencies(src *Engine) {
+	own, uses := e.config.Load().frequencies, src.config.Load().frequencies
 	if own != nil && uses != nil {
 		copy(own, uses)
 	}

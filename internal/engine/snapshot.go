@@ -103,7 +103,7 @@ func (e *Engine) TrySnapshot() (*Snapshot, error) {
 func (e *Engine) Snapshot(ctx context.Context) (*Snapshot, error) { return e.SnapshotWith(ctx, nil) }
 
 // SnapshotWith is like Snapshot, but calls at, if not nil, at the instant of the snapshot, with all stripes held.
-func (e *Engine) SnapshotWith(ctx context.Context, at func(*Tx)) (*Snapshot, error) {
+func (e *Engine) SnapshotWith(ctx context.Context, onSnapshot func(*Tx)) (*Snapshot, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (e *Engine) SnapshotWith(ctx context.Context, at func(*Tx)) (*Snapshot, err
 	defer e.snapshotWaiters.Add(-1)
 	select {
 	case e.snapshotSem <- struct{}{}:
-		return e.takeSnapshot(ctx, at)
+		return e.takeSnapshot(ctx, onSnapshot)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -119,7 +119,7 @@ func (e *Engine) SnapshotWith(ctx context.Context, at func(*Tx)) (*Snapshot, err
 
 // takeSnapshot locks all stripes and creates a snapshot. The caller must have acquired e.snapshotSem, which
 // takeSnapshot releases on failure.
-func (e *Engine) takeSnapshot(ctx context.Context, at func(*Tx)) (c *Snapshot, err error) {
+func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Snapshot, err error) {
 	defer func() {
 		if c == nil {
 			<-e.snapshotSem
@@ -133,8 +133,8 @@ func (e *Engine) takeSnapshot(ctx context.Context, at func(*Tx)) (c *Snapshot, e
 	if err := e.Failure(); err != nil {
 		return nil, err
 	}
-	if at != nil {
-		at(tx)
+	if onSnapshot != nil {
+		onSnapshot(tx)
 	}
 	if e.lastSnapshotID++; e.lastSnapshotID == 0 {
 		e.lastSnapshotID++ // 0 is reserved for objects that no snapshot has seen

@@ -60,10 +60,10 @@ func (sp *space) fork() *space {
 }
 
 // fork returns a copy of b for the space into. The two objects share the value copy-on-write.
-func (b *object) fork(into *space) *object {
+func (b *object) fork(dst *space) *object {
 	b.shared = true
 	n := *b
-	n.space, n.snapshotID, n.preimage = into, 0, nil
+	n.space, n.snapshotID, n.preimage = dst, 0, nil
 	if b.preimage != nil && b.coll != nil {
 		b.preimage.value.Close() // the shared value is now immutable
 	}
@@ -71,7 +71,7 @@ func (b *object) fork(into *space) *object {
 		n.coll, n.movedOut = b.Kind().collectionType().share(b.coll), false
 		n.key = strings.Clone(b.key) // the key may be embedded with the parent's collection
 		n.mem = n.size()
-		into.mem += n.mem - b.mem
+		dst.mem += n.mem - b.mem
 	}
 	return &n
 }

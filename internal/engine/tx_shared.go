@@ -66,13 +66,13 @@ func (s *stripe) openNow() {
 }
 
 // beginShared starts a read-only transaction under the shared lock in.
-func (s *stripe) beginShared(in *bravo.Readers) *Tx {
+func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 	x, _ := s.eng.sharedTxPool.Get().(*sharedTx)
 	if x == nil {
 		x = new(sharedTx)
 		x.tx.shared = x
 	}
-	x.readers = in
+	x.readers = readers
 	if x.tx.one[0] != s {
 		x.tx.holdOne(s)
 	}

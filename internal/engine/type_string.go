@@ -33,8 +33,8 @@ func (tx *Tx) PutRaw(k Key, value []byte, deadline int64) error {
 }
 
 // CopyString stores the value, TTL and encoding of the string from at k. (COPY)
-func (tx *Tx) CopyString(k Key, from *Entry) error {
-	return tx.putString(k, from.Bytes(), from.Deadline(), from.form())
+func (tx *Tx) CopyString(k Key, src *Entry) error {
+	return tx.putString(k, src.Bytes(), src.Deadline(), src.form())
 }
 
 // BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It calls write to fill

@@ -90,7 +90,7 @@ func (r zsetReader) each(emit func(parts [][]byte)) {
 
 // ZSetPut sets the score of each member that next returns, until next reports false. next receives the set with all
 // earlier updates applied, and must not return NaN. (ZADD)
-func (tx *Tx) ZSetPut(k Key, next func(z *zset.ZSet) (member []byte, score float64, ok bool)) error {
+func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score float64, ok bool)) error {
 	s, e, err := tx.edit(k, ZSet)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (tx *Tx) ZSetPut(k Key, next func(z *zset.ZSet) (member []byte, score float
 	}
 	lim := tx.Limits().ZSet
 	scores, members := make([]int64, 0, 8), make([][]byte, 0, 8)
-	for m, score, ok := next(z); ok; m, score, ok = next(z) {
+	for m, score, ok := nextMember(z); ok; m, score, ok = nextMember(z) {
 		if e == nil {
 			e = tx.create(s, k, ZSet, z)
 		}

@@ -20,20 +20,20 @@ type fastField struct {
 }
 
 // newFastField returns the fast-path description of field f of the struct type in.
-func newFastField(f *field, in reflect.Type) fastField {
+func newFastField(f *field, structType reflect.Type) fastField {
 	var w writer
 	w.text(f.name)
 	s := fastField{key: string(w.b)}
 	for _, i := range f.path {
-		if in.Kind() != reflect.Struct { // an embedded pointer
+		if structType.Kind() != reflect.Struct { // an embedded pointer
 			return s
 		}
-		s.offset += in.Field(i).Offset
-		in = in.Field(i).Type
+		s.offset += structType.Field(i).Offset
+		structType = structType.Field(i).Type
 	}
 	switch f.coder.(type) {
 	case boolean, signedNumber, unsignedNumber, float, str, timeCoder:
-		s.kind = in.Kind()
+		s.kind = structType.Kind()
 	}
 	return s
 }

@@ -17,8 +17,8 @@ type promoted struct {
 
 // checkPromoted returns make(t), the coder of a type with a marshal method. If the method may be promoted from an
 // embedded field, it wraps the coder in a check for lost fields. has reports whether a pointer type has the method.
-func checkPromoted(t reflect.Type, has func(reflect.Type) bool, make func(reflect.Type) coder) coder {
-	c := &promoted{coder: make(t), t: t, at: -1}
+func checkPromoted(t reflect.Type, hasMethod func(reflect.Type) bool, build func(reflect.Type) coder) coder {
+	c := &promoted{coder: build(t), t: t, at: -1}
 	for i := range fieldsOf(t) {
 		f := t.Field(i)
 		p := f.Type
@@ -26,9 +26,9 @@ func checkPromoted(t reflect.Type, has func(reflect.Type) bool, make func(reflec
 			p = reflect.PointerTo(p)
 		}
 		switch {
-		case f.Anonymous && has(p) && c.at < 0:
-			c.at, c.alone = i, make(p.Elem())
-		case f.Anonymous && has(p):
+		case f.Anonymous && hasMethod(p) && c.at < 0:
+			c.at, c.alone = i, build(p.Elem())
+		case f.Anonymous && hasMethod(p):
 			return c.coder // ambiguous, so neither method is promoted
 		case f.Anonymous || f.IsExported():
 			c.rest = append(c.rest, i)

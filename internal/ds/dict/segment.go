@@ -96,9 +96,9 @@ func (s *segment) put(w word) {
 }
 
 // fill copies the words of segment from that belong in s. All words already in s must have smaller tags.
-func (s *segment) fill(from *segment) {
+func (s *segment) fill(src *segment) {
 	at := 0
-	for _, w := range from.words {
+	for _, w := range src.words {
 		if w == 0 || !s.owns(w.tag()) {
 			continue
 		}
@@ -113,7 +113,7 @@ func (s *segment) fill(from *segment) {
 		}
 		s.n++
 	}
-	for _, w := range from.overflow {
+	for _, w := range src.overflow {
 		if s.owns(w.tag()) {
 			s.put(w)
 		}

@@ -107,8 +107,8 @@ func (x *segments) resize(s *segment, words int) {
 }
 
 // replace moves the words of the segments in old to the segments in by, and updates the directory.
-func (x *segments) replace(old []*segment, by ...*segment) {
-	for _, s := range by {
+func (x *segments) replace(old []*segment, replacements ...*segment) {
+	for _, s := range replacements {
 		for _, o := range old {
 			s.fill(o)
 		}
@@ -116,7 +116,7 @@ func (x *segments) replace(old []*segment, by ...*segment) {
 	for _, o := range old {
 		x.drop(o)
 	}
-	for _, s := range by {
+	for _, s := range replacements {
 		x.add(s)
 	}
 }

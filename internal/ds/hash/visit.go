@@ -32,14 +32,14 @@ func (h *Hash) Visit(fixed bool) *Visit {
 
 // saveDeadline records was as the original expiration time of field, unless one is already recorded. It is called
 // before the time changes.
-func (v *Visit) saveDeadline(field []byte, was int64) {
+func (v *Visit) saveDeadline(field []byte, original int64) {
 	if _, ok := v.saved[string(field)]; ok {
 		return
 	}
 	if v.saved == nil {
 		v.saved = map[string]int64{}
 	}
-	v.saved[string(field)] = was
+	v.saved[string(field)] = original
 }
 
 // Len returns the number of fields in the snapshot.

@@ -350,8 +350,8 @@ func (l *List) drop(block, n int) {
 }
 
 // DeleteAll removes the elements at the indexes in at, which must be ascending. O(Len/500 + len(at)).
-func (l *List) DeleteAll(at []int) {
-	if len(at) == l.n {
+func (l *List) DeleteAll(indexes []int) {
+	if len(indexes) == l.n {
 		l.reset()
 		return
 	}
@@ -362,9 +362,9 @@ func (l *List) DeleteAll(at []int) {
 	for i := range l.blocks.Len() {
 		b := l.blocks.At(i)
 		n := b.Len()
-		for gone := 0; len(at) > 0 && at[0] < first+n; gone++ {
-			l.deleteInBlock(b, at[0]-first-gone, 1)
-			at = at[1:]
+		for gone := 0; len(indexes) > 0 && indexes[0] < first+n; gone++ {
+			l.deleteInBlock(b, indexes[0]-first-gone, 1)
+			indexes = indexes[1:]
 		}
 		first += n
 		if b.Len() == 0 {

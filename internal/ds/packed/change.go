@@ -203,20 +203,20 @@ func (s *Seq) Resize(back bool, size, n int) {
 }
 
 // copyFrom copies the elements of from into a new buffer of size bytes, rounded up to Go's allocation size class.
-func (s *Seq) copyFrom(from *Seq, size int) {
+func (s *Seq) copyFrom(src *Seq, size int) {
 	mem := append([]byte(nil), make([]byte, size)...)
 	s.first, s.size = unsafe.SliceData(mem), uint32(cap(mem))
-	s.n, s.tail = from.n, uint32(from.Data())
-	if from.size == 0 {
+	s.n, s.tail = src.n, uint32(src.Data())
+	if src.size == 0 {
 		return
 	}
 	mem = s.mem()
-	copy(mem, from.mem()[from.head:from.tail])
-	if s.wide == from.wide {
-		copy(mem[s.end(s.Len()):], from.mem()[from.end(from.Len()):from.end(0)])
+	copy(mem, src.mem()[src.head:src.tail])
+	if s.wide == src.wide {
+		copy(mem[s.end(s.Len()):], src.mem()[src.end(src.Len()):src.end(0)])
 		return
 	}
-	for i := range from.Len() {
-		s.setLength(i, from.length(i))
+	for i := range src.Len() {
+		s.setLength(i, src.length(i))
 	}
 }

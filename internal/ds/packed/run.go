@@ -36,17 +36,17 @@ func (r *Run) Length(i int) int {
 }
 
 // Split splits all, which must be a copy of r.Data, into the elements and stores them in into.
-func (r *Run) Split(all string, into []string) {
+func (r *Run) Split(data string, dst []string) {
 	if r.wide {
-		for i := range into {
+		for i := range dst {
 			n := r.Length(i)
-			into[i], all = all[:n], all[n:]
+			dst[i], data = data[:n], data[n:]
 		}
 		return
 	}
 	lens := r.lens
-	for i := range into {
+	for i := range dst {
 		n := int(lens[len(lens)-1-i])
-		into[i], all = all[:n], all[n:]
+		dst[i], data = data[:n], data[n:]
 	}
 }

@@ -64,9 +64,9 @@ func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 
 // NextEntriesRead returns a group's entries-read counter after the entry id is delivered, given the previous value
 // before. The result may be Unknown.
-func (s *Stream) NextEntriesRead(before int64, id ID) int64 {
-	if before != Unknown && !s.deletedSince(id) {
-		return clampCount(uint64(before) + 1)
+func (s *Stream) NextEntriesRead(previous int64, id ID) int64 {
+	if previous != Unknown && !s.deletedSince(id) {
+		return clampCount(uint64(previous) + 1)
 	}
 	return s.Distance(id)
 }

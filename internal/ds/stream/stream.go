@@ -91,9 +91,9 @@ func (s *Stream) State() State { return s.state }
 
 // SetState replaces the stream's metadata, as XSETID does. No entry may have an ID greater than to.Last. It records
 // the change in u, which may be nil.
-func (s *Stream) SetState(to State, u *Undo) {
-	s.state = to
-	if s.tail == nil || !to.Last.Before(s.tail.last) {
+func (s *Stream) SetState(state State, u *Undo) {
+	s.state = state
+	if s.tail == nil || !state.Last.Before(s.tail.last) {
 		return
 	}
 	if u != nil { // later entries overwrite the bytes that trimDeleted removes

@@ -59,12 +59,12 @@ func (b *branch) removeChild(i int) {
 }
 
 // moveChildren moves the children of b from index from on to the end of the branch to.
-func (b *branch) moveChildren(from int, to *branch) {
-	copy(to.counts[to.n:], b.counts[from:b.n])
-	copy(to.kids[to.n:], b.kids[from:b.n])
-	clear(b.kids[from:b.n])
-	to.appendFrom(&b.node, from)
-	b.n = int32(from)
+func (b *branch) moveChildren(start int, dst *branch) {
+	copy(dst.counts[dst.n:], b.counts[start:b.n])
+	copy(dst.kids[dst.n:], b.kids[start:b.n])
+	clear(b.kids[start:b.n])
+	dst.appendFrom(&b.node, start)
+	b.n = int32(start)
 }
 
 // splitAt returns the index at which to split a full branch that needs a new child at index at. first means that
@@ -80,9 +80,9 @@ func splitAt(at int, first, inner bool) int {
 
 // split moves the children of b from index from on to a new branch, inserts kid at index at in the appropriate
 // half, and returns the new branch.
-func (t *tree) split(b *branch, at int, kid *node, from int) *node {
+func (t *tree) split(b *branch, at int, kid *node, start int) *node {
 	right := t.newBranch(b.height)
-	b.moveChildren(from, right)
+	b.moveChildren(start, right)
 	if at < int(b.n) {
 		b.insertChild(at, kid)
 	} else {

@@ -95,18 +95,18 @@ func (r *node) removeAt(i int) {
 
 // copyFrom copies the entries from[i:] to r, starting at index at. r must have enough capacity. It does not update
 // r.n.
-func (r *node) copyFrom(at int, from *node, i int) {
-	n := int(from.n)
+func (r *node) copyFrom(at int, src *node, i int) {
+	n := int(src.n)
 	to := at + n - i
-	copy(r.scores(to)[at:], from.scores(n)[i:])
-	copy(r.names(to)[at:], from.names(n)[i:])
-	copy(r.sizes(to)[at:], from.sizes(n)[i:])
+	copy(r.scores(to)[at:], src.scores(n)[i:])
+	copy(r.names(to)[at:], src.names(n)[i:])
+	copy(r.sizes(to)[at:], src.sizes(n)[i:])
 }
 
 // appendFrom appends the entries from[i:] to r, which must have enough capacity.
-func (r *node) appendFrom(from *node, i int) {
-	r.copyFrom(int(r.n), from, i)
-	r.n += from.n - int32(i)
+func (r *node) appendFrom(src *node, i int) {
+	r.copyFrom(int(r.n), src, i)
+	r.n += src.n - int32(i)
 }
 
 // shift sets the score of entry i and moves the entry to just before the one that is now at index to.
@@ -140,13 +140,13 @@ func (t *tree) member(r *node, i int) []byte {
 
 // compare compares the member at index i of r with the bytes with, like bytes.Compare. It reads the dict only if
 // the inline prefix is equal.
-func (t *tree) compare(r *node, i int, with []byte) int {
+func (t *tree) compare(r *node, i int, other []byte) int {
 	m := &r.names(i + 1)[i]
 	if size := r.sizes(i + 1)[i]; size != long {
-		return bytes.Compare(m[:size], with)
+		return bytes.Compare(m[:size], other)
 	}
-	if c := bytes.Compare(m[:prefixLen], with[:min(len(with), prefixLen)]); c != 0 {
+	if c := bytes.Compare(m[:prefixLen], other[:min(len(other), prefixLen)]); c != 0 {
 		return c
 	}
-	return bytes.Compare(t.names.Key(m.ref()), with)
+	return bytes.Compare(t.names.Key(m.ref()), other)
 }

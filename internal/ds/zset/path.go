@@ -25,9 +25,9 @@ func (t *tree) descend(w treePath, s searchKey) (treePath, *node) {
 }
 
 // addCount adds more, which may be negative, to the subtree counts along the path.
-func (w treePath) addCount(more int32) {
+func (w treePath) addCount(delta int32) {
 	for _, at := range w {
-		at.b.counts[at.i] += more
+		at.b.counts[at.i] += delta
 	}
 }
 

@@ -61,11 +61,11 @@ func (s *small) remove(member []byte) bool {
 }
 
 // rank returns the number of entries less than to, or less than or equal to it if inclusive is true.
-func (s *small) rank(to searchKey, inclusive bool) int {
+func (s *small) rank(key searchKey, inclusive bool) int {
 	lo, hi := 0, len(s.items)
 	for lo < hi {
 		mid := int(uint(lo+hi) / 2)
-		if c := s.items[mid].compare(to); c < 0 || c == 0 && inclusive {
+		if c := s.items[mid].compare(key); c < 0 || c == 0 && inclusive {
 			lo = mid + 1
 		} else {
 			hi = mid

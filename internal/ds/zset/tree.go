@@ -153,14 +153,14 @@ func (t *tree) release(r *node) {
 }
 
 // updateRef replaces the reference from with to in every node that holds the entry s, which must exist.
-func (t *tree) updateRef(s searchKey, from, to slab.Ref) {
+func (t *tree) updateRef(s searchKey, oldRef, newRef slab.Ref) {
 	if len(s.member) <= inline {
 		return // inline members have no reference
 	}
 	for r := t.root; ; {
 		i := t.search(r, s, true) - 1
-		if m := &r.names(i + 1)[i]; r.sizes(i + 1)[i] == long && m.ref() == from {
-			m.setRef(to)
+		if m := &r.names(i + 1)[i]; r.sizes(i + 1)[i] == long && m.ref() == oldRef {
+			m.setRef(newRef)
 		}
 		if r.height == 0 {
 			return
