@@ -17,28 +17,28 @@ type Target struct {
 //
 // If m is not nil, Adopt returns when the result is durable. An error after the call of at means that the result is
 // not durable yet. After an earlier error nothing has changed, and other is closed.
-func Adopt(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, to Target, at func(*engine.Tx)) error {
+func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.Engine, target Target, onSwitch func(*engine.Tx)) error {
 	if m != nil {
-		return m.adopt(ctx, other, to, at)
+		return m.adopt(ctx, newData, target, onSwitch)
 	}
-	return replace(e, other, func(tx *engine.Tx) (int64, error) {
-		at(tx)
-		return to.Position, nil
+	return replace(e, newData, func(tx *engine.Tx) (int64, error) {
+		onSwitch(tx)
+		return target.Position, nil
 	})
 }
 
 // replace calls at with the whole store locked and, if that succeeds and other is not nil, replaces the data of e
 // with that of other.
-func replace(e, other *engine.Engine, at func(*engine.Tx) (position int64, err error)) error {
-	if other == nil {
+func replace(e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int64, err error)) error {
+	if newData == nil {
 		tx := e.Begin(nil, true, false)
 		defer tx.End()
-		_, err := at(tx)
+		_, err := onSwitch(tx)
 		return err
 	}
-	err := e.SwapDataAt(other, at)
+	err := e.SwapDataAt(newData, onSwitch)
 	if err != nil && err != errRetry {
-		other.Close()
+		newData.Close()
 	}
 	return err
 }

@@ -75,12 +75,12 @@ const (
 // Writes stay paused until Close, because they would be acknowledged but not persisted. They resume only if Finish
 // fails and force is false. Close takes another snapshot only if a write that was admitted earlier commits after
 // Finish.
-func (m *Manager) Finish(ctx context.Context, last LastSave, force bool) error {
-	if m.ctx.Err() != nil && last != SaveNever {
+func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) error {
+	if m.ctx.Err() != nil && saveMode != SaveNever {
 		return engine.ErrClosed
 	}
 	release := m.eng.PauseWrites()
-	err := m.finish(ctx, last)
+	err := m.finish(ctx, saveMode)
 	if err != nil && !force {
 		release()
 		return err

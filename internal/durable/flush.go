@@ -121,8 +121,8 @@ func (j *journal) fail(err error) {
 }
 
 // appendTo appends records to log, and starts a new segment after each position in begins.
-func appendTo(log persist.Log, history string, records []persist.Record, begins []int64) error {
-	for _, position := range begins {
+func appendTo(log persist.Log, history string, records []persist.Record, segmentStarts []int64) error {
+	for _, position := range segmentStarts {
 		n := 0
 		for n < len(records) && records[n].Position <= position {
 			n++

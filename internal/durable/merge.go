@@ -13,27 +13,27 @@ var errNotEmpty = errors.New("durable: cannot swap in merged data: the store is 
 
 // Merge reads and verifies a complete snapshot, and then adds its keys to e. See engine.Engine.Merge for keep, done
 // and left. If e is empty and not persistent, all keys are added atomically.
-func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, keep bool, done func(keys int)) (left int64, err error) {
+func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
 	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
 		return 0, err
 	}
-	return MergeTemp(ctx, e, m, other, keep, done)
+	return MergeTemp(ctx, e, m, other, keepExisting, onProgress)
 }
 
 // MergeTemp is like Merge, but takes the keys from other, an engine created by LoadTemp or NewTemp. It closes
 // other, even on error.
-func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, keep bool, done func(keys int)) (left int64, err error) {
+func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
 	if m == nil {
-		if err = e.SwapDataAt(other, requireEmpty); err != errNotEmpty {
+		if err = e.SwapDataAt(temp, requireEmpty); err != errNotEmpty {
 			return 0, err
 		}
 	}
-	left, err = e.Merge(ctx, other, keep, done)
+	skipped, err = e.Merge(ctx, temp, keepExisting, onProgress)
 	if err == nil && m != nil && m.LogOn() && m.Policy() == Always {
 		err = m.WaitDurable(ctx, e.Position())
 	}
-	return left, err
+	return skipped, err
 }
 
 // requireEmpty is a callback for SwapDataAt that allows the swap only if the engine has no keys and no function

@@ -24,8 +24,8 @@ func Restore(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snaps
 
 // Replace is like Restore, but takes the new data from other, an engine created by LoadTemp or NewTemp. It closes
 // other, even on error.
-func Replace(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine) error {
-	return ReplaceIf(ctx, e, m, other, func() error { return nil })
+func Replace(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine) error {
+	return ReplaceIf(ctx, e, m, temp, func() error { return nil })
 }
 
 // ReplaceIf is like Replace, but first calls check with the whole store locked. If check returns an error, nothing

@@ -213,7 +213,7 @@ func historyFunc(m *Manager, from *Origin) func(*engine.Tx) string {
 //
 // Copy never fails with ErrTooSlow: a stalled backend must cancel ctx itself. Copy returns when ctx is done, and
 // calls onDone when all backend calls have returned.
-func Copy(ctx context.Context, e *engine.Engine, at func(*engine.Tx) (history string), backend Backend, onDone func()) (persist.Snapshot, error) {
-	t := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: at, noTimeout: true, onDone: onDone}
+func Copy(ctx context.Context, e *engine.Engine, onSnapshot func(*engine.Tx) (history string), backend Backend, onDone func()) (persist.Snapshot, error) {
+	t := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: onSnapshot, noTimeout: true, onDone: onDone}
 	return t.run(ctx, backend)
 }

@@ -31,13 +31,13 @@ func (m *marks) add(x mark) {
 }
 
 // reach removes the marks up to offset, and records the position of the last one in to as acknowledged by replica.
-func (m *marks) reach(offset int64, to *engine.Acks, replica *Replica) {
+func (m *marks) reach(offset int64, acked *engine.Acks, replica *Replica) {
 	n := 0
 	for n < len(*m) && (*m)[n].offset <= offset && offset > 0 {
 		n++
 	}
 	if n > 0 {
-		to.Update(replica, (*m)[n-1].position)
+		acked.Update(replica, (*m)[n-1].position)
 		*m = slices.Delete(*m, 0, n)
 	}
 }
@@ -159,7 +159,7 @@ func (n *Node) Drain(ctx context.Context) error {
 // AwaitAcks waits until want replicas have acknowledged every write so far, and returns how many have. acks is the
 // engine's Acks for WAIT, or n.Synced for WAITAOF. It returns engine.ErrReplica if the store is a replica or
 // becomes one.
-func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (count int64, err error) {
+func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int64) (count int64, err error) {
 	demoted := n.eng.Demotion()
 	if err := runner.Check(context.WithoutCancel(ctx), n.eng); err != nil {
 		return 0, err
@@ -168,15 +168,15 @@ func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, want int64) (co
 		return 0, engine.ErrReplica
 	}
 	position := n.lastWrite()
-	if count = acks.Count(position); count >= want {
+	if count = acks.Count(position); count >= numReplicas {
 		return count, nil
 	}
-	reached, stop := acks.Await(want, position)
+	reached, stop := acks.Await(numReplicas, position)
 	defer stop()
 	n.RequestAcks()
 	select {
 	case <-reached:
-		return max(acks.Count(position), want), nil // a replica may have left since
+		return max(acks.Count(position), numReplicas), nil // a replica may have left since
 	case <-ctx.Done():
 		return acks.Count(position), ctx.Err()
 	case <-demoted:

@@ -51,13 +51,13 @@ func (l *backlog) trim(before int64) {
 func (l *backlog) has(offset int64) bool { return l.first <= offset && offset <= l.end }
 
 // read copies as much of the data after offset as fits into to, and returns the filled part.
-func (l *backlog) read(offset int64, to []byte) []byte {
-	to = to[:min(int64(len(to)), l.end-offset)]
-	for n := 0; n < len(to); {
+func (l *backlog) read(offset int64, dst []byte) []byte {
+	dst = dst[:min(int64(len(dst)), l.end-offset)]
+	for n := 0; n < len(dst); {
 		at := offset + int64(n) - l.first
-		n += copy(to[n:], l.blocks[at/blockBytes][at%blockBytes:])
+		n += copy(dst[n:], l.blocks[at/blockBytes][at%blockBytes:])
 	}
-	return to
+	return dst
 }
 
 // memory returns the number of bytes allocated for the backlog.

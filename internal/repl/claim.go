@@ -96,7 +96,7 @@ func isEmpty(e *engine.Engine) bool {
 
 // backUp writes the store's persisted data to a backup file, if replacing it with other may lose writes. It returns
 // an error if the sync must not proceed.
-func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
+func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	n := l.node
 	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {
 		return nil
@@ -104,7 +104,7 @@ func (l *Link) backUp(other *engine.Engine, primary Ancestry) error {
 	n.mu.Lock()
 	own, optional := n.ids, l.waived || n.config.Guard == GuardOff
 	own.Idle = !n.on
-	danger := riskOf(own, primary, isEmpty(other))
+	danger := riskOf(own, primary, isEmpty(newData))
 	n.mu.Unlock()
 	if danger == harmless || !own.Part.Whole() {
 		return nil

@@ -35,7 +35,7 @@ var errMoved = errors.New("repl: failover: more writes were replicated after the
 // StepDown waits until the replica at address, or any replica if address is "", has acknowledged the whole stream.
 // It then atomically makes the store a replica of that server, and returns a link that lasts until life is done.
 // The caller must have paused writes.
-func (n *Node) StepDown(ctx, life context.Context, address string) (l *Link, err error) {
+func (n *Node) StepDown(ctx, linkCtx context.Context, address string) (l *Link, err error) {
 	successor := func() int {
 		return slices.IndexFunc(n.replicas, func(p *Replica) bool {
 			return p.ackOffset == n.log.end && p.Port != 0 && (address == "" || p.Address == address)
@@ -52,7 +52,7 @@ func (n *Node) StepDown(ctx, life context.Context, address string) (l *Link, err
 			if i < 0 {
 				return errMoved
 			}
-			l = n.follow(life, tx, n.replicas[i].Address, Part{})
+			l = n.follow(linkCtx, tx, n.replicas[i].Address, Part{})
 			return nil
 		})
 	}

@@ -117,10 +117,10 @@ func (l *Link) update(change func(*LinkState)) {
 }
 
 // Received records that size bytes were read from the primary. all is true if no more input was waiting.
-func (l *Link) Received(size int, all bool) {
+func (l *Link) Received(size int, drained bool) {
 	l.Update(func(s *LinkState) {
 		l.node.counts.Received += int64(size)
-		if s.LastRead = time.Now(); all && s.Phase == Following {
+		if s.LastRead = time.Now(); drained && s.Phase == Following {
 			s.Current = s.LastRead
 		}
 	})
@@ -192,13 +192,13 @@ func (l *Link) Circular(id string) bool {
 
 // ReplaceData completes a full sync. It replaces the store's data with that of the temporary engine other, closes
 // other, and returns when the new data is durable. Persisted data that the primary lacks is backed up first.
-func (l *Link) ReplaceData(other *engine.Engine, primary Ancestry, db int) error {
-	if err := l.backUp(other, primary); err != nil {
-		other.Close()
+func (l *Link) ReplaceData(temp *engine.Engine, primary Ancestry, db int) error {
+	if err := l.backUp(temp, primary); err != nil {
+		temp.Close()
 		return err
 	}
 	defer l.Update(func(*LinkState) { l.pending, l.unsynced, l.synced = nil, mark{}, 0 })
-	return durable.ReplaceIf(l.ctx, l.node.eng, l.node.manager, other, func() error {
+	return durable.ReplaceIf(l.ctx, l.node.eng, l.node.manager, temp, func() error {
 		l.Update(func(*LinkState) { l.pending = &pendingSync{primary, db} })
 		return context.Cause(l.ctx)
 	})

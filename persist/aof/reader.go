@@ -281,20 +281,20 @@ func (r *Reader) stop(at int64) error {
 
 // torn handles an incomplete tail, described by what. It records the tail in the report and returns io.EOF, or
 // returns a corruption error if Options.Strict is set or this is not the last file.
-func (r *Reader) torn(what string) error {
+func (r *Reader) torn(description string) error {
 	at := r.validEnd
 	switch {
 	case len(r.files) > 1:
-		return r.corrupt(at, what+" at the end of a file that is not the last")
+		return r.corrupt(at, description+" at the end of a file that is not the last")
 	case r.o.Strict:
-		return r.corrupt(at, what+" at the end of the file")
+		return r.corrupt(at, description+" at the end of the file")
 	}
 	size, err := r.files[0].Size()
 	if err != nil {
 		return r.wrapError(err)
 	}
 	r.in.offset = size
-	r.report.Cut = &Cut{Place{r.name(), at}, size - at, what}
+	r.report.Cut = &Cut{Place{r.name(), at}, size - at, description}
 	return io.EOF
 }
 

@@ -104,17 +104,17 @@ func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err err
 
 // word reads one RESP bulk string, appends it to the buffer to and returns the extended buffer. The buffer grows
 // only as data arrives.
-func (s *source) word(to []byte) ([]byte, error) {
+func (s *source) word(dst []byte) ([]byte, error) {
 	n, err := s.number('$', maxWord)
 	if n > effect.MaxString {
 		err = fmt.Errorf("argument of %d bytes: %w", n, persist.ErrTooLong)
 	}
 	for err == nil && n > 0 {
 		step := int(min(n, pageSize))
-		to = slices.Grow(to, step)
+		dst = slices.Grow(dst, step)
 		var got int
-		got, err = io.ReadFull(s.in, to[len(to):len(to)+step])
-		to = to[:len(to)+got]
+		got, err = io.ReadFull(s.in, dst[len(dst):len(dst)+step])
+		dst = dst[:len(dst)+got]
 		s.offset += int64(got)
 		n -= int64(got)
 	}
@@ -124,7 +124,7 @@ func (s *source) word(to []byte) ([]byte, error) {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		err = errTorn
 	}
-	return to, err
+	return dst, err
 }
 
 // zeros consumes the rest of the file and returns errZeros if it is all zero bytes. A file can end that way if it

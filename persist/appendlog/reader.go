@@ -121,11 +121,11 @@ func (r *reader) fetchLarge(b *block, size int) error {
 
 // sumAt reports whether the record of the given size at offset has a valid checksum. It uses memory as a read
 // buffer.
-func (r *reader) sumAt(offset, size int64, memory []byte) (bool, error) {
+func (r *reader) sumAt(offset, size int64, scratch []byte) (bool, error) {
 	var sum uint64
 	digest := xxhash.New()
 	for at := int64(0); at < size; {
-		b := memory[:min(int64(len(memory)), size-at)]
+		b := scratch[:min(int64(len(scratch)), size-at)]
 		if err := readFull(r.file, b, offset+at); err != nil {
 			return false, err
 		}

@@ -42,14 +42,14 @@ type tailBuffer struct {
 }
 
 // newTailBuffer creates and maps a tail buffer file in d for the segment whose header is beside.
-func newTailBuffer(d vfs.Mapper, beside header) (*tailBuffer, error) {
-	m := &tailBuffer{fs: d, name: tailBufferName(beside.history), salt: randomSalt()}
+func newTailBuffer(d vfs.Mapper, segHeader header) (*tailBuffer, error) {
+	m := &tailBuffer{fs: d, name: tailBufferName(segHeader.history), salt: randomSalt()}
 	memory, err := m.extend(tailHeaderSize + minBlocks*tailBlockSize)
 	if err != nil {
 		return nil, err
 	}
 	m.head, m.free = memory[:tailHeaderSize], blocksOf(memory[tailHeaderSize:])
-	h := tailHeader{history: beside.history, salt: m.salt, segments: [2]uint64{beside.salt(), beside.salt()}}
+	h := tailHeader{history: segHeader.history, salt: m.salt, segments: [2]uint64{segHeader.salt(), segHeader.salt()}}
 	m.store(func() { copy(m.head, h.encode()) })
 	return m, nil
 }
@@ -180,15 +180,15 @@ func (l *Log) Turn() {
 // renewTailBuffer replaces all tail buffers with a new one for the segment whose header is beside. That segment
 // does not continue from any buffered record, so the old buffers hold only records that are in the log or obsolete.
 // If no buffer can be created, Keep reports false.
-func (l *Log) renewTailBuffer(beside header) {
+func (l *Log) renewTailBuffer(segHeader header) {
 	l.closeTailBuffer()
 	for _, name := range l.tailBufFiles {
 		_ = l.fs.Remove(name) // recovery recognizes and ignores a leftover file
 	}
 	l.tailBufFiles = nil
 	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail {
-		if l.tailBuf, _ = newTailBuffer(d, beside); l.tailBuf != nil {
-			l.tailBufFiles = []string{tailBufferName(beside.history)}
+		if l.tailBuf, _ = newTailBuffer(d, segHeader); l.tailBuf != nil {
+			l.tailBufFiles = []string{tailBufferName(segHeader.history)}
 		}
 	}
 }

@@ -69,8 +69,8 @@ func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
 // recoverTailEntries returns the tail buffer entries that continue the log without a gap. last is the log's final
 // segment and end is where its records end. All other entries are already in the log or are debris from a power
 // failure.
-func recoverTailEntries(from files, last fileName, end readResult) (kept []tailEntry, err error) {
-	h, b, ok, err := readTailBuffer(from, last.history)
+func recoverTailEntries(from files, lastSegment fileName, end readResult) (kept []tailEntry, err error) {
+	h, b, ok, err := readTailBuffer(from, lastSegment.history)
 	if err != nil || !ok || !slices.Contains(h.segments[:], end.salt) {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func recoverTailEntries(from files, last fileName, end readResult) (kept []tailE
 	if !ok {
 		return nil, nil
 	}
-	before, err := end.sumOfLast(from, last, h.salt)
+	before, err := end.sumOfLast(from, lastSegment, h.salt)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +96,8 @@ func recoverTailEntries(from files, last fileName, end readResult) (kept []tailE
 
 // follows reports whether the entry n may follow the entry whose checksum is before. A zero checksum means unknown
 // and matches anything.
-func follows(n tailEntry, before uint64) bool {
-	return n.before == before || n.before == 0 || before == 0
+func follows(n tailEntry, prevSum uint64) bool {
+	return n.before == prevSum || n.before == 0 || prevSum == 0
 }
 
 // sumOfLast returns the checksum that the last record of the named segment would have as a tail buffer entry, or 0
@@ -119,8 +119,8 @@ func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint
 
 // replayTailBuffer recovers the tail buffer entries that continue the segment last, and calls take for each one
 // whose position is greater than after. It returns all the recovered entries.
-func replayTailBuffer(from files, last fileName, end readResult, after int64, take func(persist.Record) error) ([]tailEntry, error) {
-	kept, err := recoverTailEntries(from, last, end)
+func replayTailBuffer(from files, lastSegment fileName, end readResult, after int64, onRecord func(persist.Record) error) ([]tailEntry, error) {
+	kept, err := recoverTailEntries(from, lastSegment, end)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func replayTailBuffer(from files, last fileName, end readResult, after int64, ta
 		if n.Position <= after {
 			continue
 		}
-		if err := take(n.Record); err != nil {
+		if err := onRecord(n.Record); err != nil {
 			return kept, err
 		}
 	}

@@ -94,19 +94,19 @@ func limitOf(names []fileName, i int) int64 {
 
 // examineTailBuffer returns a report on the tail buffer records that continue the segment last, or a zero Report if
 // there are none. It calls each, if not nil, for every such record.
-func examineTailBuffer(from files, last fileName, end readResult, each func(Entry) error) (report Report, err error) {
-	kept, err := recoverTailEntries(from, last, end)
+func examineTailBuffer(from files, lastSegment fileName, end readResult, onEntry func(Entry) error) (report Report, err error) {
+	kept, err := recoverTailEntries(from, lastSegment, end)
 	if err != nil || len(kept) == 0 {
 		return report, err
 	}
-	report.Name, report.History = tailBufferName(last.history), last.history
+	report.Name, report.History = tailBufferName(lastSegment.history), lastSegment.history
 	report.Position, report.Last, report.Durable = end.last, kept[len(kept)-1].Position, end.last
 	for _, n := range kept {
 		report.count(n.Record)
-		if each == nil {
+		if onEntry == nil {
 			continue
 		}
-		if err := each(Entry{n.offset, n.size, n.Record}); err != nil {
+		if err := onEntry(Entry{n.offset, n.size, n.Record}); err != nil {
 			return report, err
 		}
 	}
@@ -141,21 +141,21 @@ type Entry struct {
 
 // Dump calls each for every intact record in the named segment, and stops if each returns an error. An Entry is
 // valid only during the call. The report describes any torn tail or corruption after the records. O(bytes).
-func Dump(ctx context.Context, from fs.FS, name string, each func(Entry) error) (Report, error) {
+func Dump(ctx context.Context, from fs.FS, name string, onEntry func(Entry) error) (Report, error) {
 	n, suffix, ok := parseName(name)
 	switch {
 	case ok && isTailBuffer(n, suffix):
-		return dumpTailBuffer(ctx, multiFS{from}, n.history, each)
+		return dumpTailBuffer(ctx, multiFS{from}, n.history, onEntry)
 	case !ok || suffix != "":
 		return Report{}, &fs.PathError{Op: "dump", Path: name, Err: ErrInvalid}
 	}
-	report, _, err := examine(ctx, multiFS{from}, link{n, math.MaxInt64}, true, each)
+	report, _, err := examine(ctx, multiFS{from}, link{n, math.MaxInt64}, true, onEntry)
 	return report, err
 }
 
 // examine reads the segment l and returns a report on it. It calls each, if not nil, for every record. last is true
 // if l may have a torn tail.
-func examine(ctx context.Context, from files, l link, last bool, each func(Entry) error) (report Report, e readResult, err error) {
+func examine(ctx context.Context, from files, l link, last bool, onEntry func(Entry) error) (report Report, e readResult, err error) {
 	report.Name, report.History, report.Position, report.Last = l.String(), l.history, l.position, l.position
 	r, err := openReader(from, l.fileName)
 	if errors.As(err, &report.Damage) {
@@ -166,7 +166,7 @@ func examine(ctx context.Context, from files, l link, last bool, each func(Entry
 		return report, e, err
 	}
 	r.limit, r.wantExtents = l.limit, true
-	if err = report.read(ctx, r, each); err == nil {
+	if err = report.read(ctx, r, onEntry); err == nil {
 		e, err = r.conclude(last)
 		report.Last, report.Durable, report.Torn, report.Damage = e.last, e.durable, e.torn, e.corruption
 	}
@@ -178,7 +178,7 @@ func examine(ctx context.Context, from files, l link, last bool, each func(Entry
 }
 
 // read adds all records of r to the report and calls each, if not nil, for every record.
-func (report *Report) read(ctx context.Context, r *reader, each func(Entry) error) error {
+func (report *Report) read(ctx context.Context, r *reader, onEntry func(Entry) error) error {
 	var b block
 	for more := true; more; {
 		err := ctx.Err()
@@ -190,10 +190,10 @@ func (report *Report) read(ctx context.Context, r *reader, each func(Entry) erro
 		}
 		for i, rec := range b.records {
 			report.count(rec)
-			if each == nil {
+			if onEntry == nil {
 				continue
 			}
-			if err := each(Entry{b.extents[i].offset, b.extents[i].size, rec}); err != nil {
+			if err := onEntry(Entry{b.extents[i].offset, b.extents[i].size, rec}); err != nil {
 				return err
 			}
 		}

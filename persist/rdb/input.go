@@ -162,12 +162,12 @@ func (in *input) take(n uint64) []byte {
 
 // tooLong records ErrTooLong for a string of n bytes that occupies taken bytes in the file. It skips those bytes,
 // and if they are missing, the error adds that the length may be corrupt.
-func (in *input) tooLong(n, taken uint64) {
+func (in *input) tooLong(n, storedSize uint64) {
 	if in.err != nil {
 		return
 	}
 	err := fmt.Errorf("rdb: %s has a string of %d bytes at offset %d%s: %w", in.name, n, in.offset(), in.errorContext(), effect.ErrTooLong)
-	if in.skip(taken); in.err != nil {
+	if in.skip(storedSize); in.err != nil {
 		err = fmt.Errorf("%w; the length may instead be corrupt: %w", err, in.err)
 	}
 	in.err = err

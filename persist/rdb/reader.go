@@ -253,8 +253,8 @@ func (r *Reader) library() {
 // unsupported handles unsupported data, described by what, and reports whether the caller should skip it. If
 // Options.Skip and canSkip are both true, it lists the data in the report; otherwise it records an
 // *UnsupportedError.
-func (r *Reader) unsupported(what string, canSkip bool) bool {
-	s := Skipped{what, r.db, string(r.key), r.at}
+func (r *Reader) unsupported(description string, canSkip bool) bool {
+	s := Skipped{description, r.db, string(r.key), r.at}
 	if !r.o.Skip || !canSkip {
 		r.in.fail(&UnsupportedError{r.in.name, s, canSkip})
 		return false

@@ -53,9 +53,9 @@ const (
 
 // begin starts reading a value from in with the decoder how. The key, described by made, and its elements are sent
 // to the sink to.
-func (v *value) begin(in *input, how *reading, made effect.KeyInfo, to sink) {
-	v.in, v.layout, v.made, v.to, v.left, v.empty = in, how.layout, made, to, 0, false
-	v.made.Kind, v.made.Form = how.kind, 0
+func (v *value) begin(in *input, decoder *reading, info effect.KeyInfo, dst sink) {
+	v.in, v.layout, v.made, v.to, v.left, v.empty = in, decoder.layout, info, dst, 0, false
+	v.made.Kind, v.made.Form = decoder.kind, 0
 	v.layout.begin(v)
 }
 

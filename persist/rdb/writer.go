@@ -54,9 +54,9 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 
 // put appends the encoded bytes b of a snapshot part to the file. keys is the number of keys that start in b. If
 // inside is true, b ends in the middle of a key, and other parts wait until that key is complete.
-func (w *Writer) put(part int, b []byte, inside bool, keys int64) error {
+func (w *Writer) put(part int, b []byte, midKey bool, keys int64) error {
 	sum := crcUpdate(0, b)
-	return w.out.Put(snapio.Piece{Body: b, Part: part, More: inside, Count: func() {
+	return w.out.Put(snapio.Piece{Body: b, Part: part, More: midKey, Count: func() {
 		w.sum = crcCombine(w.sum, sum, int64(len(b)))
 		w.bytes.Add(int64(len(b)))
 		w.keys.Add(keys)

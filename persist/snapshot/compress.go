@@ -69,13 +69,13 @@ func (p *packer) release(buf *[]byte) {
 
 // unpack decompresses the S2 block b, reusing into if it is large enough. ok is false if b is malformed or does not
 // decompress to exactly raw bytes.
-func unpack(b []byte, raw int, into []byte) (out []byte, ok bool) {
-	if n, err := s2.DecodedLen(b); err != nil || n != raw {
+func unpack(b []byte, rawSize int, dst []byte) (out []byte, ok bool) {
+	if n, err := s2.DecodedLen(b); err != nil || n != rawSize {
 		return nil, false
 	}
-	if cap(into) < raw {
-		into = make([]byte, raw)
+	if cap(dst) < rawSize {
+		dst = make([]byte, rawSize)
 	}
-	out, err := s2.Decode(into[:raw], b)
-	return out, err == nil && len(out) == raw
+	out, err := s2.Decode(dst[:rawSize], b)
+	return out, err == nil && len(out) == rawSize
 }

@@ -120,7 +120,7 @@ func (r *Reader) Close() error {
 
 // frame reads the next frame and returns its chunk, reusing into if possible. It returns io.EOF after a valid
 // trailer.
-func (r *Reader) frame(into []byte) (c persist.Chunk, err error) {
+func (r *Reader) frame(dst []byte) (c persist.Chunk, err error) {
 	start, before := r.at, r.sum.Sum64()
 	h, err := r.head()
 	if err != nil {
@@ -128,7 +128,7 @@ func (r *Reader) frame(into []byte) (c persist.Chunk, err error) {
 	}
 	switch h.kind {
 	case kindChunk:
-		return r.chunk(h, start, into)
+		return r.chunk(h, start, dst)
 	case kindTrailer:
 		return c, r.end(h, start, before)
 	}
@@ -202,15 +202,15 @@ func (r *Reader) head() (head, error) {
 }
 
 // payload reads the payload of the frame with header h and decompresses it if necessary, reusing into if possible.
-func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
+func (r *Reader) payload(h head, dst []byte) (b []byte, err error) {
 	start := r.at
 	if h.coding == plain {
-		return r.stored(h, into)
+		return r.stored(h, dst)
 	}
 	if r.packed, err = r.stored(h, r.packed); err != nil {
 		return nil, err
 	}
-	b, ok := unpack(r.packed, int(h.raw), into)
+	b, ok := unpack(r.packed, int(h.raw), dst)
 	if !ok {
 		return nil, r.corrupt(start, "cannot decompress chunk")
 	}
@@ -219,9 +219,9 @@ func (r *Reader) payload(h head, into []byte) (b []byte, err error) {
 
 // stored reads the payload of the frame with header h, without decompressing it, and verifies its checksum. It
 // reuses into, and grows the buffer only as data arrives.
-func (r *Reader) stored(h head, into []byte) ([]byte, error) {
+func (r *Reader) stored(h head, dst []byte) ([]byte, error) {
 	start, n := r.at, int(h.stored)
-	b := slices.Grow(into[:0], min(n, maxPrealloc))
+	b := slices.Grow(dst[:0], min(n, maxPrealloc))
 	for len(b) < n {
 		if len(b) == cap(b) {
 			b = slices.Grow(b, min(n-len(b), len(b)))

@@ -48,13 +48,13 @@ func nothing(s *trial) error {
 }
 
 // wantError returns an error unless err, the result of the method named what, matches one of wanted.
-func wantError(what string, err error, wanted ...error) error {
+func wantError(method string, err error, wanted ...error) error {
 	for _, w := range wanted {
 		if errors.Is(err, w) {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s returned %w, want %w", what, orNil(err), wanted[0])
+	return fmt.Errorf("%s returned %w, want %w", method, orNil(err), wanted[0])
 }
 
 func orNil(err error) error {

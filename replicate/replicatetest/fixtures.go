@@ -54,14 +54,14 @@ func newFixtures(ctx context.Context) (m *fixtures, err error) {
 
 // newHistory runs a random workload on a new store. It records a snapshot once before steps have run, and then the
 // records of after more steps.
-func newHistory(ctx context.Context, seed uint64, before, after int) (*history, error) {
+func newHistory(ctx context.Context, seed uint64, stepsBefore, stepsAfter int) (*history, error) {
 	s := store.New(store.Options{Seed: 1})
 	p := program{rand.New(rand.NewPCG(seed, 21)), s}
 	t := &recorder{history: history{digests: map[int64]string{}}}
-	err := p.run(ctx, before)
+	err := p.run(ctx, stepsBefore)
 	if err == nil {
 		err = t.record(ctx, s, func() error {
-			for range after {
+			for range stepsAfter {
 				digest, err := s.Digest(ctx)
 				t.digests[s.Position()] = digest
 				if err = errors.Join(err, p.run(ctx, 1)); err != nil {
@@ -160,7 +160,7 @@ func (t *recorder) record(ctx context.Context, s *store.Store, f func() error) e
 }
 
 // wait blocks until the recorder has reached position, or the stream has ended with an error on told.
-func (t *recorder) wait(position int64, told chan error) error {
+func (t *recorder) wait(position int64, streamErr chan error) error {
 	for {
 		t.mu.Lock()
 		there := t.about.History != "" && t.last() >= position
@@ -170,8 +170,8 @@ func (t *recorder) wait(position int64, told chan error) error {
 		}
 		select {
 		case <-t.moved:
-		case err := <-told:
-			told <- err
+		case err := <-streamErr:
+			streamErr <- err
 			return err
 		}
 	}

@@ -21,8 +21,8 @@ import (
 )
 
 // Take writes a backup of the current state of the store in dir to the file to.
-func Take(ctx context.Context, c *console.Console, dir, to string) error {
-	return Past(ctx, c, Source{Dir: dir}, datadir.Now(), to)
+func Take(ctx context.Context, c *console.Console, dir, outFile string) error {
+	return Past(ctx, c, Source{Dir: dir}, datadir.Now(), outFile)
 }
 
 // Source locates the files for point-in-time recovery. Each field may be empty.
@@ -33,12 +33,12 @@ type Source struct {
 }
 
 // ParsePoint returns the recovery point for a position or for the time when. Exactly one of them must be set.
-func ParsePoint(position int64, when string) (p store.Point, err error) {
-	if position < 0 || (position == 0) == (when == "") {
+func ParsePoint(position int64, timeText string) (p store.Point, err error) {
+	if position < 0 || (position == 0) == (timeText == "") {
 		return p, console.UsageError("specify exactly one of -position (1 or greater) and -time")
 	}
-	if p.Position = position; when != "" {
-		p.Time, err = ParseTime(when)
+	if p.Position = position; timeText != "" {
+		p.Time, err = ParseTime(timeText)
 	}
 	return p, err
 }
@@ -56,18 +56,18 @@ func ParseTime(s string) (time.Time, error) {
 }
 
 // Past recovers the store in from to the point at, and writes a backup of that state to the file to.
-func Past(ctx context.Context, c *console.Console, from Source, at store.Point, to string) error {
-	s, err := from.load(ctx, c, at)
+func Past(ctx context.Context, c *console.Console, src Source, point store.Point, outFile string) error {
+	s, err := src.load(ctx, c, point)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = s.Close() }()
-	result := backupResult{File: to}
-	err = file.Save(to, c, func(w io.Writer) (err error) {
+	result := backupResult{File: outFile}
+	err = file.Save(outFile, c, func(w io.Writer) (err error) {
 		result.Position, err = Write(ctx, c, s, w)
 		return err
 	})
-	if err != nil || to == "-" {
+	if err != nil || outFile == "-" {
 		return err
 	}
 	return c.Print(result)

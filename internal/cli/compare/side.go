@@ -60,11 +60,11 @@ func (s *side) wrapError(err error) error {
 
 // enqueue queues a command and calls then with its reply. It ignores the errors caused by a concurrent change of
 // the key: the value stays incomplete, so it differs and is read again.
-func (s *side) enqueue(then func(client.Reply), args ...any) {
+func (s *side) enqueue(onReply func(client.Reply), args ...any) {
 	s.Queue(func(r client.Reply) error {
 		switch {
 		case r.Err == nil:
-			then(r)
+			onReply(r)
 		case r.HasErrorPrefix("MOVED"), r.HasErrorPrefix("ASK"):
 			return errors.New("the server redirected a key to another cluster node: compare only nodes that own the same slots")
 		case !r.HasErrorPrefix("WRONGTYPE") && !r.HasErrorPrefix("NOGROUP") && !r.HasErrorPrefix("ERR no such key"):
@@ -86,7 +86,7 @@ func (s *side) selectDB(ctx context.Context, db int) error {
 
 // scan calls each for every page of keys that match the pattern. passed estimates how many keys the server examined
 // for the page.
-func (s *side) scan(ctx context.Context, match string, each func(keys []string, passed int) error) error {
+func (s *side) scan(ctx context.Context, match string, onPage func(keys []string, passed int) error) error {
 	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
 		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", pageSize, "MATCH", cmp.Or(match, "*"))
 		if err != nil {
@@ -97,7 +97,7 @@ func (s *side) scan(ctx context.Context, match string, each func(keys []string, 
 		if cursor = r.At(0).Text; match != "" {
 			passed = pageSize
 		}
-		if err := each(keys, passed); err != nil {
+		if err := onPage(keys, passed); err != nil {
 			return err
 		}
 	}

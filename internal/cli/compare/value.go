@@ -97,14 +97,14 @@ func (v *value) list(from int) {
 
 // elements scans a collection from cursor with HSCAN, SSCAN or ZSCAN, and passes each page to take. The digest
 // ignores elements that the scan repeats.
-func (v *value) elements(command, cursor string, take func([]string)) {
+func (v *value) elements(command, cursor string, onPage func([]string)) {
 	if cursor == "0" {
 		v.content.seen = map[[16]byte]bool{}
 	}
 	v.enqueue(func(r client.Reply) {
-		take(r.At(1).Texts())
+		onPage(r.At(1).Texts())
 		if next := r.At(0).Text; next != "0" {
-			v.elements(command, next, take)
+			v.elements(command, next, onPage)
 		}
 	}, command, v.key, cursor, "COUNT", pageSize)
 }
@@ -166,15 +166,15 @@ func (v *value) stream() {
 
 // byID pages through items that begin with a stream ID, starting after from, and calls take for each. Pages overlap
 // by one item, because Redis 6.0 has no exclusive ranges.
-func (v *value) byID(from string, take func(client.Reply), command func(from string) []any) {
+func (v *value) byID(startID string, onItem func(client.Reply), command func(startID string) []any) {
 	v.enqueue(func(r client.Reply) {
 		for _, item := range r.Items {
-			if item.At(0).Text != from {
-				take(item)
+			if item.At(0).Text != startID {
+				onItem(item)
 			}
 		}
 		if len(r.Items) == pageSize {
-			v.byID(r.At(pageSize-1).At(0).Text, take, command)
+			v.byID(r.At(pageSize-1).At(0).Text, onItem, command)
 		}
-	}, command(from)...)
+	}, command(startID)...)
 }

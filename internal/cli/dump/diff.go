@@ -50,12 +50,12 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 
 // differs describes how key differs between the stores in and other. It returns "" if the key is equal or does not
 // exist in the first store.
-func differs(ctx context.Context, db int, in, other *store.Store, key string) (why string, err error) {
-	a, ok, err := readRecord(ctx, db, in, key)
+func differs(ctx context.Context, db int, first, second *store.Store, key string) (why string, err error) {
+	a, ok, err := readRecord(ctx, db, first, key)
 	if !ok {
 		return "", err
 	}
-	b, ok, err := readRecord(ctx, db, other, key)
+	b, ok, err := readRecord(ctx, db, second, key)
 	switch {
 	case !ok:
 		return "it has expired in the second", err

@@ -37,10 +37,10 @@ func (o *Options) Check() error {
 }
 
 // Convert reads the data in from and writes it to the file to, in the format that As or the file name selects.
-func (o *Options) Convert(ctx context.Context, from, to string) error {
-	return o.save(ctx, to, func() (*store.Store, error) {
-		s, err := o.Load(ctx, from)
-		if err == nil && file.IsPipe(from) && o.Databases == 0 { // otherwise the output would require the maximum number of databases
+func (o *Options) Convert(ctx context.Context, inFile, outFile string) error {
+	return o.save(ctx, outFile, func() (*store.Store, error) {
+		s, err := o.Load(ctx, inFile)
+		if err == nil && file.IsPipe(inFile) && o.Databases == 0 { // otherwise the output would require the maximum number of databases
 			return resized(ctx, s, file.Needed(s))
 		}
 		return s, err
@@ -49,8 +49,8 @@ func (o *Options) Convert(ctx context.Context, from, to string) error {
 
 // save writes the selected keys of the store that load returns to the file to. It prints a result only in JSON
 // mode.
-func (o *Options) save(ctx context.Context, to string, load func() (*store.Store, error)) error {
-	write, err := o.outputFormat(to)
+func (o *Options) save(ctx context.Context, outFile string, load func() (*store.Store, error)) error {
+	write, err := o.outputFormat(outFile)
 	if err != nil {
 		return err
 	}
@@ -62,11 +62,11 @@ func (o *Options) save(ctx context.Context, to string, load func() (*store.Store
 	if err := o.drop(ctx, s); err != nil {
 		return err
 	}
-	err = file.Save(to, o.Console, func(w io.Writer) error { return write(ctx, s, w) })
-	if err != nil || to == "-" || !o.JSON {
+	err = file.Save(outFile, o.Console, func(w io.Writer) error { return write(ctx, s, w) })
+	if err != nil || outFile == "-" || !o.JSON {
 		return err
 	}
-	return o.Print(saveResult{to, file.Keys(s)})
+	return o.Print(saveResult{outFile, file.Keys(s)})
 }
 
 type saveResult struct {

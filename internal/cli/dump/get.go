@@ -12,8 +12,8 @@ import (
 
 // Get prints the value of key in database db of the file from. It prints a string unchanged and other types as
 // JSON.
-func (o *Options) Get(ctx context.Context, from string, db int, key string) error {
-	s, err := o.Load(ctx, from)
+func (o *Options) Get(ctx context.Context, inFile string, db int, key string) error {
+	s, err := o.Load(ctx, inFile)
 	if err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (l record) String() string {
 }
 
 // Keys prints the selected keys in database db of the file from, in sorted order.
-func (o *Options) Keys(ctx context.Context, from string, db int) error {
-	s, err := o.Load(ctx, from)
+func (o *Options) Keys(ctx context.Context, inFile string, db int) error {
+	s, err := o.Load(ctx, inFile)
 	if err != nil {
 		return err
 	}

@@ -24,15 +24,15 @@ const (
 
 // Merge combines the keys and function libraries of the files in from into the file to. It prints each conflict and
 // resolves it by rule.
-func (o *Options) Merge(ctx context.Context, from []string, to string, rule Rule) error {
+func (o *Options) Merge(ctx context.Context, inFiles []string, outFile string, rule Rule) error {
 	if !slices.Contains([]Rule{Fail, First, Last}, rule) {
 		return console.Usagef("--on-conflict must be fail, first or last, not %q", rule)
 	}
 	reading := *o
-	if to == "-" { // keep conflict messages out of the data on standard output
+	if outFile == "-" { // keep conflict messages out of the data on standard output
 		reading.Console = &console.Console{In: o.In, Out: o.Err, Err: o.Err, JSON: o.JSON}
 	}
-	return o.save(ctx, to, func() (*store.Store, error) { return reading.merged(ctx, from, rule) })
+	return o.save(ctx, outFile, func() (*store.Store, error) { return reading.merged(ctx, inFiles, rule) })
 }
 
 // merger holds the state of one merge.
@@ -79,11 +79,11 @@ func (m *merger) add(ctx context.Context, name string) error {
 
 // mergeStore merges the keys of from, which was loaded from the file name. It sorts them, so that conflicts are
 // printed in key order.
-func (m *merger) mergeStore(ctx context.Context, from *store.Store, name string) error {
-	meter := m.Meter("merging", file.Keys(from))
+func (m *merger) mergeStore(ctx context.Context, src *store.Store, name string) error {
+	meter := m.Meter("merging", file.Keys(src))
 	defer meter.End()
-	for _, db := range file.InUse(from) {
-		in := from.Select(db)
+	for _, db := range file.InUse(src) {
+		in := src.Select(db)
 		keys, err := m.sorted(ctx, in)
 		for i := 0; i < len(keys) && err == nil; i++ {
 			err = m.mergeKey(ctx, name, db, in, keys[i])
@@ -98,9 +98,9 @@ func (m *merger) mergeStore(ctx context.Context, from *store.Store, name string)
 
 // mergeKey copies key from the store in to the result. If the key already exists with another value, it prints the
 // conflict and applies the rule.
-func (m *merger) mergeKey(ctx context.Context, name string, db int, in *store.Store, key string) error {
+func (m *merger) mergeKey(ctx context.Context, name string, db int, src *store.Store, key string) error {
 	to := m.all.Select(db)
-	why, err := differs(ctx, db, to, in, key)
+	why, err := differs(ctx, db, to, src, key)
 	if why != "" && err == nil {
 		m.conflicts++
 		err = m.Print(conflict{File: name, Difference: &console.Difference{DB: db, Key: console.Text(key), Why: why}})
@@ -108,7 +108,7 @@ func (m *merger) mergeKey(ctx context.Context, name string, db int, in *store.St
 	if err != nil || why != "" && m.rule != Last {
 		return err
 	}
-	return copyKey(ctx, in, to, key)
+	return copyKey(ctx, src, to, key)
 }
 
 func copyKey(ctx context.Context, from, to *store.Store, key string) error {

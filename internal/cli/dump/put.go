@@ -51,23 +51,23 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 }
 
 // put creates the key of record l in s. If the key is expired or empty, it counts that in left instead.
-func (o *Options) put(ctx context.Context, s *store.Store, l record, left *skipCounts) error {
+func (o *Options) put(ctx context.Context, s *store.Store, l record, skipped *skipCounts) error {
 	if l.DB < 0 || l.DB >= file.NumDatabases(s) {
 		return fmt.Errorf("%w: the input uses database %d, but the store has only %d", store.ErrDB, l.DB, file.NumDatabases(s))
 	}
 	if l.Expires != nil && l.Expires.Before(time.Now()) {
-		left.Expired++
+		skipped.Expired++
 		return nil // as when loading an RDB file
 	}
 	in, key := s.Select(l.DB), string(*l.Key)
 	if n, err := in.Exists(ctx, key); err != nil || n > 0 {
 		return errors.Join(err, errors.New("duplicate key"))
 	}
-	if err := putValue(ctx, in, key, l, left); err != nil {
+	if err := putValue(ctx, in, key, l, skipped); err != nil {
 		return err
 	}
 	if n, err := in.Exists(ctx, key); err != nil || n == 0 {
-		left.Empty++
+		skipped.Empty++
 		return err
 	}
 	if l.Expires == nil {
@@ -148,8 +148,8 @@ func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMess
 
 // putField sets a hash field that expires at due, or never if due is zero. It skips and counts a field that has
 // already expired.
-func putField(ctx context.Context, h types.Hash[text, text], name, value text, due time.Time, left *skipCounts) error {
-	if !due.IsZero() && due.Before(time.Now()) {
+func putField(ctx context.Context, h types.Hash[text, text], name, value text, expiresAt time.Time, left *skipCounts) error {
+	if !expiresAt.IsZero() && expiresAt.Before(time.Now()) {
 		left.fields++
 		return nil
 	}
@@ -157,8 +157,8 @@ func putField(ctx context.Context, h types.Hash[text, text], name, value text, d
 	if err == nil && !added {
 		err = fmt.Errorf("duplicate field %q", name)
 	}
-	if err == nil && !due.IsZero() {
-		_, err = h.ExpireFieldsAt(ctx, due, store.Anyway, name)
+	if err == nil && !expiresAt.IsZero() {
+		_, err = h.ExpireFieldsAt(ctx, expiresAt, store.Anyway, name)
 	}
 	return err
 }

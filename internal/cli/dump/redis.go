@@ -42,9 +42,9 @@ func (o *Options) noteSkipped(report rdb.Report) {
 }
 
 // noteCount prints a warning that n items described by what were skipped. It does nothing if n is 0.
-func (o *Options) noteCount(n int64, what string) {
+func (o *Options) noteCount(n int64, description string) {
 	if n > 0 {
-		o.Notef("left out: %d %s", n, what)
+		o.Notef("left out: %d %s", n, description)
 	}
 }
 

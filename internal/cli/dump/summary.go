@@ -58,9 +58,9 @@ var ttlClasses = []struct {
 
 // classOf returns the name of the bucket for a key with the remaining TTL left. ends is false if the key has no
 // TTL.
-func classOf(left time.Duration, ends bool) string {
+func classOf(ttl time.Duration, hasTTL bool) string {
 	for _, l := range ttlClasses {
-		if ends == (l.most > 0) && left <= l.most {
+		if hasTTL == (l.most > 0) && ttl <= l.most {
 			return l.name
 		}
 	}

@@ -80,11 +80,11 @@ func (l *backlog) add(r engine.Record) {
 // trim drops the oldest blocks as long as more than keep bytes remain. It retains blocks that the slowest sender,
 // at position read, still needs, unless more than limit bytes would remain. The newest block does not count toward
 // limit, so that one large new record does not make a follower too slow.
-func (l *backlog) trim(read, keep, limit int64) {
+func (l *backlog) trim(slowest, minBytes, maxBytes int64) {
 	for len(l.blocks) > 1 {
 		b, newest := l.blocks[0], l.blocks[len(l.blocks)-1]
 		rest := l.cost - b.cost()
-		if rest <= keep || l.blocks[1].first > read && rest-newest.cost() <= limit {
+		if rest <= minBytes || l.blocks[1].first > slowest && rest-newest.cost() <= maxBytes {
 			return
 		}
 		l.blocks[0] = nil

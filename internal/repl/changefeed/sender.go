@@ -96,10 +96,10 @@ func (f *Feed) untilClosed(cancel context.CancelCauseFunc) (stop func()) {
 
 // add registers s, so that the backlog retains records for it. s reads from position next, and its follower has all
 // records up to position has. f.mu must be held.
-func (f *Feed) add(s *sender, next, has int64) {
+func (f *Feed) add(s *sender, next, acked int64) {
 	s.next, s.history = next, f.history
 	f.senders = append(f.senders, s)
-	f.eng.Acks().Join(s, has)
+	f.eng.Acks().Join(s, acked)
 }
 
 func (f *Feed) remove(s *sender) {
@@ -154,7 +154,7 @@ func (s *sender) run(ctx context.Context) error {
 
 // call runs the follower call f with a timeout. If ctx is done and f does not return, call abandons it and returns
 // left = true. The memory passed to f must then not be reused.
-func (s *sender) call(ctx context.Context, f func() error) (left bool, err error) {
+func (s *sender) call(ctx context.Context, f func() error) (abandoned bool, err error) {
 	s.busy.Add(1)
 	return ctxcall.Go(func() error {
 		defer s.busy.Done()

@@ -117,8 +117,8 @@ func (r *snapshotLoader) Abort() error {
 
 // replaceData replaces the follower's data with that of other, and moves the follower to the given history and
 // position.
-func (s *Sink) replaceData(ctx context.Context, other *engine.Engine, to durable.Target) error {
-	return durable.Adopt(ctx, s.eng, s.manager, other, to, func(tx *engine.Tx) {
+func (s *Sink) replaceData(ctx context.Context, temp *engine.Engine, to durable.Target) error {
+	return durable.Adopt(ctx, s.eng, s.manager, temp, to, func(tx *engine.Tx) {
 		tx.Replaced()
 		s.known, s.position = true, to.Position
 		s.feed.SwitchHistory(to.History)

@@ -101,10 +101,10 @@ func (r *rebuild) block(b []byte) (err error) {
 
 // addPlaceholders adds a placeholder entry for each deleted but pending ID that is less than before. The entry with
 // the ID before exists, so it needs no placeholder.
-func (r *rebuild) addPlaceholders(before stream.ID) error {
-	for len(r.deleted) > 0 && !before.Before(r.deleted[0]) {
+func (r *rebuild) addPlaceholders(nextID stream.ID) error {
+	for len(r.deleted) > 0 && !nextID.Before(r.deleted[0]) {
 		id := r.deleted[0]
-		if r.deleted = r.deleted[1:]; id == before {
+		if r.deleted = r.deleted[1:]; id == nextID {
 			break
 		}
 		if err := r.addPlaceholder(id); err != nil {

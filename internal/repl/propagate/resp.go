@@ -3,8 +3,8 @@ package propagate
 import "strconv"
 
 // command begins a RESP command with the given words. The caller must write more further arguments.
-func (w *Writer) command(more int, words ...string) {
-	w.buf = appendHead(w.buf, '*', len(words)+more)
+func (w *Writer) command(numArgs int, words ...string) {
+	w.buf = appendHead(w.buf, '*', len(words)+numArgs)
 	for _, s := range words {
 		w.text(s)
 	}

@@ -166,11 +166,11 @@ const (
 
 // inBatches splits parts into batches that each fit in one command, and calls write for every batch. An element
 // consists of each consecutive parts, and is never split.
-func (w *Writer) inBatches(parts [][]byte, each int, write func(parts [][]byte)) {
+func (w *Writer) inBatches(parts [][]byte, perElement int, write func(parts [][]byte)) {
 	for len(parts) > 0 {
 		n := len(parts)
 		if n > maxArgs || w.size > maxBytes {
-			n = batchLen(parts, each)
+			n = batchLen(parts, perElement)
 		}
 		if n < len(parts) {
 			w.beginMulti()
@@ -182,10 +182,10 @@ func (w *Writer) inBatches(parts [][]byte, each int, write func(parts [][]byte))
 
 // batchLen returns how many leading parts fit in one command. An element consists of each parts, and the result
 // covers at least one whole element.
-func batchLen(parts [][]byte, each int) int {
+func batchLen(parts [][]byte, perElement int) int {
 	bytes := 0
 	for i, b := range parts {
-		if bytes += len(b); i%each == each-1 && (bytes > maxBytes || i+each >= maxArgs) {
+		if bytes += len(b); i%perElement == perElement-1 && (bytes > maxBytes || i+perElement >= maxArgs) {
 			return i + 1
 		}
 	}
@@ -194,6 +194,6 @@ func batchLen(parts [][]byte, each int) int {
 
 // each writes the command "name key elements...", split into several commands if it is too large. parts is the
 // number of arguments per element.
-func (w *Writer) each(name string, key []byte, elements [][]byte, parts int) {
-	w.inBatches(elements, parts, func(piece [][]byte) { w.keyCommand(name, key, piece...) })
+func (w *Writer) each(name string, key []byte, elements [][]byte, perElement int) {
+	w.inBatches(elements, perElement, func(piece [][]byte) { w.keyCommand(name, key, piece...) })
 }
