@@ -161,8 +161,8 @@ func (c *Cache[K, V]) Peek(key K) *Entry[K, V] {
 	return nil
 }
 
-// All yields the key and value of every unexpired entry, except negative entries. It holds no lock while it calls
-// yield.
+// All yields the key and value of every unexpired entry, except negative entries (cached "not found" results). It
+// holds no lock while it calls yield.
 func (c *Cache[K, V]) All(yield func(K, V) bool) {
 	var entries []*Entry[K, V]
 	for i := range c.shards {

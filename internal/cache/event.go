@@ -57,8 +57,8 @@ func (rs *readers[K, V]) set(r *Reader[K, V], subscribed bool) {
 	rs.list.Store(&list)
 }
 
-// notify sends an event for e to the readers, unless e is a negative entry. The caller must hold the lock of e's
-// shard, which keeps the events of a key in order.
+// notify sends an event about e to the cache's subscribers (see Listen), unless e only caches a "not found" result.
+// The caller must hold the lock of e's shard, which keeps the events of a key in order.
 func (c *Cache[K, V]) notify(kind Change, e *Entry[K, V]) {
 	if c.readers.list.Load() != nil && !e.Absent {
 		c.send(Event[K, V]{Kind: kind, Key: e.Key, V: e.V})

@@ -43,8 +43,8 @@ func (c *Cache[K, V]) overLimit() bool {
 	return c.o.MaxEntries > 0 && n > int64(c.o.MaxEntries) || c.o.MaxWeight > 0 && n+c.extra.Load() > c.o.MaxWeight
 }
 
-// admit evicts entries until the cache is within its limits again after e was stored. It never evicts e. added is
-// true if e's key is new.
+// admit runs the eviction policy after e has been stored: it evicts other entries until the cache is within its
+// limits again. It never evicts e. added is true if e's key is new.
 func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 	p := &c.policy
 	p.Lock()
@@ -75,8 +75,9 @@ func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
 	}
 }
 
-// enterWindow adds the new entry e to the admission window and restores the frequency that its key had when it was
-// last evicted. It returns the entry that e pushes out of the window, or nil.
+// enterWindow adds the new entry e to the admission window, the FIFO queue of the newest keys. If e's key was
+// recently evicted, e gets that key's access frequency back. enterWindow returns the entry that e pushes out of the
+// window, or nil.
 func (c *Cache[K, V]) enterWindow(e *Entry[K, V]) (candidate *Entry[K, V]) {
 	p := &c.policy
 	p.freq.Added(p.size)
@@ -113,9 +114,12 @@ func (c *Cache[K, V]) score(e *Entry[K, V]) int64 {
 	return p.freq.Score(access)
 }
 
-// displaces reports whether victim should be evicted instead of candidate. A victim that was used within the last
-// graceTurnovers turnovers wins a tie in frequency. Otherwise a loop over more keys than fit would evict each key
-// just before its next access.
+// displaces reports whether victim should be evicted to make space for candidate, the entry that has just left the
+// admission window. Normally the entry with the higher eviction score loses.
+//
+// As an exception, a recently used victim wins a tie in frequency. Otherwise a loop over more keys than fit would
+// evict each key just before its next access. Recently means within graceTurnovers turnovers, where a turnover is
+// as many insertions as the cache has keys.
 func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 	u, ours, theirs := &c.policy.freq, candidate.access.Load(), victim.access.Load()
 	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= c.policy.windowTicks && u.Count(ours) <= u.Count(theirs) {
@@ -124,9 +128,9 @@ func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 	return c.score(victim) > c.score(candidate)
 }
 
-// victim advances the clock hand and returns the best entry to evict, never the one whose hash is spared. It
-// examines sampleSize entries if the previous victim is gone, and one group otherwise. It returns nil if there is
-// no other entry.
+// victim returns the best entry to evict among those that it samples with the CLOCK hand. It never chooses the
+// entry with the hash spareHash, and returns nil if there is no other entry. If the previous call's result is still
+// cached, victim compares it with one more group of table slots. Otherwise it samples sampleSize entries.
 func (c *Cache[K, V]) victim(spareHash uint64) *Entry[K, V] {
 	p := &c.policy
 	worst, left := c.byHash(p.victim, spareHash), 1

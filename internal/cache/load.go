@@ -19,8 +19,8 @@ type load[K comparable, V any] struct {
 	err   error
 }
 
-// awaitLoad starts or joins the load of key and waits for its result, or until ctx is done. If the loader panicked,
-// awaitLoad panics too.
+// awaitLoad starts loading key, or joins a load that is already running, and waits until the result is available or
+// ctx is done. If the loader panicked, awaitLoad panics too.
 func (c *Cache[K, V]) awaitLoad(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
 	if isNaN(key) {
 		return nil, errNaN
@@ -101,8 +101,8 @@ func (c *Cache[K, V]) callLoader(ctx context.Context, hash uint64, key K) (*Entr
 	}
 }
 
-// finishLoad stores the result of l in shard p, unless the load failed or a write has detached it. It also updates
-// the load statistics.
+// finishLoad stores the result of the load l in shard p and updates the load statistics. It stores nothing if the
+// load failed, or if the key was written while the load ran.
 func (c *Cache[K, V]) finishLoad(p *shard[K, V], key K, l *load[K, V]) {
 	if c.loads.Add(1); l.err != nil {
 		c.loadErrors.Add(1)

@@ -30,8 +30,8 @@ type lookups [8]atomic.Int64
 
 func newLookups() []lookups { return make([]lookups, 1<<bits.Len(uint(16*runtime.GOMAXPROCS(0)-1))) }
 
-// countLookup counts a lookup with outcome from. It picks the stripe by hashing a stack address, so that different
-// goroutines mostly write to different cache lines.
+// countLookup counts one cache lookup with the given outcome in one of the striped counters. It picks the counter
+// by hashing a stack address, so that different goroutines mostly write to different cache lines.
 func countLookup(all []lookups, outcome Origin) {
 	var here byte
 	at := uint64(uintptr(unsafe.Pointer(&here))) >> 10 * 0x9e3779b97f4a7c15 >> 32

@@ -50,7 +50,8 @@ func newTable[K comparable, V any](groups int) *table[K, V] {
 
 func tagOf(hash uint64) uint64 { return hash>>48&0x7f | 0x80 }
 
-// matches returns a mask with one bit set for each slot whose control byte in tags may equal tag.
+// matches searches tags, the eight control bytes of a Swiss table group, for the byte tag. It returns a mask with
+// one bit set for each slot that may match; false positives are possible.
 func matches(tags, tag uint64) uint64 {
 	x := tags ^ tag*lows
 	return (x - lows) &^ x & highs
@@ -109,7 +110,8 @@ func (t *table[K, V]) remove(hash uint64, p slotPos) {
 	}
 }
 
-// noteExpiry records that the entry at p expires at time at, so that the sweeper examines its group then.
+// noteExpiry records the expiration time of the entry at position p, so that the next sweep after that time
+// examines the entry's group of slots.
 func (t *table[K, V]) noteExpiry(p slotPos, at int64) {
 	if at == never {
 		return

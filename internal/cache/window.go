@@ -10,7 +10,9 @@ type window struct {
 	rejected, displaced ghostSet
 }
 
-// push appends hash to the window and adapts the window's length. entries is the capacity of the cache.
+// push appends the hash of a newly inserted key to the admission window. If that key was evicted recently, push
+// also grows or shrinks the window's target length, whichever would have kept the key. entries is the capacity of
+// the cache.
 func (w *window) push(hash uint64, entries int) {
 	if want := entries/8 + 1; len(w.rejected) <= want/2 || len(w.rejected) > want*2 {
 		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)
@@ -25,8 +27,8 @@ func (w *window) push(hash uint64, entries int) {
 	w.hashes = append(w.hashes, hash)
 }
 
-// pop shortens the window to its target length and returns the newest hash that it removed. ok is false if the
-// window was not too long.
+// pop removes the oldest key hashes until the admission window has its target length, and returns the last hash
+// removed. ok is false if the window was not too long.
 func (w *window) pop() (hash uint64, ok bool) {
 	extra := len(w.hashes) - w.length
 	if extra > 0 {

@@ -99,8 +99,9 @@ func (c *Cache[K, V]) Delete(key K) bool {
 	return e != nil && !e.Absent && why == Deleted
 }
 
-// drop removes the entry that table.find returns for hash and key. It returns the entry, or nil, and the reason for
-// the removal as recordRemoval reports it. The caller must hold the shard lock.
+// drop removes the entry for key from shard p or, if key is nil, any entry with the given hash. It returns the
+// removed entry, or nil, and the reason that subscribers received, which is Expired if the entry had already
+// expired. The caller must hold the shard lock.
 func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, reason Change) (*Entry[K, V], Change) {
 	t := p.table.Load()
 	e, at := t.find(hash, key)
@@ -127,8 +128,8 @@ func (c *Cache[K, V]) Clear() {
 	}
 }
 
-// recordRemoval counts the removal of e, notifies the readers, and returns the reason that it reported. The reason
-// is Expired if e had already expired, and why otherwise.
+// recordRemoval counts the removal of e in the statistics and notifies the cache's subscribers. If e had already
+// expired, it reports Expired in place of the given reason. It returns the reason that it reported.
 func (c *Cache[K, V]) recordRemoval(reason Change, e *Entry[K, V]) Change {
 	switch {
 	case reason == Expired || c.freshness(e) == Miss:

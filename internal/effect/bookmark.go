@@ -13,7 +13,8 @@ type ReplInfo struct {
 	Outdated bool  // records without a bookmark follow, so Offset is stale
 }
 
-// AppendBookmark appends a Bookmark effect for p to effects and returns the extended slice.
+// AppendBookmark appends a Bookmark effect, which records the replication ID and offset in p, to effects and
+// returns the extended slice.
 func AppendBookmark(effects []byte, p ReplInfo) []byte {
 	var names [][]byte
 	if p.ID != "" {
@@ -22,8 +23,8 @@ func AppendBookmark(effects []byte, p ReplInfo) []byte {
 	return Append(effects, len(effects) > 0, Bookmark, 0, nil, []int64{p.Offset, int64(p.DB)}, names)
 }
 
-// Update sets p from the Bookmark effect ef. It reports false, leaving p unchanged, if ef is not a Bookmark or
-// carries no valid offset.
+// Update sets p to the replication ID and offset in ef. It reports false, leaving p unchanged, if ef is not a
+// Bookmark effect or carries no valid offset.
 func (p *ReplInfo) Update(ef *Effect) bool {
 	if ef.Op != Bookmark || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
 		return false

@@ -52,14 +52,16 @@ type Chunks struct {
 	width int  // bytes reserved for the blob count
 }
 
-// Key starts a new key. Nothing is written for the key until its first element is added.
+// Key starts encoding the key that m describes; later calls to Element add to it. Nothing is written for the key
+// until its first element is added.
 func (c *Chunks) Key(m KeyInfo) {
 	c.end()
 	c.key = append(c.key[:0], m.Key...)
 	c.info, c.info.Key, c.begun, c.spans, c.done = m, c.key, false, false, 0
 }
 
-// Element adds an element to the current key. The parts are the element's blobs, as in a Replace effect.
+// Element adds one element to the key last passed to c.Key. parts holds the element's byte strings, such as a hash
+// field and its value, in the format of a Replace effect.
 func (c *Chunks) Element(parts ...[]byte) error {
 	if c.info.Kind == Hash && isZero(parts[2]) {
 		parts[2] = nil // saves eight bytes for each field without a TTL
@@ -111,8 +113,9 @@ func isZero(b []byte) bool {
 	return true
 }
 
-// begin writes the header of a Build or Extend effect for the current key and reserves space for the blob count.
-// each is the number of blobs in the first element.
+// begin starts an effect for the key being encoded: Build for its first elements, or Extend for later ones. It
+// writes the header and reserves space for the count of blobs (byte strings). The parameter each is the number of
+// blobs in the first element.
 func (c *Chunks) begin(each int) {
 	c.open, c.blobs = true, 0
 	c.width = maxWidth
@@ -140,8 +143,8 @@ const maxWidth = 3
 // width returns the length in bytes of n encoded as a varint.
 func width(n uint64) int { return max(bits.Len64(n)+6, 7) / 7 }
 
-// end closes the open effect, if any, by filling in its blob count. The space was reserved before the count was
-// known, so the varint is padded with zero groups.
+// end finishes the effect being written, if any, by filling in its count of blobs (byte strings). The space was
+// reserved before the count was known, so the varint is padded with zero groups.
 func (c *Chunks) end() {
 	if !c.open {
 		return
@@ -157,19 +160,21 @@ func (c *Chunks) end() {
 	c.buf[c.at+c.width-1] &^= 0x80
 }
 
-// Begun reports whether a Build effect has been written for the current key, which happens with its first element.
+// Begun reports whether anything has been written for the key being encoded. Its Build effect is written with its
+// first element.
 func (c *Chunks) Begun() bool { return c.begun }
 
-// Spans reports whether the current key started in an earlier chunk and so has more than one effect.
+// Spans reports whether the key being encoded started in an earlier output chunk, and so has more than one effect.
 func (c *Chunks) Spans() bool { return c.spans }
 
-// Close ends a key that was started with the length Open. The key must have at least one element.
+// Close writes the end marker of a key whose number of elements was not known in advance (KeyInfo.Len is Open). The
+// key must have at least one element.
 func (c *Chunks) Close() {
 	c.end()
 	c.buf = Append(c.buf, false, Extend, c.info.DB, c.key, nil, nil)
 }
 
-// Flush passes the current chunk to Emit, unless it is empty.
+// Flush passes the buffered effects to c.Emit as one chunk. It does nothing if the buffer is empty.
 func (c *Chunks) Flush() error {
 	if len(c.buf) == 0 {
 		return nil

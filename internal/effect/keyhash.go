@@ -7,8 +7,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// KeyHash returns a hash of key that is the same in every process. Its high bits select both the engine stripe and
-// the snapshot part of the key, so loading one part takes few locks.
+// KeyHash returns a hash of key that is the same in every process. Its high bits select both the key's stripe and
+// the part of a snapshot that stores the key, so loading one part locks few stripes.
 func KeyHash(key []byte) uint64 {
 	var a, b uint64
 	n := len(key)

@@ -92,8 +92,8 @@ func (d *Dict) Buckets() int {
 	return d.capacity
 }
 
-// find returns the reference and the block of key's entry, and the offset of the key in the block. ref is 0 if the
-// key does not exist.
+// find looks up key, whose 32-bit hash is tag. It returns the entry's slab reference, the entry's memory block, and
+// the offset of the key in that block. ref is 0 if the key does not exist.
 func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	if d.count == 0 {
 		return 0, b, 0
@@ -113,8 +113,8 @@ func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	return d.search(s, key, tag)
 }
 
-// search is the slow path of find. It handles tag collisions, long probe sequences and the overflow list of segment
-// s.
+// search is the slow path of find: it looks up key, whose 32-bit hash is tag, in the hash table segment s. It
+// handles hash collisions, long probe sequences and the segment's overflow list.
 func (d *Dict) search(s *segment, key []byte, tag uint32) (ref slab.Ref, b block, at int) {
 	for i := s.lowerBound(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag; i++ {
 		ref = s.words[i].ref()
@@ -135,8 +135,8 @@ func (d *Dict) search(s *segment, key []byte, tag uint32) (ref slab.Ref, b block
 	return 0, b, 0
 }
 
-// Get returns the value and the meta bytes of key. Both alias the entry and are valid until the dict is modified.
-// The caller may write to meta. O(1).
+// Get returns the value of key and its meta bytes, a fixed-size area of each entry for the caller's own use. Both
+// alias the entry and are valid until the dict is modified. The caller may write to meta. O(1).
 func (d *Dict) Get(key []byte, hash uint64) (value, meta []byte, ok bool) {
 	ref, b, at := d.find(key, uint32(hash))
 	if ref == 0 {
@@ -151,8 +151,8 @@ func (d *Dict) Contains(key []byte, hash uint64) bool {
 	return ref != 0
 }
 
-// Put sets the value of key and reports whether the key is new. It also returns the entry's meta bytes, which the
-// caller may write to; they are zero in a new entry. Amortized O(1).
+// Put sets the value of key and reports whether the key is new. It also returns the entry's meta bytes, a
+// fixed-size area that the caller may write to; they are zero in a new entry. Amortized O(1).
 func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bool) {
 	ref, b, at := d.find(key, uint32(hash))
 	if ref == 0 {
@@ -177,8 +177,8 @@ func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bo
 	return b.slice(at-d.Meta, d.Meta), false
 }
 
-// fits reports whether, in an entry with a key of k bytes, a value of old bytes can be overwritten in place with a
-// value of v bytes.
+// fits reports whether an entry's value can be overwritten in place. k is the length of the key, old is the length
+// of the current value, and v is the length of the new value.
 func (d *Dict) fits(k, old, v int) bool {
 	return headerLen(v) == headerLen(old) && slab.Size(d.length(k, v)) == slab.Size(d.length(k, old))
 }
@@ -200,8 +200,8 @@ func (d *Dict) Delete(key []byte, hash uint64) bool {
 	return true
 }
 
-// compactStep performs one step of incremental compaction if the heap needs it: it evacuates one chunk and updates
-// the index. It reports whether blocks may have moved.
+// compactStep performs one step of incremental compaction if the dict's slab heap needs it: it moves the entries
+// out of one memory chunk and updates the index. It reports whether entries may have moved.
 func (d *Dict) compactStep() bool {
 	if !d.heap.NeedsCompaction() {
 		return false

@@ -48,7 +48,7 @@ func (b block) slice(at, n int) []byte {
 	return unsafe.Slice(b.ptr(at), n)
 }
 
-// len decodes the length at offset at, and returns it with the offset of the next field.
+// len decodes the length field at the given offset in b. It returns the length and the offset of the next field.
 func (b block) len(at int) (n, next int) {
 	if n = int(*b.ptr(at)); n < longMark {
 		return n, at + 1
@@ -82,7 +82,8 @@ func (l *Layout) parse(b block) (key, value, meta []byte) {
 	return b.slice(at+m, k), b.slice(at+m+k, v), b.slice(at, m)
 }
 
-// keyAt returns the offset of the key in entry b if it equals key, and 0 otherwise.
+// keyAt compares key with the key of the entry b. If they are equal, it returns the offset of the key in b, and
+// otherwise 0.
 func (l *Layout) keyAt(b block, key []byte) int {
 	k, at := b.len(0)
 	if k != len(key) {

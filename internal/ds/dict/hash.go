@@ -27,8 +27,9 @@ func Hash(key []byte) uint64 {
 	}
 }
 
-// HashWords returns the same result as Hash for a key of n bytes, 8 to 16, given its first 8 and last 8 bytes. Hash
-// packs shorter keys into two words such that distinct keys of equal length stay distinct.
+// HashWords returns the same result as Hash for a key of n bytes, 8 <= n <= 16, given the key's first 8 and last 8
+// bytes. Hash also calls it for shorter keys, after packing them into two words in a way that keeps keys of equal
+// length distinct.
 func HashWords(first, last uint64, n int) uint64 {
 	return mix(uint64(n)^secrets[2], mix(first^secrets[0], last^secrets[1]))
 }

@@ -41,8 +41,8 @@ func (x *Index) First(hash uint64) Slot {
 	return firstFrom(s, i, tag)
 }
 
-// firstFrom is the slow path of Index.First, for a tag that is far from its home slot. It continues the search at
-// slot i.
+// firstFrom returns the first slot of segment s that holds the 32-bit hash tag, searching from slot i, or the zero
+// Slot if there is none. It is the slow path of Index.First, for long probe sequences.
 func firstFrom(s *segment, i int, tag uint32) Slot {
 	if i = s.lowerBoundFrom(i, tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag {
 		return Slot{slot{s, i}}
@@ -85,8 +85,8 @@ func (x *Index) Span() int {
 // At returns the reference in slot i, in [0, Span), or 0 if the slot is empty.
 func (x *Index) At(i int) slab.Ref { return x.wordAt(i).ref() }
 
-// Scan calls emit with the references of the home slot at cursor, and returns the next cursor, or 0 when the scan
-// is complete.
+// Scan performs one step of a SCAN-style iteration. It calls emit with the references in the hash bucket that
+// cursor selects, and returns the next cursor, or 0 when the scan is complete.
 func (x *Index) Scan(cursor uint64, emit func(slab.Ref)) (next uint64) {
 	return x.scan(cursor, func(w word) { emit(w.ref()) })
 }

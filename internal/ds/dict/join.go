@@ -1,10 +1,11 @@
 package dict
 
-// Join calls fn with each key of d that is also in other or, if shared is false, that is not in other. It stops
-// when fn returns false. Both dicts must use the same hash function, and neither may be modified during the call.
+// Join iterates over the intersection or the difference of two dicts. If shared is true, it calls fn with each key
+// of d that is also in other; if shared is false, with each key of d that is not. It stops when fn returns false.
+// Both dicts must use the same hash function, and neither may be modified during the call.
 //
-// Join is a merge join on the tags. It reads both indexes sequentially and compares keys only where tags match, in
-// batches so that the cache misses overlap. O(d.Len()).
+// Join is a merge join on the keys' 32-bit hashes. It reads both indexes sequentially and compares keys only where
+// the hashes match, in batches so that the cache misses overlap. O(d.Len()).
 func (d *Dict) Join(other *Dict, shared bool, fn func(key []byte) bool) {
 	if d.Len() == 0 {
 		return
@@ -44,8 +45,8 @@ func (m *mergeJoin) visit(words []word) bool {
 	return true
 }
 
-// flush compares the keys of the batched pairs and calls fn with those that qualify. It returns false once fn has
-// returned false.
+// flush processes the keys that the join has batched: it looks for each in the other dict, and calls m.fn with
+// those that belong in the result. It returns false once m.fn has returned false.
 func (m *mergeJoin) flush() bool {
 	n := m.n
 	m.n = 0
@@ -58,7 +59,8 @@ func (m *mergeJoin) flush() bool {
 	return !m.stopped
 }
 
-// has reports whether the other dict contains key, whose candidate words are p.
+// has reports whether the join's other dict contains key. It first tries p.other, the index slot of that dict with
+// the same hash, and falls back to a full lookup.
 func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	switch {
 	case m.o.Len() == 0:
@@ -70,8 +72,9 @@ func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	return ref != 0
 }
 
-// first returns the first word with the given tag, or 0, and reports whether such a word may exist, possibly in the
-// overflow list. It reads no blocks.
+// first returns the contents of the first index slot that holds the 32-bit hash tag, or 0 if no slot does. maybe is
+// false only if the dict certainly has no key with that hash, not even in an overflow list. first reads only the
+// index, not the entries.
 func (d *Dict) first(tag uint32) (w word, maybe bool) {
 	if d.Len() == 0 {
 		return 0, false

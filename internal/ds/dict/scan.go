@@ -2,8 +2,8 @@ package dict
 
 import "slices"
 
-// Scan calls emit with the entries of the home slot at cursor, and returns the next cursor, or 0 when the scan is
-// complete. emit must not modify the dict.
+// Scan performs one step of a SCAN-style iteration. It calls emit with the entries in the hash bucket that cursor
+// selects, and returns the next cursor, or 0 when the scan is complete. emit must not modify the dict.
 func (d *Dict) Scan(cursor uint64, emit func(key, value, meta []byte)) (next uint64) {
 	return d.scan(cursor, func(w word) { emit(d.parse(d.block(w.ref()))) })
 }
@@ -26,7 +26,8 @@ func (x *segments) scan(cursor uint64, visit func(word)) (next uint64) {
 	return s.nextCursor(home)
 }
 
-// nextCursor returns the smallest tag whose home slot comes after home, or 0 if there is none.
+// nextCursor returns the scan cursor that follows the bucket with index home: the smallest 32-bit hash that maps to
+// a later bucket. It returns 0 if there is none.
 func (s *segment) nextCursor(home int) uint64 {
 	scaled := (uint64(home+1)<<32 + s.homes - 1) / s.homes
 	step := uint64(1)<<s.depth - 1
@@ -54,8 +55,8 @@ func (d *Dict) Each(fn func(key, value, meta []byte) bool) {
 	d.each(func(s *segment) bool { return d.eachOf(s.words, fn) && d.eachOf(s.overflow, fn) })
 }
 
-// eachOf calls fn with the entries that words refer to, and returns false if fn does. It parses a batch of entries
-// before it calls fn, so that the cache misses overlap.
+// eachOf calls fn with the entry of each occupied index slot in words. If fn returns false, eachOf stops and
+// returns false. It parses a batch of entries before it calls fn, so that the cache misses overlap.
 func (d *Dict) eachOf(words []word, fn func(key, value, meta []byte) bool) bool {
 	var batch [32]struct{ key, value, meta []byte }
 	for len(words) > 0 {

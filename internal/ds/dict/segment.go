@@ -15,7 +15,7 @@ func wordOf(tag uint32, ref slab.Ref) word { return word(tag)<<32 | word(ref) }
 func (w word) tag() uint32   { return uint32(w >> 32) }
 func (w word) ref() slab.Ref { return slab.Ref(w) }
 
-// before reports whether w is not empty and its tag is less than tag.
+// before reports whether the index slot w is occupied and its tag (32-bit hash) is less than tag.
 func (w word) before(tag uint32) bool { return w != 0 && w.tag() < tag }
 
 const (
@@ -44,13 +44,14 @@ func newSegment(words int, prefix uint32, depth uint8) *segment {
 	return &segment{words: buf[:n:n], homes: uint64(n - n/32 - 2), prefix: prefix, depth: depth}
 }
 
-// home returns the home slot of tag: the slot that it would occupy if all tags were evenly spaced.
+// home returns the home slot of the 32-bit hash tag, which is the slot where probing starts. Hashes map to slots
+// linearly, so their order is preserved.
 func (s *segment) home(tag uint32) int {
 	return int(uint64(tag<<(s.depth&31)) * s.homes >> 32)
 }
 
-// lowerBound returns the index of the first slot, starting at tag's home slot, that is empty or holds a tag that is
-// not less than tag.
+// lowerBound probes for the 32-bit hash tag. It returns the index of the first slot in the probe sequence that is
+// empty or holds a hash greater than or equal to tag.
 func (s *segment) lowerBound(tag uint32) int {
 	i := s.home(tag)
 	for end := min(i+maxLinearProbe, len(s.words)); i < end; i++ {
@@ -61,25 +62,26 @@ func (s *segment) lowerBound(tag uint32) int {
 	return s.lowerBoundFrom(i, tag)
 }
 
-// lowerBoundFrom continues lowerBound from slot i by binary search. It handles the long clusters that form when
-// tags are inserted in order. The search is correct across gaps, because a word after a gap has its home slot after
-// the gap, and so a greater tag.
+// lowerBoundFrom returns the index of the first slot, from slot i on, that is empty or holds a hash greater than or
+// equal to tag. It uses binary search, for the long clusters that form when hashes are inserted in order. Empty
+// slots do not mislead the search: an entry after an empty slot also started probing after it, and so has a greater
+// hash.
 func (s *segment) lowerBoundFrom(i int, tag uint32) int {
 	return i + sort.Search(len(s.words)-i, func(j int) bool { return !s.words[i+j].before(tag) })
 }
 
-// full reports whether the segment must grow before another word is inserted.
+// full reports whether the segment must grow before another entry is inserted.
 func (s *segment) full() bool { return 8*s.n >= 7*int(s.homes) }
 
-// sparse reports whether the segment has so few words that it should shrink.
-// A small segment waits longer, because it would hardly get smaller.
+// sparse reports whether the segment has so few entries that it should shrink. A small segment has a lower
+// threshold, because shrinking it would save little.
 func (s *segment) sparse() bool {
 	homes := int(s.homes)
 	return 8*s.n < max(3*homes, 4*homes-128)
 }
 
-// put inserts w in tag order and shifts the following words toward the next gap. If there is no gap, it appends w
-// to the overflow list.
+// put inserts the index entry w into the segment in hash order, shifting the following entries toward the next
+// empty slot. If no empty slot follows, it appends w to the overflow list.
 func (s *segment) put(w word) {
 	s.n++
 	i := s.lowerBound(w.tag())
@@ -95,7 +97,8 @@ func (s *segment) put(w word) {
 	s.words[i] = w
 }
 
-// fill copies the words of segment from that belong in s. All words already in s must have smaller tags.
+// fill copies to s those index entries of src whose hashes begin with the prefix of s. All entries already in s
+// must have smaller hashes.
 func (s *segment) fill(src *segment) {
 	at := 0
 	for _, w := range src.words {
@@ -120,7 +123,7 @@ func (s *segment) fill(src *segment) {
 	}
 }
 
-// countWith returns the number of words whose tag has the given bit set.
+// countWith returns the number of the segment's entries whose 32-bit hash has the given bit set.
 func (s *segment) countWith(bit uint32) (n int) {
 	for _, words := range [][]word{s.words, s.overflow} {
 		for _, w := range words {
@@ -132,11 +135,12 @@ func (s *segment) countWith(bit uint32) (n int) {
 	return n
 }
 
-// owns reports whether tag begins with the segment's prefix.
+// owns reports whether the 32-bit hash tag belongs in this segment, that is, whether it begins with the segment's
+// prefix.
 func (s *segment) owns(tag uint32) bool { return (tag^s.prefix)>>(32-s.depth) == 0 }
 
-// removeAt removes the word in slot i and shifts the following words back toward their home slots (backward-shift
-// deletion).
+// removeAt removes the entry in slot i and shifts the following entries back toward the slots where their probing
+// starts (backward-shift deletion).
 func (s *segment) removeAt(i int) {
 	s.n--
 	if at := i - len(s.words); at >= 0 {

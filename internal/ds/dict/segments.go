@@ -25,7 +25,7 @@ func (x *segments) segmentFor(tag uint32) *segment {
 	return x.dir[tag>>(-x.bits&31)]
 }
 
-// insert adds w to the index, first growing or splitting its segment if that is full.
+// insert adds the entry w to the index. If the segment for w is full, insert first grows or splits it.
 func (x *segments) insert(w word) {
 	if x.count == 0 {
 		x.add(newSegment(minWords, 0, 0))
@@ -48,14 +48,14 @@ func (x *segments) insert(w word) {
 // in order, as from a scan of another dict, need the directory's final length from the start.
 const freeDirectoryLen = 1 << 14
 
-// growable reports whether s may grow or split. The directory size is kept proportional to the number of segments:
-// if very many tags share a prefix, splitting does not separate them and would only double the directory
-// repeatedly.
+// growable reports whether the segment s may grow or split. It refuses a split that would make the extendible
+// hashing directory too large for the number of segments. That happens when very many hashes share a prefix:
+// splitting does not separate them, and would only double the directory again and again.
 func (x *segments) growable(s *segment) bool {
 	return len(s.words) < maxWords || s.depth < x.bits || 1<<x.bits <= 4*len(x.list)+freeDirectoryLen
 }
 
-// remove deletes the word at p and shrinks its segment if that has become sparse.
+// remove deletes the index entry at position p, and shrinks its segment if the segment has become sparse.
 func (x *segments) remove(p slot) {
 	p.s.removeAt(p.i)
 	x.count--
@@ -64,7 +64,8 @@ func (x *segments) remove(p slot) {
 	}
 }
 
-// grow enlarges s by a quarter or, if it has the maximum size, splits it on the next bit of its tags.
+// grow enlarges the segment s by a quarter. If s already has the maximum size, grow splits it in two by the next
+// hash bit.
 func (x *segments) grow(s *segment) {
 	if n := len(s.words); n < maxWords {
 		x.resize(s, n+max(n/4, minWords))
@@ -80,10 +81,11 @@ func (x *segments) grow(s *segment) {
 	x.replace([]*segment{s}, low, high)
 }
 
-// capacityFor returns the number of slots that a segment needs to hold n words with some headroom.
+// capacityFor returns the number of slots that a segment needs to hold n entries with some headroom.
 func capacityFor(n int) int { return min(n+n/3+n/16+minWords, maxWords) }
 
-// shrink reduces the size of s, or merges it with its buddy segment if both are small.
+// shrink reduces the size of the segment s. If both s and its buddy (the segment whose prefix differs only in the
+// last bit) are small, it merges them instead.
 func (x *segments) shrink(s *segment) {
 	if s.depth == 0 || len(s.words) > maxWords/2 {
 		if len(s.words) > 2*minWords {
@@ -106,7 +108,8 @@ func (x *segments) resize(s *segment, words int) {
 	x.replace([]*segment{s}, newSegment(words, s.prefix, s.depth))
 }
 
-// replace moves the words of the segments in old to the segments in by, and updates the directory.
+// replace substitutes new segments for the old ones: it moves their entries into the replacements and updates the
+// directory.
 func (x *segments) replace(old []*segment, replacements ...*segment) {
 	for _, s := range replacements {
 		for _, o := range old {
@@ -121,7 +124,7 @@ func (x *segments) replace(old []*segment, replacements ...*segment) {
 	}
 }
 
-// add registers s and points all directory entries for its prefix to it.
+// add appends s to the segment list, and points all directory entries for its hash prefix to s.
 func (x *segments) add(s *segment) {
 	if s.depth == 0 {
 		*x = segments{one: *s, capacity: len(s.words), maxOverflow: len(s.overflow), count: x.count}
@@ -188,7 +191,8 @@ func (x *segments) each(fn func(s *segment) bool) {
 	}
 }
 
-// stride returns the number of slot numbers that wordAt reserves for each segment, regardless of its size.
+// stride returns the number of slot numbers reserved for each segment when all slots of the index are numbered
+// consecutively, as they are for wordAt. It is the same for every segment.
 func (x *segments) stride() int {
 	if x.bits == 0 {
 		return len(x.one.words) + x.maxOverflow
@@ -199,7 +203,8 @@ func (x *segments) stride() int {
 // span returns the total number of slot numbers that wordAt accepts.
 func (x *segments) span() int { return max(len(x.list), 1) * x.stride() }
 
-// wordAt returns the word in slot i, in [0, span), or 0 if the slot is empty.
+// wordAt returns the contents of slot i, or 0 if the slot is empty. Slots are numbered across all segments, from 0
+// to x.span()-1.
 func (x *segments) wordAt(i int) word {
 	s, n := &x.one, x.stride()
 	if x.bits > 0 {

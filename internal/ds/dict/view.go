@@ -22,7 +22,8 @@ type segmentView struct {
 	overflow bool // the segment has an overflow list
 }
 
-// View returns a view of the current segments for lock-free readers.
+// View returns a View, through which readers can search the index without locking. It must be replaced once Viewed
+// reports false.
 func (x *Index) View() View {
 	x.viewed = true
 	if x.bits == 0 {
@@ -39,7 +40,8 @@ func viewOf(s *segment) segmentView {
 	return segmentView{unsafe.Pointer(unsafe.SliceData(s.words)), uint32(len(s.words)), uint16(s.homes), s.depth, len(s.overflow) > 0}
 }
 
-// Viewed reports whether the most recent View still describes the current segments.
+// Viewed reports whether the last result of x.View is still current, that is, whether the index still uses the same
+// segments.
 func (x *Index) Viewed() bool { return x.viewed }
 
 // First returns the first reference stored for hash, or 0 if there is none. ok is false if the reference may be in
@@ -58,11 +60,12 @@ func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 	return p.search(tag, i)
 }
 
-// probe8 searches the eight slots w, which start at tag's home slot, and returns the reference of the first word
-// with that tag, or 0. ok is false if the word may be stored after these slots.
+// probe8 searches eight index slots for the 32-bit hash tag. w must start at the slot where probing for tag begins.
+// It returns the reference in the first matching slot, or 0. ok is false if a match may be stored after these
+// slots.
 //
-// The search is branchless. After subtracting the tag, a matching word has the smallest difference, because only
-// its reference remains. Smaller words and empty slots wrap around to the largest differences. The function must
+// The search is branchless. After subtracting the tag, a matching slot has the smallest difference, because only
+// its reference remains. Smaller hashes and empty slots wrap around to the largest differences. The function must
 // not be inlined: if an address depends on the result, the compiler turns the conditional moves into branches.
 //
 //go:noinline

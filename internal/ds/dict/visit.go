@@ -24,8 +24,9 @@ func (d *Dict) Visit(fixed bool) *Visit {
 // Len returns the number of entries in the snapshot.
 func (v *Visit) Len() int { return v.n }
 
-// Read fetches the next batch for Each: up to n entries, plus the preimages that writes have saved since the last
-// call. It reports whether more may follow. The caller must hold the lock that protects the dict.
+// Read fetches the next batch of the snapshot for v.Each, and reports whether more may follow. The batch has up to
+// n entries, plus the old versions of entries that were modified since the last call. The caller must hold the lock
+// that protects the dict.
 func (v *Visit) Read(n int) (more bool) {
 	v.read, more = v.blocks.Next(v.read, n)
 	return more
@@ -39,12 +40,12 @@ func (v *Visit) Each(fn func(key, value, meta []byte)) {
 	}
 }
 
-// Close detaches the visit from the dict. The caller must hold the lock that protects the dict.
+// Close ends the snapshot iteration. The caller must hold the lock that protects the dict.
 func (v *Visit) Close() { v.blocks.Close() }
 
-// PrepareWrite must be called before writing to the meta bytes of entry ref, so that an open Visit still sees the
-// old contents. It returns the entry's reference, which may have changed, and the meta bytes to write to. O(1),
-// except that an entry larger than 16 KiB is copied if a visit shares it.
+// PrepareWrite must be called before writing to the meta bytes of the entry ref, so that a snapshot iteration in
+// progress (a Visit) still sees the old contents. It returns the entry's reference, which may have changed, and the
+// meta bytes to write to. O(1), except that an entry larger than 16 KiB is copied if the iteration shares it.
 func (d *Dict) PrepareWrite(ref slab.Ref, hash uint64) (slab.Ref, []byte) {
 	key, value, meta := d.parse(d.block(ref))
 	if d.heap.PrepareWrite(ref, d.length(len(key), len(value))) {
@@ -53,8 +54,8 @@ func (d *Dict) PrepareWrite(ref slab.Ref, hash uint64) (slab.Ref, []byte) {
 	return d.realloc(wordOf(uint32(hash), ref), key, value)
 }
 
-// realloc moves the entry of w to a new block with the given key and value. It preserves the meta bytes and updates
-// the index.
+// realloc moves the entry that the index slot w refers to into a new memory block, with the given key and value. It
+// preserves the meta bytes and updates the index.
 func (d *Dict) realloc(w word, key, value []byte) (ref slab.Ref, meta []byte) {
 	// Allocate first, because freeing overwrites the old block.
 	ref, meta = d.alloc(key, value)

@@ -13,7 +13,7 @@ import (
 // Program is a deterministic source of choices for a test. It consumes a byte slice and yields zeros after that.
 type Program struct{ rest []byte }
 
-// NewProgram returns a Program that reads its choices from b.
+// NewProgram returns a Program, which turns the bytes of b into the random choices of a fuzz test.
 func NewProgram(b []byte) *Program { return &Program{b} }
 
 // Random returns n pseudo-random bytes determined by seed, for use with NewProgram.
@@ -24,7 +24,8 @@ func Random(seed uint64, n int) []byte {
 	return b
 }
 
-// Each calls run with the given number of pseudo-random programs of n bytes each.
+// Each calls run repeatedly, each time with n new pseudo-random bytes for NewProgram. programs is the number of
+// calls.
 func Each(t *testing.T, programs uint64, n int, run func(t *testing.T, program []byte)) {
 	for seed := range programs {
 		run(t, Random(seed, n))
@@ -34,7 +35,7 @@ func Each(t *testing.T, programs uint64, n int, run func(t *testing.T, program [
 // More reports whether the program has unread bytes.
 func (p *Program) More() bool { return len(p.rest) > 0 }
 
-// Int returns the next choice as a number in [0, n). n must be at most 65536.
+// Int consumes input bytes and returns a number in [0, n) derived from them. n must be at most 65536.
 func (p *Program) Int(n int) int {
 	v := int(p.byte())
 	if n > 256 {
@@ -52,7 +53,7 @@ func (p *Program) byte() byte {
 	return b
 }
 
-// Word returns the next choice as one of 256 short byte strings, some of which are decimal integers.
+// Word consumes input and uses it to select one of 256 short byte strings, some of which are decimal integers.
 func (p *Program) Word() []byte {
 	switch n := p.Int(256); {
 	case n < 100:
@@ -123,8 +124,8 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 	}
 }
 
-// moveTo adds or removes up to limit temporary elements to bring their number from size toward goal. It returns the
-// new number.
+// moveTo grows or shrinks c during a scan test. c holds size temporary elements; moveTo adds or removes at most
+// limit of them to approach goal, and returns their new number.
 func moveTo(c Scanner, size, goal, limit int) int {
 	for ; limit > 0 && size != goal; limit-- {
 		if size < goal {

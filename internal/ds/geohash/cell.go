@@ -6,8 +6,8 @@ type cell struct {
 	step     uint8
 }
 
-// cellOf returns the cell that contains p, in a grid of precision step that spans the latitudes -top to top. As in
-// Redis, a point on the eastern or northern edge maps to one past the last column or row.
+// cellOf returns the grid cell that contains p. The grid has 2^step rows and columns, and spans the latitudes
+// [-top, top]. As in Redis, a point on the eastern or northern edge maps to one past the last column or row.
 func cellOf(p Point, top float64, step uint8) cell {
 	n := float64(uint64(1) << step)
 	return cell{

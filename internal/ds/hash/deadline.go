@@ -117,8 +117,8 @@ func (h *Hash) Deadline(field []byte) int64 {
 	return h.expiries.byField[string(field)]
 }
 
-// SetDeadline sets the expiration time of field, which must exist, to at in Unix milliseconds. An at of 0 removes
-// the TTL.
+// SetDeadline sets the expiration time of field, which must exist, in Unix milliseconds. A time of 0 removes the
+// TTL.
 func (h *Hash) SetDeadline(field []byte, at int64) {
 	if h.expiries == nil {
 		if at == 0 {

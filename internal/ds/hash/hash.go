@@ -54,7 +54,8 @@ func (h *Hash) Get(field []byte) (value []byte, ok bool) {
 	return value, ok
 }
 
-// Fit converts the hash to a hash table if any of parts is longer than lim.MaxSize.
+// Fit prepares the hash for storing the given fields and values: if any of them is longer than lim.MaxSize, it
+// converts the hash from the packed encoding to a hash table.
 func (h *Hash) Fit(lim Limits, parts ...[]byte) {
 	for _, p := range parts {
 		if h.table == nil && len(p) > lim.MaxSize {

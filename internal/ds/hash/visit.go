@@ -30,8 +30,8 @@ func (h *Hash) Visit(fixed bool) *Visit {
 	return v
 }
 
-// saveDeadline records was as the original expiration time of field, unless one is already recorded. It is called
-// before the time changes.
+// saveDeadline remembers the original expiration time of field for the snapshot, unless one is already saved. The
+// hash calls it before it changes the field's TTL.
 func (v *Visit) saveDeadline(field []byte, original int64) {
 	if _, ok := v.saved[string(field)]; ok {
 		return
@@ -50,8 +50,8 @@ func (v *Visit) Len() int {
 	return v.small.Len()
 }
 
-// Whole reports whether the visit holds a complete copy, so that it needs no lock and later writes do not affect
-// it.
+// Whole reports whether v holds a complete copy of the hash. If so, reading needs no lock, and later writes do not
+// affect v.
 func (v *Visit) Whole() bool { return v.table == nil }
 
 // Read fetches the next batch of about n fields for Each, and reports whether more may follow. The caller must hold
@@ -97,7 +97,7 @@ func (v *Visit) Each(fn func(field, value []byte, deadline int64)) {
 	})
 }
 
-// Close detaches the visit from the hash. The caller must hold the lock that protects the hash.
+// Close ends the snapshot iteration. The caller must hold the lock that protects the hash.
 func (v *Visit) Close() {
 	if v.table != nil {
 		v.table.Close()

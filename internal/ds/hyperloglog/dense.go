@@ -18,8 +18,8 @@ func (s Sketch) pair(register int) (at int, two uint16, shift int) {
 	return at, two, shift
 }
 
-// densePatch returns the bytes to write at offset at to raise a dense register to rank. b aliases scratch, and is
-// nil if the register is already at least rank.
+// densePatch computes the write that sets a register of the dense sketch s to rank, without modifying s. It returns
+// the offset and the bytes to write there. b aliases scratch, and is nil if the register is already at least rank.
 func (s Sketch) densePatch(register int, rank uint8, scratch *[2]byte) (at int, b []byte) {
 	at, two, shift := s.pair(register)
 	if uint8(two>>shift)&63 >= rank {
@@ -35,8 +35,8 @@ func (s Sketch) set(register int, rank uint8) {
 	copy(s[at:], b)
 }
 
-// DensePatch returns the bytes to write at offset at to add element to the dense sketch s, without modifying s. b
-// aliases scratch, and is nil if no register changes.
+// DensePatch computes the write that adds element to the dense sketch s, without modifying s. It returns the offset
+// and the bytes to write there. b aliases scratch, and is nil if no register changes.
 func (s Sketch) DensePatch(element []byte, scratch *[2]byte) (at int, b []byte) {
 	register, rank := registerFor(element)
 	return s.densePatch(register, rank, scratch)

@@ -19,7 +19,7 @@ func (s Sketch) Count() (uint64, error) {
 // do not stall the processor.
 type histogram [4][64]int
 
-// add counts the eight one-byte registers in w.
+// add adds eight register values to the histogram. w holds one value per byte.
 func (h *histogram) add(w uint64) {
 	h[0][w&63]++
 	h[1][w>>8&63]++

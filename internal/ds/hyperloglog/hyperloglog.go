@@ -85,7 +85,8 @@ func (s Sketch) Add(element []byte, limit int) (_ Sketch, changed bool, err erro
 	return s.raise(register, rank, limit)
 }
 
-// raise sets a register to rank if its value is lower. The results and limit are as for Add.
+// raise sets a register to rank if its value is lower, and reports whether it changed. Like append, it returns the
+// sketch, which may have been reallocated. A sparse sketch that would exceed limit bytes becomes dense.
 func (s Sketch) raise(register int, rank uint8, limit int) (_ Sketch, changed bool, err error) {
 	if s.IsSparse() {
 		return s.raiseSparse(register, rank, limit)

@@ -33,8 +33,8 @@ func SelfTest() error {
 	return nil
 }
 
-// compare checks that s and d, which each hold n elements, have equal registers and an estimate within four
-// standard errors of n.
+// compare is a step of SelfTest. It returns an error unless the sketch s and the dense sketch d, which hold the
+// same n elements, have equal registers and an estimate within four standard errors of n.
 func compare(s, d Sketch, n int) error {
 	if s.IsSparse() {
 		var err error

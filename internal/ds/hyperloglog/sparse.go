@@ -54,8 +54,8 @@ func (s Sketch) each(visit func(rank uint8, first, n int)) error {
 	return nil
 }
 
-// raiseSparse implements raise for the sparse encoding by splitting the run that contains the register. It splits
-// and merges runs exactly as Redis does, so that the bytes are identical.
+// raiseSparse sets a register of the sparse sketch s to rank if its value is lower, by splitting the run that
+// contains the register. It splits and merges runs exactly as Redis does, so that the bytes are identical.
 func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, changed bool, err error) {
 	if rank > maxRank {
 		return s.promote(register, rank)
@@ -86,7 +86,8 @@ func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, chan
 	}
 }
 
-// mergeRuns merges adjacent runs of equal value among the next five runs, starting at offset at.
+// mergeRuns merges adjacent runs with the same register value in the sparse sketch s, and returns the shortened
+// sketch. It examines five runs, starting at the given byte offset.
 func (s Sketch) mergeRuns(at int) Sketch {
 	for range 5 {
 		if at >= len(s) {

@@ -14,7 +14,7 @@ func (lim Limits) within(n, size int) bool {
 	return size <= sizes[min(-lim.Size, len(sizes))-1]
 }
 
-// BeforeAdd updates the encoding before n elements with a total length of bytes are added. As in Redis, a list that
+// BeforeAdd updates the encoding before n elements are added; bytes is their total length. As in Redis, a list that
 // could exceed its limit becomes a quicklist.
 func (l *List) BeforeAdd(n, bytes int, lim Limits) {
 	if !l.quicklist && !lim.within(l.n+n, l.packed+bytes) {

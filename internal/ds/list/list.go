@@ -103,15 +103,16 @@ func (l *List) Push(back bool, v []byte) {
 	l.packed += packed.ListpackSize(v)
 }
 
-// prepareWrite lets an open visit save the block with the given index. It must be called before that block is
-// modified.
+// prepareWrite must be called before the block with the given index is modified. If a snapshot iteration is in
+// progress, it saves the block's old contents for that iteration.
 func (l *List) prepareWrite(block int) {
 	if l.visit != nil {
 		l.visit.save(block)
 	}
 }
 
-// prepareWriteEnd calls prepareWrite for the last block if back is true, and for the first block otherwise.
+// prepareWriteEnd saves the block at one end of the list for a snapshot iteration in progress, before the block is
+// modified. It saves the last block if back is true, and the first block otherwise.
 func (l *List) prepareWriteEnd(back bool) {
 	if n := l.blocks.Len(); back {
 		l.prepareWrite(n - 1)
@@ -131,8 +132,8 @@ func (l *List) end(back bool) *block {
 	return l.blocks.At(0)
 }
 
-// reserve returns a block at the back or the front that has space for an element of n bytes. It grows b, the
-// current block at that end, or adds a new block. b may be nil.
+// reserve returns a block with space for an element of n bytes at the back of the list or, if back is false, at the
+// front. b is the block now at that end, or nil. reserve either grows b or adds a new block.
 func (l *List) reserve(b *block, back bool, n int) *block {
 	size := minBlock
 	if b != nil && b.Bytes() > longBlock {
@@ -177,8 +178,8 @@ func (l *List) addEnd(back bool) *block {
 	return l.end(back)
 }
 
-// grownSize returns the size that b needs to take another element of n bytes, or 0 if the element belongs in a new
-// block. If b has much free space at its other end, the size is unchanged.
+// grownSize returns the buffer size that block b needs to take another element of n bytes, or 0 if the element
+// belongs in a new block. It returns the current size if a quarter of the buffer would remain free.
 func (l *List) grownSize(b *block, n int) int {
 	size, need := int(b.Bytes()), b.SizeWith(n)
 	switch {
@@ -207,7 +208,8 @@ func (l *List) find(i int) (at, in int) {
 	return low, place - l.blocks.At(low).start
 }
 
-// renumber recomputes the start positions of the blocks from index i on. The first block keeps its start.
+// renumber recomputes the start field (the position of the first element) of block i and all later blocks. Block 0
+// is never changed.
 func (l *List) renumber(i int) {
 	for i = max(i, 1); i < l.blocks.Len(); i++ {
 		before := l.blocks.At(i - 1)
@@ -247,7 +249,8 @@ func (l *List) Insert(i int, v []byte) {
 	l.renumber(block + 1)
 }
 
-// halve splits the block with the given index recursively while it exceeds longBlock bytes.
+// halve splits the block with the given index in half, recursively, until each resulting block has at most
+// longBlock bytes or only one element.
 func (l *List) halve(block int) {
 	if b := l.blocks.At(block); b.SizeWith(0) > longBlock && b.Len() > 1 {
 		l.split(block, b.Len()/2)
@@ -256,8 +259,8 @@ func (l *List) halve(block int) {
 	}
 }
 
-// split moves the elements of block i from index at on to a new block after it. The caller must have called
-// prepareWrite(i).
+// split splits block i in two. The parameter at is the index of the first element that moves to the new block,
+// which becomes block i+1. The caller must have called prepareWrite(i).
 func (l *List) split(i, at int) {
 	b := l.blocks.At(i)
 	rest := block{start: b.start + at}
@@ -341,7 +344,8 @@ func (l *List) dropEnd(back bool) {
 	l.drop(block, 1)
 }
 
-// drop removes n blocks starting at index block. The caller must have called prepareWrite for each of them.
+// drop removes n consecutive blocks from the list, starting with the given block index. The caller must have called
+// prepareWrite for each of them.
 func (l *List) drop(block, n int) {
 	l.blocks.Delete(block, n)
 	if l.visit != nil {
@@ -349,7 +353,7 @@ func (l *List) drop(block, n int) {
 	}
 }
 
-// DeleteAll removes the elements at the indexes in at, which must be ascending. O(Len/500 + len(at)).
+// DeleteAll removes the elements with the given indexes, which must be ascending. O(Len/500 + len(indexes)).
 func (l *List) DeleteAll(indexes []int) {
 	if len(indexes) == l.n {
 		l.reset()
@@ -423,7 +427,8 @@ func (l *List) Each(i int, forward bool, fn func(v []byte) bool) {
 	}
 }
 
-// Runs calls fn with the n elements starting at index i, as one packed.Run per block. fn must not modify the list.
+// Runs passes n consecutive elements, starting at index i, to fn. It calls fn once for each storage block, with the
+// elements that lie in that block. fn must not modify the list.
 func (l *List) Runs(i, n int, fn func(r packed.Run)) {
 	if n <= 0 {
 		return

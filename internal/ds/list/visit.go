@@ -61,11 +61,11 @@ func (l *List) visitFrom(fixed bool, atOnce int) *Visit {
 // Len returns the number of elements in the snapshot.
 func (v *Visit) Len() int { return v.n }
 
-// Copied returns the number of bytes that were copied to start the visit.
+// Copied returns the number of bytes of block headers that List.Visit copied when it created v.
 func (v *Visit) Copied() int { return v.blocks.Len() * int(unsafe.Sizeof(block{})) }
 
-// Whole reports whether the visit already holds all its blocks, so that it needs no lock and later writes do not
-// affect it.
+// Whole reports whether v already holds all blocks of the snapshot. If so, reading needs no lock, and later writes
+// to the list do not affect v.
 func (v *Visit) Whole() bool { return v.list == nil }
 
 // Read fetches the next n blocks, at most 8, for Each, and reports whether more may follow. The caller must hold
@@ -99,7 +99,8 @@ func (v *Visit) take() block {
 	return b
 }
 
-// share returns block i. If the list can still change, it marks the block as copy-on-write.
+// share returns block i of the list for the snapshot to read, without copying its data. If the list can still
+// change, it marks the block as copy-on-write.
 func (v *Visit) share(i int) block {
 	if v.list == nil {
 		return *v.blocks.At(i)
@@ -120,15 +121,16 @@ func (v *Visit) Each(fn func(element []byte)) {
 	}
 }
 
-// Close detaches the visit from the list. The caller must hold the lock that protects the list. The visit remains
-// readable as long as the list is not modified in place.
+// Close ends the snapshot's tracking of changes to the list. The caller must hold the lock that protects the list.
+// v remains readable as long as the list is not modified in place.
 func (v *Visit) Close() {
 	if v.list != nil {
 		v.blocks, v.list.visit, v.list = v.list.blocks, nil, nil
 	}
 }
 
-// save preserves block i, which the list is about to modify, if the visit has yet to read it.
+// save preserves the contents of block i for the snapshot, unless v has already read it. The list calls save before
+// it modifies the block.
 func (v *Visit) save(i int) {
 	for _, s := range v.spans {
 		if i < s.from || i >= s.to {
@@ -144,7 +146,8 @@ func (v *Visit) save(i int) {
 	}
 }
 
-// inserted updates the spans after the list has inserted a block at index i.
+// inserted adjusts v.spans, the index ranges of the blocks still to be read, after the list has inserted a block at
+// index i.
 func (v *Visit) inserted(i int) {
 	for k := 0; k < len(v.spans); k++ {
 		s := &v.spans[k]
@@ -159,8 +162,8 @@ func (v *Visit) inserted(i int) {
 	}
 }
 
-// deleted updates the spans after the list has removed n blocks starting at index i. The blocks must have been
-// saved first.
+// deleted adjusts v.spans, the index ranges of the blocks still to be read, after the list has removed n blocks
+// starting at index i. The blocks must have been saved first.
 func (v *Visit) deleted(i, n int) {
 	spans := make([]span, 0, len(v.spans)+1)
 	for _, s := range v.spans {
@@ -174,7 +177,8 @@ func (v *Visit) deleted(i, n int) {
 	v.spans = spans
 }
 
-// saveAll saves all unread blocks and detaches the visit from the list.
+// saveAll preserves all blocks that the snapshot iteration has not read yet, so that v no longer depends on the
+// list.
 func (v *Visit) saveAll() {
 	for _, s := range v.spans {
 		for i := s.from; i < s.to; i++ {

@@ -144,7 +144,8 @@ func (s *Seq) Pop(back bool) (b []byte) {
 	return b
 }
 
-// resetIfEmpty resets the offsets and the length width if the sequence has no elements.
+// resetIfEmpty returns a sequence without elements to its initial layout: it resets the buffer offsets and the
+// width of the length fields.
 func (s *Seq) resetIfEmpty() {
 	if s.n == 0 {
 		s.head, s.tail, s.skip, s.wide = 0, 0, 0, false
@@ -184,7 +185,8 @@ func (s *Seq) Expect(n, bytes, longest int) {
 }
 
 // Resize moves the sequence to a new buffer of at least size bytes, which must be enough to hold it. The free space
-// is placed at the back or the front, and laid out for elements of about n bytes.
+// goes at the back if back is true, and otherwise at the front. n is the expected length of the elements that will
+// fill that space.
 func (s *Seq) Resize(back bool, size, n int) {
 	old := *s
 	*s = Seq{wide: old.wide || n > math.MaxUint8}
@@ -202,7 +204,8 @@ func (s *Seq) Resize(back bool, size, n int) {
 	s.head, s.tail = uint32(at), uint32(at)+s.tail
 }
 
-// copyFrom copies the elements of from into a new buffer of size bytes, rounded up to Go's allocation size class.
+// copyFrom fills s with the elements of src, in a new buffer of size bytes, rounded up to Go's allocation size
+// class.
 func (s *Seq) copyFrom(src *Seq, size int) {
 	mem := append([]byte(nil), make([]byte, size)...)
 	s.first, s.size = unsafe.SliceData(mem), uint32(cap(mem))

@@ -34,7 +34,8 @@ func (d *Deque[T]) PushFront(v T) {
 	d.items[d.head] = v
 }
 
-// shift moves the items so that there are free unused slots before them, reallocating if necessary.
+// shift moves the items within the underlying slice, reallocating it if necessary. The parameter free is the number
+// of unused slots to leave before the first item.
 func (d *Deque[T]) shift(free int) {
 	n, old := d.Len(), d.items
 	next := old[:cap(old)]

@@ -222,7 +222,8 @@ const (
 	listpackEnd  = 0xff
 )
 
-// AppendHead appends the header of a listpack that has the total size bytes and n elements.
+// AppendHead appends a listpack header to dst. bytes is the total size of the listpack, and n is its number of
+// elements.
 func AppendHead(dst []byte, bytes, n int) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(bytes))
 	return binary.LittleEndian.AppendUint16(dst, uint16(min(n, math.MaxUint16)))

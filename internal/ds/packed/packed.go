@@ -49,7 +49,7 @@ func (s *Seq) Data() int { return int(s.tail - s.head) }
 // Bytes returns the size of the buffer.
 func (s *Seq) Bytes() int64 { return int64(s.size) }
 
-// width returns the size of a stored length in bytes.
+// width returns the number of bytes that the sequence uses to store each element's length.
 func (s *Seq) width() int {
 	if s.wide {
 		return 4
@@ -159,8 +159,8 @@ func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 	return true
 }
 
-// Index returns the index of the first element equal to b, or -1. It examines every element if step is 1, and the
-// even indexes if step is 2, in which case Len must be even. O(n).
+// Index returns the index of the first element equal to b, or -1. If step is 1, it examines every element. If step
+// is 2, it examines only the even indexes, and Len must be even. O(n).
 func (s *Seq) Index(b []byte, step int) int {
 	i, _ := s.find(b, step)
 	return i

@@ -35,7 +35,7 @@ func (r *Run) Length(i int) int {
 	return int(r.lens[len(r.lens)-1-i])
 }
 
-// Split splits all, which must be a copy of r.Data, into the elements and stores them in into.
+// Split slices data, which must be a copy of r.Data, into the run's elements and stores them in dst.
 func (r *Run) Split(data string, dst []string) {
 	if r.wide {
 		for i := range dst {

@@ -33,8 +33,8 @@ func (s *Set) Restore(encoding string) {
 	}
 }
 
-// widen converts an intset so that it can take the non-integer b: to a packed sequence if the members and b fit
-// within lim, and to a hash table otherwise.
+// widen converts an intset to an encoding that can hold the non-integer member b. It chooses a listpack if the
+// members and b fit within lim, and a hash table otherwise.
 func (s *Set) widen(b []byte, lim Limits) {
 	longest := len(b)
 	for _, n := range s.ints {

@@ -204,9 +204,10 @@ func (s *Set) Each(fn func(b []byte) bool) {
 	}
 }
 
-// Join calls fn with each member of s that is also in other or, if shared is false, that is not in other. It stops
-// when fn returns false. A nil other is empty. A member is valid only during the call. Join performs O(Len)
-// lookups, in memory order if both sets are hash tables.
+// Join iterates over the intersection or the difference of two sets. If shared is true, it calls fn with each
+// member of s that is also in other; if shared is false, with each member of s that is not. It stops when fn
+// returns false. A nil other is empty. A member is valid only during the call. Join performs O(Len) lookups, in
+// memory order if both sets are hash tables.
 func (s *Set) Join(other *Set, shared bool, fn func(b []byte) bool) {
 	switch {
 	case other == nil && shared:

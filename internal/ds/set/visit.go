@@ -27,8 +27,8 @@ func (v *Visit) Len() int {
 	return v.small.Len()
 }
 
-// Whole reports whether the visit holds a complete copy, so that it needs no lock and later writes do not affect
-// it.
+// Whole reports whether v holds a complete copy of the set. If so, reading needs no lock, and later writes do not
+// affect v.
 func (v *Visit) Whole() bool { return v.table == nil }
 
 // Read fetches the next batch of about n members for Each, and reports whether more may follow. The caller must
@@ -48,7 +48,7 @@ func (v *Visit) Each(fn func(member []byte)) {
 	})
 }
 
-// Close detaches the visit from the set. The caller must hold the lock that protects the set.
+// Close ends the snapshot iteration. The caller must hold the lock that protects the set.
 func (v *Visit) Close() {
 	if v.table != nil {
 		v.table.Close()

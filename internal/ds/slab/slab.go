@@ -127,8 +127,8 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 	return r, h.chunks[len(h.chunks)-1][at*unit : at*unit+n]
 }
 
-// reserve ensures that the last chunk has the given number of unused units, by growing it or adding a chunk. It
-// returns false if the reference space is exhausted.
+// reserve ensures that the heap's last chunk has the given number of unused allocation units, by growing that chunk
+// or adding one. It returns false if the heap cannot grow because a Ref could not address more chunks.
 func (h *Heap) reserve(units int) bool {
 	n := len(h.chunks)
 	if n == 0 {
@@ -153,7 +153,8 @@ func (h *Heap) reserve(units int) bool {
 	return true
 }
 
-// step returns the number of bytes by which the heap grows: a quarter of a small heap and an eighth of a larger one.
+// step returns the number of bytes by which the heap grows next: a quarter of its size if it is small, and an
+// eighth otherwise. During a compaction it returns the space still needed for the blocks being moved.
 func (h *Heap) step() int {
 	if h.Compacting() {
 		return max(h.pending(), minChunk)
@@ -161,7 +162,8 @@ func (h *Heap) step() int {
 	return int(min(max(h.reserved/8, min(h.reserved/4, smallHeap)), chunkSize))
 }
 
-// pending estimates how many more bytes the new era needs during compaction, up to one chunk.
+// pending estimates how many more bytes must be allocated for the blocks that the running compaction has yet to
+// move, up to one chunk. It returns 0 if no compaction is running.
 func (h *Heap) pending() int {
 	if !h.Compacting() {
 		return 0
@@ -207,7 +209,8 @@ func (h *Heap) freeTail() {
 	}
 }
 
-// markFree writes the header of a free block of size bytes to b: the byte Free and the size in units.
+// markFree marks b as a free block of size bytes. It writes a header that consists of the constant Free and the
+// size in allocation units.
 func markFree(b []byte, size int) {
 	b[0] = Free
 	b[1], b[2] = byte(size/unit), byte(size/unit>>8)
@@ -259,7 +262,8 @@ func (h *Heap) Block(r Ref) []byte {
 	return h.blockSlow(r)
 }
 
-// blockSlow is the slow path of Block, for large blocks and blocks of the previous era.
+// blockSlow returns the memory of block r on the slow path of Block: r is a large block, or lies in an old chunk
+// that compaction has not emptied yet.
 func (h *Heap) blockSlow(r Ref) []byte {
 	if r&largeBit != 0 {
 		return h.large[r&^largeBit]
@@ -307,9 +311,10 @@ func (h *Heap) Sparse() bool {
 	return !h.Compacting() && h.reserved > smallHeap && h.used < h.reserved/4
 }
 
-// Fragmented is like NeedsCompaction with a lower threshold. It reports whether a compaction is in progress or the
-// free blocks exceed a sixth of the used ones, unless a visit is open. Compacting at that point copies at most six
-// bytes for each byte that was freed and not reused.
+// Fragmented reports whether the owner should compact the heap, using a lower threshold than NeedsCompaction. It is
+// true if the free blocks exceed a sixth of the used ones, or a compaction is already in progress. It is always
+// false during a snapshot iteration. Compacting at this threshold copies at most six bytes for each byte that was
+// freed and not reused.
 func (h *Heap) Fragmented() bool {
 	if h.Compacting() {
 		return !h.Visited()
@@ -322,11 +327,11 @@ func (h *Heap) Fragmented() bool {
 	return free-int64(unused) > limit
 }
 
-// Visited reports whether a Visit is open on the heap.
+// Visited reports whether a snapshot iteration (a Visit) is in progress on the heap.
 func (h *Heap) Visited() bool { return h.visit != nil }
 
-// StartCompaction begins a new era. The owner must then call Evacuate repeatedly to move the live blocks out of the
-// old chunks.
+// StartCompaction begins an incremental compaction: the existing chunks become old, and later allocations use new
+// chunks. The owner must then call Evacuate repeatedly to move the live blocks out of the old chunks.
 func (h *Heap) StartCompaction() {
 	h.freeTail()
 	h.old, h.chunks, h.first, h.free, h.end = slices.Clone(h.chunks), nil, nil, nil, 0 // a view may share the slice
@@ -334,9 +339,9 @@ func (h *Heap) StartCompaction() {
 	h.era ^= eraBit
 }
 
-// Evacuate moves the live blocks of one old chunk into the new era and releases the chunk. length must return the
-// length of the block at the start of its argument. moved is called after each block has been copied, so that the
-// owner can update its references.
+// Evacuate performs one step of compaction: it moves the live blocks of one old chunk into the new chunks and
+// releases the old chunk. The callback length must return the length of the block at the start of its argument. The
+// callback moved runs after each block has been copied, so that the owner can update its references.
 func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, block []byte)) {
 	i := len(h.old) - 1
 	for i >= 0 && h.old[i] == nil {

@@ -9,13 +9,15 @@ type View struct {
 	era    Ref
 }
 
-// View returns a view of the current chunks for lock-free readers.
+// View returns a View, through which readers can access the heap's blocks without locking. It must be replaced once
+// Viewed reports false.
 func (h *Heap) View() View {
 	h.viewed = true
 	return View{h.chunks, h.era}
 }
 
-// Viewed reports whether the most recent View still describes the current chunks.
+// Viewed reports whether the last result of h.View is still current, that is, whether the heap still uses the same
+// chunks.
 func (h *Heap) Viewed() bool { return h.viewed }
 
 // Block is like Heap.Block but accepts an invalid reference: it returns nil if r is not in one of the view's
@@ -29,7 +31,8 @@ func (v *View) Block(r Ref) []byte {
 	return v.chunks[i][from:]
 }
 
-// setChunk replaces chunk i with b. If a view shares the chunk table, it copies the table first.
+// setChunk replaces chunk i with b. If lock-free readers share the chunk table through a View, it copies the table
+// first.
 func (h *Heap) setChunk(i int, b []byte) {
 	if h.viewed {
 		h.chunks = slices.Clone(h.chunks)

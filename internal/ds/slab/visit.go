@@ -68,16 +68,18 @@ func (h *Heap) Visit(fixed bool, length func(block []byte) int) *Visit {
 	return v
 }
 
-// Close detaches the visit from the heap. The visit remains readable as long as the heap does not change.
+// Close ends the snapshot's tracking of changes to the heap. v remains readable as long as the heap does not
+// change.
 func (v *Visit) Close() {
 	if v.heap != nil && v.heap.visit == v {
 		v.heap.visit = nil
 	}
 }
 
-// Next copies up to n more blocks. It returns them, together with the preimages saved since the last call, and
-// reports whether more may follow. used is the previous result, whose memory is recycled, or the zero Blocks. The
-// caller must hold the heap's lock, but needs no lock to read the result.
+// Next returns the next batch of the snapshot, and reports whether more may follow. The batch has copies of up to n
+// blocks, plus the old contents of blocks that were modified since the last call. The parameter used is the
+// previous batch, whose memory is recycled, or the zero Blocks. The caller must hold the heap's lock, but needs no
+// lock to read the result.
 //
 // Large blocks are shared, not copied, and remain unchanged until the next call. If the result contains any, more
 // is true even at the end, so that there is a next call.
@@ -91,7 +93,7 @@ func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	return read, more || len(read.large) > 0
 }
 
-// recycle retains one page of used for the next batch.
+// recycle keeps one buffer of a batch that the caller has finished with, for reuse by the next batch.
 func (v *Visit) recycle(used Blocks) {
 	if p := used.first; p != nil {
 		p.bytes, p.next = p.bytes[:0], nil
@@ -99,8 +101,8 @@ func (v *Visit) recycle(used Blocks) {
 	}
 }
 
-// step advances over the next block and adds it to the batch, unless it is free or marked as skipped. It returns
-// false at the end of the snapshot.
+// step advances the iteration by one block and adds that block to the batch. It leaves out a block that is free,
+// newer than the snapshot, or already saved. It returns false at the end of the snapshot.
 func (v *Visit) step() bool {
 	chunk, ok := v.seek()
 	if !ok {
@@ -127,8 +129,8 @@ func (v *Visit) step() bool {
 	return true
 }
 
-// seek advances to the next block and returns its chunk. For a large block it returns the block itself, or nil if
-// that was freed. ok is false at the end of the snapshot.
+// seek moves the iteration to the next block and returns the memory chunk that contains it. A large block has no
+// chunk, so seek returns the block itself, or nil if it was freed. ok is false at the end of the snapshot.
 func (v *Visit) seek() (chunk []byte, ok bool) {
 	for v.heap != nil && v.at < v.ends[largeRegion] {
 		r := v.at.region()
@@ -152,7 +154,7 @@ func (v *Visit) seek() (chunk []byte, ok bool) {
 	return nil, false
 }
 
-// chunkAt returns the chunk that contains position p, or nil if the chunk was evacuated.
+// chunkAt returns the chunk that contains position p, or nil if compaction has released that chunk.
 func (h *Heap) chunkAt(p blockPos) []byte {
 	if p.region() == oldRegion {
 		return h.old[p.chunk()]
@@ -160,7 +162,7 @@ func (h *Heap) chunkAt(p blockPos) []byte {
 	return h.chunks[p.chunk()]
 }
 
-// posOf returns the traversal position of block r.
+// posOf returns the position of block r in the order in which v iterates over the heap.
 func (v *Visit) posOf(r Ref) blockPos {
 	switch {
 	case r&largeBit != 0:
@@ -171,13 +173,15 @@ func (v *Visit) posOf(r Ref) blockPos {
 	return makePos(oldRegion, uint32(r&^eraBit))
 }
 
-// skips reports whether the block at p must be skipped because it is new or already saved.
+// skips reports whether the iteration must skip the block at p, because the block is newer than the snapshot or its
+// old contents are already saved.
 func (v *Visit) skips(p blockPos) bool {
 	set := v.skip[p>>chunkBits]
 	return set != nil && set[p.unit()/64]>>(p.unit()%64)&1 != 0
 }
 
-// markSkip makes the visit skip the block at p, which is new or already saved.
+// markSkip makes the iteration skip the block at p, because the block is newer than the snapshot or its old
+// contents are already saved.
 func (v *Visit) markSkip(p blockPos) {
 	if p >= v.ends[p.region()] || p < v.at && p.region() != largeRegion {
 		return // the visit will not reach this position
@@ -193,10 +197,12 @@ func (v *Visit) markSkip(p blockPos) {
 	set[p.unit()/64] |= 1 << (p.unit() % 64)
 }
 
-// had reports whether the block at p existed when the visit began and has not been saved.
+// had reports whether the block at p existed when the snapshot was taken, and its old contents have not been saved
+// yet.
 func (v *Visit) had(p blockPos) bool { return p < v.ends[p.region()] && !v.skips(p) }
 
-// save preserves the preimage of block r, which has n bytes, if the visit has yet to read it.
+// save preserves the current contents of block r, which has n bytes, for the snapshot. It does nothing if the
+// iteration no longer needs the block.
 func (v *Visit) save(r Ref, n int) {
 	p := v.posOf(r)
 	if p < v.at || !v.had(p) {
@@ -218,13 +224,13 @@ func (v *Visit) copy(b []byte) {
 	v.saved.copy(b)
 }
 
-// NeedsCompaction reports whether the owner should call StartCompaction or Evacuate: the heap is sparse or already
-// being compacted, and no visit is open.
+// NeedsCompaction reports whether the owner should call StartCompaction or Evacuate. That is the case if the heap
+// is mostly unused or already being compacted, but never during a snapshot iteration.
 func (h *Heap) NeedsCompaction() bool { return h.visit == nil && (h.Compacting() || h.Sparse()) }
 
-// PrepareWrite must be called before writing to block r, which has n bytes, so that an open visit can save its
-// preimage. It returns false for a large block that the visit shares; the caller must then allocate a new block
-// instead of writing in place.
+// PrepareWrite must be called before writing to block r, which has n bytes, so that a snapshot iteration in
+// progress can save the old contents. It returns false for a large block that the iteration shares; the caller must
+// then allocate a new block instead of writing in place.
 func (h *Heap) PrepareWrite(r Ref, n int) bool { return h.visit == nil || h.visit.prepareWrite(r, n) }
 
 func (v *Visit) prepareWrite(r Ref, n int) bool {
@@ -235,7 +241,8 @@ func (v *Visit) prepareWrite(r Ref, n int) bool {
 	return true
 }
 
-// Clear frees all memory and resets the heap. If a visit is open, all blocks must have been freed first.
+// Clear frees all memory and resets the heap. If a snapshot iteration is in progress, all blocks must have been
+// freed first.
 func (h *Heap) Clear() {
 	if h.visit != nil {
 		h.visit.heap = nil // every block was freed, and therefore saved

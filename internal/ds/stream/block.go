@@ -154,8 +154,8 @@ func (b *block) idAt(at int) (id ID) {
 	return id
 }
 
-// each calls fn with the live entries whose IDs are at least from, in order. If fn returns false, each stops and
-// returns false.
+// each calls fn, in order, with the block's undeleted entries, starting at the given ID (inclusive). If fn returns
+// false, each stops and returns false.
 func (b *block) each(from ID, fn func(e *entry) bool) bool {
 	at := int(b.entries)
 	if b.id.Before(from) {
@@ -197,8 +197,8 @@ func (b *block) markDeleted(e *entry) {
 	b.deleted++
 }
 
-// trimDeleted removes the deleted entries at the end of the block, because entries with smaller IDs may be added
-// later. The block must not be shared with a clone.
+// trimDeleted removes the tombstones at the end of the block. An entry added later may have a smaller ID than they
+// do, and would otherwise be out of order. The block must not be shared with a clone.
 func (b *block) trimDeleted() {
 	end, deleted, elements := int(b.entries), 0, int(b.fields)+2
 	for at, n, all := end, 0, elements; at < len(b.data); {
@@ -287,8 +287,8 @@ func (c *blockParser) number(limit int64) int {
 	return int(e.Int)
 }
 
-// entry validates the next entry and adds it to b's counts and index. first is true for the first entry of the
-// block.
+// entry validates the next stream entry in the listpack being parsed, and adds it to the entry counts and offset
+// index of b. first is true for the first entry of the block.
 func (c *blockParser) entry(b *block, first bool) {
 	before := c.read
 	b.index.add(int(b.live+b.deleted), len(b.data)-len(c.rest))

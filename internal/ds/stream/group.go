@@ -61,11 +61,11 @@ func (g *Group) Bytes() int64 {
 	return n
 }
 
-// pieces returns the number of pieces in the group's serialized form; see Piece.
+// pieces returns the number of records (see Piece) that the group occupies in the serialized stream.
 func (g *Group) pieces() int { return 1 + g.Size() + g.Pending() }
 
-// count adds a group to the stream's totals, or subtracts it if sign is -1. A method that changes a group
-// subtracts it before the change and adds it afterwards.
+// count adds the memory and serialized record count of group g to the stream's totals, or subtracts them if sign is
+// -1. A method that changes a group calls it with -1 before the change and with 1 afterwards.
 func (s *Stream) count(g *Group, sign int) {
 	s.otherPieces += sign * g.pieces()
 	s.bytes += int64(sign) * g.Bytes()
@@ -113,14 +113,16 @@ func (s *Stream) SetGroup(name []byte, last ID, read int64) *Group {
 	return g
 }
 
-// AddGroup adds a group whose name is not in use, such as one that was dropped.
+// AddGroup adds the existing group g to the stream, for example to undo DropGroup. The group's name must not be in
+// use.
 func (s *Stream) AddGroup(g *Group) {
 	at, _ := s.findGroup([]byte(g.Name))
 	s.groups = slices.Insert(s.groups, at, g)
 	s.count(g, 1)
 }
 
-// DropGroup removes a group, which it leaves intact, and reports whether the group existed.
+// DropGroup removes the named consumer group from the stream and reports whether it existed. The Group value is not
+// modified, so AddGroup can restore it.
 func (s *Stream) DropGroup(name []byte) bool {
 	at, ok := s.findGroup(name)
 	if !ok {
@@ -201,13 +203,15 @@ func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.get(id) }
 // Owner returns the consumer that owns the pending entry p.
 func (g *Group) Owner(p Pending) *Consumer { return g.consumers[p.consumer] }
 
-// Each calls fn with the pending entries whose IDs are at least from, in order, until fn returns false.
+// Each calls fn, in order, with the group's pending entries, starting at the given ID (inclusive). It stops when fn
+// returns false.
 func (g *Group) Each(from ID, fn func(p Pending) bool) { g.pending.each(from, fn) }
 
 // PendingRange returns the smallest and the greatest pending ID, or zero IDs if no entry is pending.
 func (g *Group) PendingRange() (first, last ID) { return g.pending.edges() }
 
-// EachOf is like Each but yields only the pending entries of consumer c.
+// EachOf calls fn, in order, with the pending entries of consumer c, starting at the given ID (inclusive). It stops
+// when fn returns false.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
 	c.ids.each(from, func(p Pending) bool {
 		p, _ = g.Find(p.ID)

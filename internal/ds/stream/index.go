@@ -12,7 +12,8 @@ type sparseIndex struct {
 
 const indexStride = 20
 
-// add records the offset at of entry i if i is a multiple of the stride. Entries must be added in order.
+// add records the byte offset of entry i of a block. The index is sparse: it stores the offset only if i is a
+// multiple of its stride. Entries must be added in order.
 func (m *sparseIndex) add(i, at int) {
 	if i%(indexStride<<m.wide) != 0 {
 		return

@@ -18,14 +18,17 @@ func (s *Stream) deletedSince(id ID) bool {
 	return !s.state.MaxDeleted.Before(first)
 }
 
-// Distance returns the number of entries ever added up to and including id, or Unknown. As in Redis, the number is
-// known only at the ends of the stream, and at the start only if no later entry was deleted.
+// Distance returns the number of entries ever added to the stream up to and including id, or Unknown. As in Redis,
+// the number is known only if id is the last ID, or if id is at or before the first entry and no later entry was
+// deleted.
 func (s *Stream) Distance(id ID) int64 {
 	first, _ := s.First()
 	return s.state.Distance(id, first, int64(s.length))
 }
 
-// Distance is like Stream.Distance for a stream with state s, the given first ID, and length entries.
+// Distance returns the number of entries ever added to a stream up to and including id, or Unknown; see
+// Stream.Distance. s is the stream's metadata, first is the ID of its first entry, and length is its number of
+// entries.
 func (s State) Distance(id, first ID, length int64) int64 {
 	added, last := clampCount(s.Added), id.Compare(s.Last)
 	switch {
@@ -62,8 +65,8 @@ func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 	return added - read, true
 }
 
-// NextEntriesRead returns a group's entries-read counter after the entry id is delivered, given the previous value
-// before. The result may be Unknown.
+// NextEntriesRead returns the value of a consumer group's entries-read counter after the entry id is delivered.
+// previous is the value before the delivery. The result may be Unknown.
 func (s *Stream) NextEntriesRead(previous int64, id ID) int64 {
 	if previous != Unknown && !s.deletedSince(id) {
 		return clampCount(uint64(previous) + 1)

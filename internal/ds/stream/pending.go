@@ -52,7 +52,7 @@ func (r *run) at(i int) Pending {
 	return Pending{r.ids[i], d.time, d.count, d.consumer}
 }
 
-// copyFrom returns a new run with the entries from index i on.
+// copyFrom returns a new run (a sorted batch of pending entries) with copies of r's entries, starting at index i.
 func (r *run) copyFrom(i int) *run {
 	c := &run{ids: slices.Clone(r.ids[i:])}
 	if r.deliveries != nil {
@@ -77,7 +77,7 @@ func (r *run) bytes() int64 {
 	return 64 + int64(cap(r.ids))*Size + int64(cap(r.deliveries))*int64(unsafe.Sizeof(delivery{}))
 }
 
-// clone returns a copy-on-write copy that shares the runs. O(1).
+// clone returns a copy of the pending list that shares its storage copy-on-write. O(1).
 func (ps *pendingList) clone() pendingList {
 	ps.epoch++
 	c := *ps
@@ -87,8 +87,9 @@ func (ps *pendingList) clone() pendingList {
 	return c
 }
 
-// find returns the run and the index at which id is stored or would be inserted, and reports whether it is present.
-// The run is nil if id precedes all runs.
+// find locates id in the pending list, which is stored in sorted batches called runs. It returns the run and the
+// index at which id is stored or would be inserted, and reports whether id is present. The run is nil if id
+// precedes all runs.
 func (ps *pendingList) find(id ID) (s stretch, at int, ok bool) {
 	if id.Before(ps.tail.from) {
 		btreeref.Get(ps.older).DescendLessOrEqual(stretch{from: id}, func(before stretch) bool {
@@ -110,7 +111,8 @@ func (ps *pendingList) find(id ID) (s stretch, at int, ok bool) {
 	return s, at, s.ids[at] == id
 }
 
-// link inserts r as the run for the IDs starting at from, replacing any run with the same lower bound.
+// link inserts r, a sorted batch of pending entries, into the list, with the given ID as the lower bound of its
+// range. It replaces any batch with the same lower bound.
 func (ps *pendingList) link(from ID, r *run) stretch {
 	s := stretch{from, r}
 	r.epoch = ps.epoch
@@ -140,8 +142,8 @@ func (ps *pendingList) linkOlder(s stretch) {
 	}
 }
 
-// own returns a writable version of s (copy-on-write): s itself if no clone shares its run, and otherwise a newly
-// linked copy. If s has no run, it links an empty one.
+// own returns a writable version of s, a batch of pending entries (copy-on-write). If a clone of the list shares
+// the batch, own replaces it with a copy. If s has no batch, own inserts an empty one.
 func (ps *pendingList) own(s stretch) stretch {
 	switch {
 	case s.run == nil:
@@ -216,7 +218,8 @@ func (ps *pendingList) delete(id ID) (p Pending, ok bool) {
 	return p, true
 }
 
-// each calls fn with the entries whose IDs are at least from, in order, until fn returns false.
+// each calls fn, in order, with the pending entries, starting at the given ID (inclusive). It stops when fn returns
+// false.
 func (ps *pendingList) each(from ID, fn func(p Pending) bool) {
 	if ps.n == 0 {
 		return

@@ -97,8 +97,8 @@ func (p *Piece) set(kind byte, id ID, numbers ...uint64) *Piece {
 	return p
 }
 
-// Form returns the summary that an RDB writer needs before the pieces: twice the number of blocks, plus one if any
-// group has consumers.
+// Form returns two facts that an RDB writer needs before it writes the stream, packed into one number: twice the
+// number of listpack blocks, plus one if any group has consumers.
 func (s *Stream) Form() int64 {
 	form := 2 * int64(s.Blocks())
 	if slices.ContainsFunc(s.groups, func(g *Group) bool { return g.Size() > 0 }) {
@@ -107,7 +107,8 @@ func (s *Stream) Form() int64 {
 	return form
 }
 
-// FormOf returns the result of Stream.Form for the stream whose complete serialized form is pieces.
+// FormOf computes Stream.Form, a summary for RDB writers, from a serialized stream. pieces must hold all records
+// that Stream.Pieces emitted.
 func FormOf(pieces [][]byte) (form int64) {
 	for _, p := range pieces {
 		switch {
@@ -121,7 +122,8 @@ func FormOf(pieces [][]byte) (form int64) {
 	return form
 }
 
-// Pieces serializes the stream and calls emit with each piece. A piece is valid only during the call.
+// Pieces serializes the stream as a sequence of records, called pieces, and calls emit with each. A piece is valid
+// only during the call.
 func (s *Stream) Pieces(emit func(piece []byte)) {
 	v := Visit{s: s}
 	for more := true; more; {
@@ -145,11 +147,11 @@ type Visit struct {
 // Visit starts serializing a copy-on-write snapshot of the stream. Later changes to the stream do not affect it.
 func (s *Stream) Visit() *Visit { return &Visit{s: s.Clone()} }
 
-// Len returns the number of pieces in the snapshot.
+// Len returns the number of records (pieces) in the serialized snapshot.
 func (v *Visit) Len() int { return v.s.Len() }
 
-// Read selects the next batch for Each, which is up to n blocks, the state, or one group. It reports whether more
-// follow.
+// Read selects the next batch of the stream for v.Each to serialize, and reports whether more follow. A batch is up
+// to n blocks of entries, or the stream's metadata, or one consumer group.
 func (v *Visit) Read(n int) (more bool) {
 	if !v.begun {
 		v.begun, v.left, v.group = true, v.s.Blocks(), -1
@@ -164,7 +166,8 @@ func (v *Visit) Read(n int) (more bool) {
 	return v.n > 0 || v.group+1 < len(v.s.groups)
 }
 
-// Each calls emit with the pieces of the batch that Read selected. A piece is valid only during the call.
+// Each serializes the batch that Read selected, and calls emit with each resulting record (piece). A piece is valid
+// only during the call.
 func (v *Visit) Each(emit func(piece []byte)) {
 	switch {
 	case v.n > 0:
@@ -217,7 +220,8 @@ func (v *Visit) eachOf(g *Group, emit func(piece []byte)) {
 	})
 }
 
-// EachEntry calls fn with the live entries of a block piece. It returns false if piece is of another kind.
+// EachEntry calls fn with the undeleted entries in piece, one record of a serialized stream. It returns false if
+// the record is not a block of entries.
 func EachEntry(piece []byte, fn func(e *Entry)) bool {
 	if piece[0] != BlockPiece {
 		return false
@@ -239,8 +243,8 @@ type Info struct {
 	Live  int
 }
 
-// Check validates an untrusted block piece and returns its summary. If the block is malformed, reason describes the
-// problem.
+// Check validates piece, an untrusted serialized block of stream entries, and returns the block's IDs and entry
+// count. If the block is malformed, reason describes the problem.
 func Check(piece []byte) (i Info, reason string) {
 	b, reason := parseBlock(IDOf(piece[1:]), piece[1+Size:])
 	if reason != "" {
@@ -254,8 +258,8 @@ func Check(piece []byte) (i Info, reason string) {
 	return i, ""
 }
 
-// AddPiece adds the next piece b to a stream that is being deserialized. The input is untrusted: AddPiece returns
-// ErrPiece if b is malformed or inconsistent with the earlier pieces.
+// AddPiece adds b, the next record of a serialized stream, to the stream being deserialized. The input is
+// untrusted: AddPiece returns ErrPiece if b is malformed or inconsistent with the earlier records.
 func (s *Stream) AddPiece(b []byte) error {
 	var p Piece
 	if err := p.Read(b); err != nil {

@@ -9,11 +9,12 @@ import (
 // of its nodes. The tree has a node where keys diverge and where a key ends. A compressed path that leads to such a
 // node is one more node. A Stream has no radix tree, but updates the number when a block is added or removed.
 
-// RadixNodes returns the number of nodes in Redis's radix tree of the blocks. O(1).
+// RadixNodes returns the number of nodes that Redis's radix tree would have for this stream, as XINFO STREAM
+// reports it. O(1).
 func (s *Stream) RadixNodes() int { return max(s.radix, 1) }
 
-// radixNodesOf returns the number of nodes that inserting id would add to the radix tree. No block may have that
-// ID. O(log n).
+// radixNodesOf returns the number of nodes that a new block with the given ID would add to Redis's radix tree for
+// this stream. No block may have that ID yet. O(log n).
 func (s *Stream) radixNodesOf(id ID) int {
 	depth := sharedBytes(id, s.floor(id), s.ceiling(id)) // depth at which id diverges from the tree
 	n := 1 + min(Size-depth-1, 1)

@@ -74,7 +74,7 @@ func (s *Stream) Entries() int { return s.length }
 // Blocks returns the number of blocks.
 func (s *Stream) Blocks() int { return s.blocks }
 
-// Len returns the number of pieces that Pieces emits. For the number of entries, use Entries.
+// Len returns the number of records in the serialized stream (see Pieces). For the number of entries, use Entries.
 func (s *Stream) Len() int { return s.Blocks() + s.otherPieces }
 
 // Bytes returns the heap memory of the stream.
@@ -134,7 +134,8 @@ func (s *Stream) Add(id ID, pairs [][]byte, lim Limits) {
 	s.state.Added++
 }
 
-// full reports whether an entry with the fields pairs would exceed lim in b, and so must start a new block.
+// full reports whether a new entry must start a new block because adding it to b would exceed lim. pairs holds the
+// entry's alternating field names and values.
 func (b *block) full(pairs [][]byte, lim Limits) bool {
 	n := int64(b.size())
 	for _, p := range pairs {

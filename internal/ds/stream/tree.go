@@ -36,7 +36,8 @@ func (b *block) treeItem() treeItem { return treeItem{b.id, b} }
 // bytes returns the heap memory of the block.
 func (b *block) bytes() int64 { return blockSize + int64(cap(b.data)) }
 
-// ascend calls fn with the blocks whose IDs are at least from, in order, until fn returns false.
+// ascend calls fn with the stream's blocks in ascending order, starting with the first block whose ID is at least
+// the given ID. It stops when fn returns false.
 func (s *Stream) ascend(from ID, fn func(b *block) bool) {
 	more := s.tail != nil && !s.tail.id.Before(from)
 	if more && s.blocks > 1 {
@@ -50,7 +51,8 @@ func (s *Stream) ascend(from ID, fn func(b *block) bool) {
 	}
 }
 
-// descend calls fn with the blocks whose IDs are at most from, last first, until fn returns false.
+// descend calls fn with the stream's blocks in descending order, starting with the last block whose ID is at most
+// the given ID. It stops when fn returns false.
 func (s *Stream) descend(from ID, fn func(b *block) bool) {
 	if s.tail == nil || !from.Before(s.tail.id) && !fn(s.tail) || s.blocks == 1 {
 		return

@@ -15,8 +15,8 @@ const (
 	ByID     = 2
 )
 
-// Excess returns the number of entries that Redis would remove for t, and an inclusive upper bound of their IDs to
-// pass to Trim. It does not modify the stream. O(blocks to be removed).
+// Excess returns the number of entries that XTRIM with the arguments t would remove, and an inclusive upper bound
+// of their IDs to pass to Trim. It does not modify the stream. O(blocks to be removed).
 func (s *Stream) Excess(t Trimming) (last ID, n int) {
 	s.ascend(ID{}, func(b *block) bool {
 		left := s.length - n

@@ -51,7 +51,7 @@ type position struct {
 	at    int
 }
 
-// NewUndo returns an empty record that starts at the current state of the stream.
+// NewUndo returns an empty undo record, with which Revert can restore the current state of the stream.
 func (s *Stream) NewUndo() *Undo { return &Undo{state: s.state} }
 
 func (u *Undo) addBlock(b *block) {

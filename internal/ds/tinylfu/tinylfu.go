@@ -43,17 +43,19 @@ type Frequency struct {
 // bucket is one cache line of ghost entries.
 type bucket [16]uint32
 
-// tick returns the current logical time, truncated to the 24 bits of an access field.
+// tick returns the current logical time, truncated to the 24 bits that a key's access field (its eviction metadata)
+// has for it.
 func (u *Frequency) tick() uint32 { return uint32(u.time>>32) & tickMask }
 
 // Moment is a reading of a shard's logical clock. It lets callers record accesses without holding the shard's lock.
 type Moment uint32
 
-// Now returns the shard's current logical time.
+// Now returns the current time of the logical clock, which advances as keys are inserted.
 func (u *Frequency) Now() Moment { return Moment(u.tick()) }
 
-// Touch returns the access field updated for one access at time m, with the count capped at limit. A field that is
-// slightly newer than m is returned unchanged.
+// Touch records one access at time m. It takes a key's access field, which packs the last access time and the
+// access count, and returns the updated field, with the count capped at limit. A field that is slightly newer than
+// m is returned unchanged.
 func (m Moment) Touch(access, limit uint32) uint32 {
 	if ahead := (access>>8 - uint32(m)) & tickMask; ahead != 0 && ahead < turnover {
 		return access
@@ -62,17 +64,19 @@ func (m Moment) Touch(access, limit uint32) uint32 {
 	return uint32(m)<<8 | min(count+1, limit)
 }
 
-// Ticks returns the logical time that passes while added keys are inserted into a shard that holds keys keys.
+// Ticks returns the amount by which the logical clock advances over a number of insertions. added is the number of
+// insertions, and keys is the number of keys that the clock's owner holds.
 func Ticks(added, keys int) uint32 { return uint32(int64(added) * turnover / int64(max(keys, 1))) }
 
-// Added advances the logical clock for one insertion. keys is the number of keys in the shard.
+// Added advances the logical clock for one insertion. keys is the number of keys that u's owner holds.
 func (u *Frequency) Added(keys int) { u.time += turnover << 32 / uint64(max(keys, 1)) }
 
-// Stamp returns an access field with the current tick and the given count.
+// Stamp returns an access field (a key's eviction metadata) that packs the current logical time and the given
+// access count.
 func (u *Frequency) Stamp(count uint32) uint32 { return u.tick()<<8 | min(count, 255) }
 
-// Age returns the number of ticks since the last access recorded in access. A field written by another shard may
-// lie in the future; its age is 0.
+// Age returns the logical time since a key's last access, given its access field. A field that was written under
+// another Frequency's clock may lie in the future; its age is 0.
 func (u *Frequency) Age(access uint32) uint32 {
 	age := (u.tick() - access>>8) & tickMask
 	if age > tickMask/2 {
@@ -81,14 +85,15 @@ func (u *Frequency) Age(access uint32) uint32 {
 	return age
 }
 
-// foreign reports whether access was written by another eviction policy, which is assumed if its tick is further
-// ahead than any shard's clock can be.
+// foreign reports whether a key's access field was written by an eviction policy other than TinyLFU. It assumes so
+// if the field's time is further in the future than any TinyLFU clock can be.
 func (u *Frequency) foreign(access uint32) bool {
 	ahead := (access>>8 - u.tick()) & tickMask
 	return ahead > 1<<halvingTick && ahead <= tickMask/2
 }
 
-// Count returns the access count stored in access, after applying the halvings that are due since it was written.
+// Count returns the access count in a key's access field. Counts are halved periodically, so Count first applies
+// the halvings since the field was written.
 func (u *Frequency) Count(access uint32) uint32 {
 	if u.foreign(access) {
 		return 1
@@ -107,22 +112,25 @@ func (u *Frequency) Score(access uint32) int64 {
 	return int64(u.Age(access)) - int64(u.Count(access))<<24
 }
 
-// bucket returns the ghost bucket for hash, and the key's fingerprint shifted to its position in a ghost entry.
+// bucket returns the bucket for a key hash in the ghost set, which remembers recently evicted keys. mark is the
+// key's fingerprint, shifted to its bit position in a ghost entry.
 func (u *Frequency) bucket(hash uint64) (b *bucket, mark uint32) {
 	at := uint64(uint32(hash)) * uint64(len(u.ghosts)) >> 32
 	return &u.ghosts[at], uint32(hash>>32) & ghostMask << 20
 }
 
-// ghostTick returns the current logical time at the 12-bit resolution of a ghost entry.
+// ghostTick returns the current logical time, reduced to the 12 bits stored in a ghost entry (the record of an
+// evicted key).
 func (u *Frequency) ghostTick() uint32 { return u.tick() >> ghostTicks & ghostMask }
 
-// ghostCount returns the count of the ghost entry g, after applying the halvings that are due.
+// ghostCount returns the access count in g, the record of an evicted key, after applying the periodic halvings
+// since g was written.
 func (u *Frequency) ghostCount(g uint32) uint32 {
 	return halved(g&255, u.ghostTick()>>ghostEra-g>>8&ghostMask>>ghostEra, ghostMask>>ghostEra)
 }
 
-// TakeGhost removes the ghost entry for hash and returns the access count that the key had when it was evicted,
-// after aging. It returns 0 if there is no such entry.
+// TakeGhost looks up hash in the ghost set, which remembers recently evicted keys, and removes it. It returns the
+// access count that the key had when it was evicted, after aging, or 0 if the key is not in the set.
 func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	if len(u.ghosts) == 0 {
 		return 0
@@ -137,8 +145,9 @@ func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	return 0
 }
 
-// AddGhost records the access count of an evicted key. It replaces the bucket's least frequently used ghost entry,
-// the oldest among equals, unless that entry has a higher count. keys is the number of keys in the shard.
+// AddGhost records the access count of an evicted key in the ghost set, so that the count can be restored if the
+// key returns. It replaces the least frequently used entry of the key's bucket, the oldest among equals, unless
+// that entry has a higher count. keys is the number of keys that u's owner holds.
 func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	count := u.Count(access)
 	if count == 0 {
@@ -157,8 +166,8 @@ func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	}
 }
 
-// ghostPriority ranks the ghost entry g by count and then by recency. The lowest is replaced first, and an empty
-// slot has priority 0.
+// ghostPriority ranks g, the record of an evicted key, by access count and then by recency. The record with the
+// lowest priority is replaced first. An empty slot has priority 0.
 func (u *Frequency) ghostPriority(g uint32) uint32 {
 	if g == 0 {
 		return 0
@@ -167,8 +176,8 @@ func (u *Frequency) ghostPriority(g uint32) uint32 {
 	return u.ghostCount(g)<<12 | ghostMask - age
 }
 
-// resizeGhosts reallocates the ghost set, discarding its contents, if its size is far from what a shard with the
-// given number of keys needs.
+// resizeGhosts reallocates the ghost set (the records of evicted keys) if its size is far from what the given
+// number of live keys needs. That discards its contents.
 func (u *Frequency) resizeGhosts(keys int) {
 	want := keys*2/len(bucket{}) + 1
 	if have := len(u.ghosts); have < want/2 || have > 4*want || have == 0 {

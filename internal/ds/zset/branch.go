@@ -58,7 +58,7 @@ func (b *branch) removeChild(i int) {
 	b.removeAt(i)
 }
 
-// moveChildren moves the children of b from index from on to the end of the branch to.
+// moveChildren moves the children of b at index start and above to the end of dst.
 func (b *branch) moveChildren(start int, dst *branch) {
 	copy(dst.counts[dst.n:], b.counts[start:b.n])
 	copy(dst.kids[dst.n:], b.kids[start:b.n])
@@ -67,10 +67,10 @@ func (b *branch) moveChildren(start int, dst *branch) {
 	b.n = int32(start)
 }
 
-// splitAt returns the index at which to split a full branch that needs a new child at index at. first means that
-// the insertion is at the left edge of the tree, and inner that the branch is not on the right edge. At either edge
-// the split is at the insertion point, so that sequential insertions leave full branches. Otherwise it is in the
-// middle.
+// splitAt chooses where to split a full B+tree branch that needs a new child at the given index. Normally it
+// returns the middle. At the left or right edge of the tree it returns the insertion point, so that sequential
+// insertions leave full branches. first is true for an insertion at the left edge, and inner is true if the branch
+// is not on the right edge.
 func splitAt(at int, first, inner bool) int {
 	if first || at == fanout && !inner {
 		return at
@@ -78,8 +78,8 @@ func splitAt(at int, first, inner bool) int {
 	return fanout / 2
 }
 
-// split moves the children of b from index from on to a new branch, inserts kid at index at in the appropriate
-// half, and returns the new branch.
+// split splits the full branch b and returns the new right half, which takes the children at index start and above.
+// It then inserts kid into the appropriate half; the parameter at is the index that kid would have had in b.
 func (t *tree) split(b *branch, at int, kid *node, start int) *node {
 	right := t.newBranch(b.height)
 	b.moveChildren(start, right)

@@ -6,8 +6,8 @@ import (
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
-// check panics unless every branch on the path to s has the correct counts and smallest entries, and the entry is
-// stored in order with the reference ref.
+// check verifies the B+tree along the path to the entry s, and panics on a violation. Every branch must have the
+// correct counts and smallest entries, and s must be stored in order, with the reference ref.
 func (t *tree) check(s searchKey, ref slab.Ref) {
 	r, behind := t.root, int32(t.n)
 	for r.height > 0 {

@@ -39,9 +39,9 @@ func makeLeaf(capacity int) *node {
 // bytes returns the allocation size of the leaf r.
 func (r *node) bytes() int64 { return (int64(nodeHeaderSize+int(r.capacity)*entrySize) + 127) &^ 127 }
 
-// leafForWrite returns the leaf to modify when l, the leaf at the end of path w, is about to hold n entries. If l
-// is too small, or more than twice as large as needed, it is replaced in the tree by a resized copy. Call it before
-// adding entries to a leaf or removing them.
+// leafForWrite returns a leaf with the right capacity for n entries, to use in place of l. That is l itself unless
+// l is too small or more than twice as large as needed, in which case a resized copy replaces it in the tree. w is
+// the path to l. Call it before adding entries to a leaf or removing them.
 func (t *tree) leafForWrite(w treePath, l *node, n int) *node {
 	if capacity := int(l.capacity); n <= capacity && (2*n >= capacity || capacity == leafCapacities[0]) {
 		return l

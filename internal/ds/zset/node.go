@@ -20,7 +20,7 @@ const (
 
 func (m *name) ref() slab.Ref { return slab.Ref(binary.LittleEndian.Uint32(m[prefixLen:])) }
 
-// setRef stores ref in the last four bytes of the name.
+// setRef stores ref, the reference to a long member's full text, in the last four bytes of m.
 func (m *name) setRef(ref slab.Ref) { binary.LittleEndian.PutUint32(m[prefixLen:], uint32(ref)) }
 
 // cell is an entry as stored in a node.
@@ -93,8 +93,8 @@ func (r *node) removeAt(i int) {
 	r.n--
 }
 
-// copyFrom copies the entries from[i:] to r, starting at index at. r must have enough capacity. It does not update
-// r.n.
+// copyFrom copies the entries of src at index i and above into r. The parameter at is the first destination index.
+// r must have enough capacity. copyFrom does not update r.n.
 func (r *node) copyFrom(at int, src *node, i int) {
 	n := int(src.n)
 	to := at + n - i
@@ -103,13 +103,14 @@ func (r *node) copyFrom(at int, src *node, i int) {
 	copy(r.sizes(to)[at:], src.sizes(n)[i:])
 }
 
-// appendFrom appends the entries from[i:] to r, which must have enough capacity.
+// appendFrom appends the entries of src at index i and above to r, which must have enough capacity.
 func (r *node) appendFrom(src *node, i int) {
 	r.copyFrom(int(r.n), src, i)
 	r.n += src.n - int32(i)
 }
 
-// shift sets the score of entry i and moves the entry to just before the one that is now at index to.
+// shift sets the score of entry i and moves the entry within the node. The parameter to is the current index of the
+// entry that will follow it.
 func (r *node) shift(i, to int, score float64) {
 	n := int(r.n)
 	r.scores(n)[i] = score
@@ -138,8 +139,8 @@ func (t *tree) member(r *node, i int) []byte {
 	return m[:size:size]
 }
 
-// compare compares the member at index i of r with the bytes with, like bytes.Compare. It reads the dict only if
-// the inline prefix is equal.
+// compare compares the member at index i of r with other, like bytes.Compare. For a long member it compares the
+// prefix stored in the node first, and reads the full text from the dict only on a tie.
 func (t *tree) compare(r *node, i int, other []byte) int {
 	m := &r.names(i + 1)[i]
 	if size := r.sizes(i + 1)[i]; size != long {

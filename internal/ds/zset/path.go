@@ -24,14 +24,15 @@ func (t *tree) descend(w treePath, s searchKey) (treePath, *node) {
 	return w, r
 }
 
-// addCount adds more, which may be negative, to the subtree counts along the path.
+// addCount adds delta, which may be negative, to the subtree entry counts along the path.
 func (w treePath) addCount(delta int32) {
 	for _, at := range w {
 		at.b.counts[at.i] += delta
 	}
 }
 
-// setMin updates the branches on the path after c has become the smallest entry of the node at its end.
+// setMin records c as the new smallest entry of the node that the path leads to, by updating the ancestors that
+// store that minimum.
 func (w treePath) setMin(c cell) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if w[k].b.set(w[k].i, c); w[k].i > 0 {
@@ -50,8 +51,8 @@ func (w treePath) isRightmost() bool {
 	return true
 }
 
-// next advances the path in place. It returns the next leaf and its first index or, if forward is false, the
-// previous leaf and its last index. l is nil if there is no such leaf.
+// next moves the path to the adjacent leaf, in place. If forward is true, it returns the next leaf and its first
+// index; otherwise, the previous leaf and its last index. l is nil if there is no such leaf.
 func (w treePath) next(forward bool) (l *node, at int) {
 	for k := len(w) - 1; k >= 0; k-- {
 		if forward {

@@ -44,7 +44,8 @@ func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
 	return t.read(list, w, l, at, n, forward)
 }
 
-// appendFrom is like append but starts at the score boundary s instead of a rank.
+// appendFrom appends up to n entries to list. It starts at the position s in the sort order, and moves forward or
+// backward.
 func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entry {
 	if t.root == nil {
 		return list

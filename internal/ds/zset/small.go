@@ -60,7 +60,7 @@ func (s *small) remove(member []byte) bool {
 	return true
 }
 
-// rank returns the number of entries less than to, or less than or equal to it if inclusive is true.
+// rank returns the number of entries less than key, or less than or equal to key if inclusive is true.
 func (s *small) rank(key searchKey, inclusive bool) int {
 	lo, hi := 0, len(s.items)
 	for lo < hi {

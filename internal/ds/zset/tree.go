@@ -55,8 +55,9 @@ func (t *tree) insert(s searchKey, ref slab.Ref) {
 	t.insertSibling(w, right, at == 0)
 }
 
-// insertSibling inserts right after the node at the end of path w, which was just split, and splits ancestors as
-// necessary. first is true if the split was caused by a new smallest entry.
+// insertSibling adds the new node right to the tree, as the next sibling of the node that was just split. w is the
+// path to the split node. Ancestors are split as necessary. first is true if the split was caused by a new smallest
+// entry.
 func (t *tree) insertSibling(w treePath, right *node, first bool) {
 	for k := len(w) - 1; k >= 0; k-- {
 		b, i := w[k].b, w[k].i
@@ -152,7 +153,8 @@ func (t *tree) release(r *node) {
 	}
 }
 
-// updateRef replaces the reference from with to in every node that holds the entry s, which must exist.
+// updateRef replaces oldRef with newRef in every node that holds the entry s, after the member's text has moved in
+// the dict. The entry must exist.
 func (t *tree) updateRef(s searchKey, oldRef, newRef slab.Ref) {
 	if len(s.member) <= inline {
 		return // inline members have no reference
@@ -169,7 +171,8 @@ func (t *tree) updateRef(s searchKey, oldRef, newRef slab.Ref) {
 	}
 }
 
-// clone returns a deep copy of the tree that resolves references in names, a copy of the dict.
+// clone returns a deep copy of the tree. names must be a copy of t.names, the dict that stores the members; the new
+// tree refers to it.
 func (t *tree) clone(names *dict.Dict) tree {
 	twin := *t
 	twin.names = names

@@ -28,8 +28,9 @@ type Entry struct {
 	Member []byte
 }
 
-// New returns an empty set that will receive n members of at most longest bytes. It uses the small encoding only if
-// all of them fit, so that a score of -0, which the small encoding cannot store, is not lost before the conversion.
+// New returns an empty sorted set for n members, none of which is longer than longest bytes. If they will not all
+// fit the small encoding, the set starts in the large one. Converting later would lose a score of -0, which the
+// small encoding cannot store.
 func New(n, longest int, lim Limits) *ZSet {
 	z := new(ZSet)
 	if n > lim.Packed || longest > lim.MaxSize {
