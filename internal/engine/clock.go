@@ -16,7 +16,8 @@ type WallClock interface {
 	Wall() time.Time
 }
 
-// Wall returns the time of day, which differs from the clock's Now only for a WallClock.
+// Wall returns the wall-clock time. It is the same as the engine clock's Now, unless that clock is a WallClock,
+// which keeps a separate time for TTLs.
 func (e *Engine) Wall() time.Time {
 	if e.wall != nil {
 		return e.wall.Wall()
@@ -27,10 +28,12 @@ func (e *Engine) Wall() time.Time {
 // WallMillis returns the time of day in Unix milliseconds.
 func (e *Engine) WallMillis() int64 { return e.Wall().UnixMilli() }
 
-// Wall returns the transaction's time of day in Unix milliseconds. It equals Now unless the clock is a WallClock.
+// Wall returns the transaction's wall-clock time in Unix milliseconds. It equals tx.Now unless the engine's clock
+// is a WallClock, which keeps a separate time for TTLs.
 func (tx *Tx) Wall() int64 { return tx.Now() + tx.Skew() }
 
-// Skew returns the number of milliseconds by which the time of day is ahead of Now.
+// Skew returns the number of milliseconds by which the wall-clock time is ahead of tx.Now, the time used for TTLs.
+// It is 0 unless the engine's clock is a WallClock.
 func (tx *Tx) Skew() int64 {
 	if tx.eng.wall == nil {
 		return 0
@@ -66,8 +69,9 @@ func maxTimerDelay(c Clock) int64 {
 
 var startTime = time.Now()
 
-// InSynctest reports whether the caller runs in a testing/synctest bubble, which it detects by the bubble's clock
-// starting far in the past. That clock never jumps, and a test may sleep for years.
+// InSynctest reports whether the caller runs in a testing/synctest bubble. It detects that from the bubble's fake
+// clock, which starts far in the past. Timers there need not guard against clock jumps, and should not, because a
+// test may sleep for years.
 func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
 
 // coarseNow returns the time in Unix milliseconds, up to coarseClockMs out of date. It is for hot paths where
@@ -84,11 +88,12 @@ func (e *Engine) coarseNow() int64 {
 	return now
 }
 
-// Reached reports whether the Unix millisecond at has been reached. It avoids reading the clock if at is far in the
-// future.
+// Reached reports whether the engine's clock has reached the given time, in Unix milliseconds. It avoids reading
+// the clock if that time is far in the future.
 func (e *Engine) Reached(at int64) bool { return at < e.coarseNow()+distantMs && at <= e.Now() }
 
-// At calls f at the Unix millisecond at. It may call f earlier (see maxTimerDelay), so f must check the time.
+// At starts a timer that calls f at the given time, in Unix milliseconds. The timer may fire earlier (see
+// maxTimerDelay), so f must check the time.
 func (e *Engine) At(at int64, f func()) Timer {
 	const year = 365 * 24 * 3600 * 1000
 	return e.clock.AfterFunc(time.Duration(min(at-e.Now(), e.timer.maxDelay, year))*time.Millisecond, f)

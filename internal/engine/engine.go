@@ -201,8 +201,8 @@ func (tx *Tx) Reseed(seed uint64) {
 	}
 }
 
-// newRand returns a random number generator derived from the engine's seed. use selects an independent sequence:
-// each stripe, the evictor and each shared transaction pass a different number.
+// newRand returns a random number generator derived from the engine's seed. Different values of sequence give
+// independent generators; each stripe, the evictor and each shared read transaction has its own value.
 func (e *Engine) newRand(sequence int) *rand.Rand {
 	seed := e.seed
 	if seed == 0 {

@@ -66,7 +66,8 @@ const (
 	objectSize = wordSize + 8 + int64(unsafe.Sizeof(object{})) // includes the slot in index.objects
 )
 
-// asObject returns the object whose header is e. e must not be packed.
+// asObject converts e to the object (a collection or long string) that embeds it. e must not be a packed string,
+// which is stored in a slab block instead.
 func (e *Entry) asObject() *object { return (*object)(unsafe.Pointer(e)) }
 
 func (e *Entry) packed() bool { return e.flags&packedBit != 0 }
@@ -123,10 +124,12 @@ func (e *Entry) Memory() int64 {
 	return e.asObject().mem
 }
 
-// linked reports whether the entry is still in a database. It is always true for a packed string.
+// linked reports whether the entry is still in a database. It is always true for a packed (short, slab-allocated)
+// string.
 func (e *Entry) linked() bool { return e.packed() || e.asObject().space != nil }
 
-// countVolatile sets whether b is included in its space's count of keys with a TTL.
+// countVolatile records whether b has a TTL, and updates its database's count of keys with a TTL if that has
+// changed.
 func (b *object) countVolatile(is bool) {
 	if b.volatile == is {
 		return
@@ -139,7 +142,8 @@ func (b *object) countVolatile(is bool) {
 	}
 }
 
-// countFieldTTL sets whether b is included in its space's count of hashes that have fields with a TTL.
+// countFieldTTL records whether b is a hash that has fields with a TTL, and updates its database's count of such
+// hashes if that has changed.
 func (b *object) countFieldTTL(is bool) {
 	if b.fieldTTL == is {
 		return
@@ -158,7 +162,7 @@ func (b *object) asKey() Key { return Key{B: b.Key(), Hash: b.hash, DB: b.space.
 // keyOf returns the Key of e, an entry of sp. The Key aliases the entry's bytes.
 func (sp *space) keyOf(e *Entry) Key { return KeyOf(e.Key()).In(sp.db) }
 
-// shared reports whether the entry shares its value with a fork of the engine.
+// shared reports whether the entry shares its value copy-on-write with another engine; see Engine.Fork.
 func (e *Entry) shared() bool { return !e.packed() && e.asObject().shared }
 
 // size computes the number of bytes to account to the entry.
@@ -219,7 +223,8 @@ func (n *embeddedObject[T]) init(coll Collection) *object {
 	return &n.object
 }
 
-// init sets the key, kind and access field of a new object. It copies the key, into the embedded buffer if it fits.
+// init sets the key, kind and access field (eviction metadata) of a new object. It copies the key, into the
+// object's embedded buffer if it fits.
 func (b *object) init(k Key, kind Kind, access uint32) {
 	b.Entry, b.hash = Entry{flags: entryFlags(kind), access: access}, k.Hash
 	if n := len(k.B); 0 < n && n <= len(b.key) {

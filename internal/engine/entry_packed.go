@@ -13,7 +13,8 @@ const (
 	headerSize = int(unsafe.Sizeof(Entry{}))
 )
 
-// canPack reports whether key and a value of n bytes are short enough to be stored as a packed string.
+// canPack reports whether key and a value of n bytes are short enough to be stored as a packed string: one slab
+// block that holds the header, key and value.
 func canPack(key []byte, n int) bool { return len(key) <= maxPackedKey && n <= maxPackedValue }
 
 // packedExpiry is stored between the header and the key of a packed string that has a TTL. It uses 32-bit fields
@@ -62,7 +63,7 @@ type packedSpec struct {
 	access   uint32
 }
 
-// specOf returns the description of the packed string e.
+// specOf returns the packedSpec that describes the packed string e: its key, value length and metadata.
 func specOf(e *Entry) packedSpec {
 	return packedSpec{e.Key(), int(e.valueLen), e.Deadline(), e.form(), e.access}
 }
@@ -75,7 +76,8 @@ func (p packedSpec) length() int {
 	return n
 }
 
-// write writes the header, expiration time and key to block, and returns the entry. The caller writes the value.
+// write lays out the packed string that p describes in block: it writes the header, expiration time and key, and
+// returns the entry. The caller writes the value.
 func (p packedSpec) write(block []byte) *Entry {
 	e := entryIn(block)
 	*e = Entry{entryFlags(String) | packedBit | entryFlags(p.form)<<formShift, uint8(len(p.key)), uint16(p.n), p.access}
@@ -103,8 +105,8 @@ func (e *Entry) setPackedDeadline(at int64) {
 	e.expiry().low, e.expiry().high = uint32(at), uint32(at>>32)
 }
 
-// detach returns an entry that stays valid after e is deleted: a copy if e is a packed string, and otherwise e
-// itself.
+// detach returns an entry that stays valid after e is deleted. For a packed string, whose slab memory is freed on
+// deletion, that is a copy. Otherwise it is e itself.
 func (e *Entry) detach() *Entry {
 	if !e.packed() {
 		return e

@@ -69,8 +69,8 @@ type wrongTypeError struct {
 	want [3]Kind // the accepted kinds, padded with None
 }
 
-// WrongType returns the error for an operation that found e, but accepts only the given kinds, of which there are at
-// most three. The error matches ErrWrongType.
+// WrongType returns the error for an operation on e when e has the wrong data type. want lists the types that the
+// operation accepts, at most three. The error matches ErrWrongType.
 func WrongType(e *Entry, want ...Kind) error {
 	key := e.Key()
 	err := &wrongTypeError{key: string(key[:min(len(key), maxQuotedKey+1)]), have: e.Kind()}

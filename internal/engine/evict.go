@@ -15,8 +15,8 @@ import (
 // not fit and nothing more can be evicted. The caller must not hold a transaction. O(1) while the store is within
 // the limit.
 //
-// Evict does not wait for a lease: it returns nil if the keys to evict are leased. A caller that adds data must
-// check [Tx.OverLimit] or use [Engine.AwaitMemory].
+// If the keys to evict are leased, that is, reserved by a transaction that is running user code, Evict returns nil
+// instead of waiting. A caller that adds data must therefore check [Tx.OverLimit] or use [Engine.AwaitMemory].
 func (e *Engine) Evict() error {
 	_, err := e.evict()
 	return err
@@ -31,8 +31,10 @@ func (e *Engine) TryEvict() {
 	}
 }
 
-// AwaitMemory is like Evict, but waits while the keys to evict are leased and the store has used up its overdraft.
-// It returns ctx's error if ctx is done first. The caller must not hold or lease any stripe.
+// AwaitMemory evicts keys until the entries fit in MaxMemory, as Evict does, but can wait for keys that are leased
+// (reserved by a transaction that is running user code). It waits only once the small excess over MaxMemory that is
+// allowed for such keys is used up. It returns ctx's error if ctx is done first. The caller must not hold or lease
+// any stripe.
 func (e *Engine) AwaitMemory(ctx context.Context) error {
 	for {
 		s, err := e.evict()
@@ -45,7 +47,9 @@ func (e *Engine) AwaitMemory(ctx context.Context) error {
 	}
 }
 
-// evict implements Evict. If eviction cannot continue until a lease ends, it returns a stripe of that lease.
+// evict evicts keys until the entries fit in MaxMemory, for Evict and AwaitMemory. If it cannot continue because a
+// long-running transaction has leased the keys to evict, it returns one of the leased stripes for the caller to
+// wait on.
 func (e *Engine) evict() (leased *stripe, err error) {
 	c := e.config.Load()
 	if !e.overLimit(c) {
@@ -79,9 +83,10 @@ func (e *Engine) withinLimit() bool {
 // lock twice.
 const slackDivisor = 128
 
-// OverLimit reports whether the store is too far above MaxMemory for the transaction to add data. Any number of
-// callers can pass Evict at the same time and use up the freed memory, but only one per stripe passes this check.
-// Call it before the first change. O(1).
+// OverLimit reports whether the store is too far above MaxMemory for the transaction to add data. Call it before
+// the first change. Calling Evict beforehand is not enough, because any number of writers can return from Evict
+// together and then use up the freed memory. This check runs under the stripe lock, so only one writer per stripe
+// passes it at a time. O(1).
 func (tx *Tx) OverLimit() bool {
 	c := tx.eng.config.Load()
 	if c.MaxMemory == 0 || tx.eng.expiryPaused.Load() > 0 {
@@ -145,8 +150,9 @@ type candidate struct {
 // unknownDB marks a placeholder candidate that represents any key of a stripe that could not be sampled.
 const unknownDB = -1
 
-// run evicts keys until the entries fit in MaxMemory plus the overdraft. If it has to wait for a lease, it returns
-// a stripe of that lease. It returns ErrNoMemory if no key can be evicted. v.mu must be held.
+// run evicts keys until the entries fit in MaxMemory plus the overdraft, the excess allowed for keys that cannot be
+// evicted while a transaction leases their stripes. If run cannot continue until such a lease ends, it returns one
+// of the leased stripes. It returns ErrNoMemory if no key can be evicted. v.mu must be held.
 func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	o := &v.overdraft
 	o.dropEnded()
@@ -162,8 +168,8 @@ func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	return nil, nil
 }
 
-// evict deletes the best candidate key, or adds its size to the overdraft if its stripe is leased. It reports false
-// if there is no candidate.
+// evict deletes the best candidate for eviction, and reports false if there is none. If a transaction has leased
+// the key's stripe, the key stays, and its size is added to the overdraft (the allowed excess over MaxMemory).
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	if v.policy != c.Policy {
 		v.policy, v.pool = c.Policy, nil
@@ -246,8 +252,9 @@ func (v *evictor) offer(k Key, score, size int64) {
 	}
 }
 
-// evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If its
-// stripe is leased, evictKey adds it to the overdraft instead. It reports whether it did either.
+// evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If a
+// transaction has leased its stripe, evictKey instead adds its size to the overdraft (the allowed excess over
+// MaxMemory). It reports whether it did either.
 func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s := e.stripe(x.hash)
 	s.lock()
@@ -274,8 +281,8 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	return true
 }
 
-// sample calls take with up to n random entries of the stripe. Under a volatile policy it picks only entries with a
-// TTL.
+// sample calls fn with up to n random entries of the stripe, as candidates for eviction. Under a volatile policy it
+// picks only entries with a TTL.
 func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
 	total := 0
 	for _, sp := range s.spaces {
@@ -290,7 +297,7 @@ func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
 	}
 }
 
-// allCandidates calls take with every entry of the stripe that policy p may evict.
+// allCandidates calls fn with every entry of the stripe that policy p may evict.
 func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
 	for _, sp := range s.spaces {
 		if sp.candidates(p) == 0 {
@@ -304,8 +311,8 @@ func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
 	}
 }
 
-// candidate returns an entry that policy p may evict. i is a random index into the evictable entries of the whole
-// stripe, and selects the database.
+// candidate returns a random entry of the stripe that policy p may evict, and the space (database) that holds it. i
+// must be a random number below the stripe's count of evictable entries; it selects the database.
 func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
 	db := 0
 	for ; i >= s.spaces[db].candidates(p); db++ {
@@ -333,7 +340,8 @@ func (sp *space) candidates(p Policy) int {
 	return sp.keys.len()
 }
 
-// evictionTime returns the time for evictionScore. It reads the clock only if the policy needs it.
+// evictionTime returns the current time in Unix milliseconds, to pass to evictionScore. If the policy does not need
+// the time, it returns 0 without reading the clock.
 func (e *Engine) evictionTime(c *Config) int64 {
 	if c.Policy.lru() || c.Policy.lfu() {
 		return e.Now()

@@ -11,8 +11,8 @@ import (
 // lfuInit is the LFU counter of a new key, so that the key is not evicted immediately.
 const lfuInit = 5
 
-// prepareAccess sets the time with which the transaction marks accessed entries, if the eviction policy tracks
-// accesses.
+// prepareAccess sets tx.stamp, the access time that the transaction records in the entries that it uses. It does
+// nothing unless the eviction policy tracks accesses.
 func (tx *Tx) prepareAccess() {
 	switch p := tx.eng.config.Load().Policy; {
 	case p.tinyLFU():
@@ -37,16 +37,17 @@ const (
 	writingFound                   // Lookup has already recorded the access
 )
 
-// ForRead makes later lookups count as hits or misses, and makes mutators always record an access. A transaction
-// begins in this mode.
+// ForRead declares that the next command reads keys. Its lookups count as keyspace hits or misses, and its mutators
+// always record an access for the eviction policy. A transaction begins in this mode.
 func (tx *Tx) ForRead() {
 	if tx.mode != reading {
 		tx.mode = reading
 	}
 }
 
-// ForWrite declares that the next command looks up keys in order to write them. Its lookups count as neither hits
-// nor misses, and a mutator records an access only if the command has not already looked up a key.
+// ForWrite declares that the next command looks up keys in order to write them. Its lookups then count as neither
+// keyspace hits nor misses. To avoid counting one use twice for eviction, its mutators record an access only if the
+// command has not already looked up a key.
 func (tx *Tx) ForWrite() {
 	if tx.mode != writing {
 		tx.mode = writing
@@ -76,7 +77,8 @@ func (tx *Tx) recordAccess(s *stripe, e *Entry) {
 	e.access = tx.nextAccess(s, e.access)
 }
 
-// nextAccess returns the new value of an entry's access field after an access by this transaction.
+// nextAccess returns the updated access field (eviction metadata) for an entry that this transaction uses. access
+// is the field's current value.
 func (tx *Tx) nextAccess(s *stripe, access uint32) uint32 {
 	c := tx.eng.config.Load()
 	chance := 0.0
@@ -86,8 +88,8 @@ func (tx *Tx) nextAccess(s *stripe, access uint32) uint32 {
 	return c.nextAccess(s, access, tx.stamp, chance)
 }
 
-// nextAccess returns the new value of an entry's access field after an access at the given Unix second. chance is a
-// random number in [0, 1), used only by LFU policies.
+// nextAccess returns the updated access field (eviction metadata) for an entry that is used at the given Unix
+// second. access is the field's current value. chance is a random number in [0, 1), used only by LFU policies.
 func (c *Config) nextAccess(s *stripe, access, second uint32, chance float64) uint32 {
 	switch {
 	case c.Policy.tinyLFU():
@@ -99,9 +101,9 @@ func (c *Config) nextAccess(s *stripe, access, second uint32, chance float64) ui
 	return second
 }
 
-// SetAccess sets the eviction metadata of a key that the transaction has created. idle is the idle time in seconds,
-// and freq is the logarithmic LFU counter. If the one that the policy uses is -1, the key is treated as new.
-// (RESTORE IDLETIME, FREQ)
+// SetAccess sets the eviction metadata of a key that the transaction has created. LFU policies use freq, the
+// logarithmic counter, and other policies use idle, the idle time in seconds. If the value that applies is -1, the
+// key gets the metadata of a new key. (RESTORE IDLETIME, FREQ)
 func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 	e := tx.eng.stripe(k.Hash).lookup(k)
 	switch p := tx.eng.config.Load().Policy; {
@@ -115,7 +117,7 @@ func (tx *Tx) SetAccess(k Key, idle, freq int64) {
 	}
 }
 
-// initialAccess returns the access field for the new key k.
+// initialAccess returns the access field (eviction metadata) for the new key k.
 func (tx *Tx) initialAccess(k Key) uint32 {
 	c, second := tx.eng.config.Load(), tx.stamp
 	if c.Policy.lfu() {
@@ -124,7 +126,7 @@ func (tx *Tx) initialAccess(k Key) uint32 {
 	return c.initialAccess(tx.eng.stripe(k.Hash), k.Hash, second)
 }
 
-// initialAccess returns the access field for an entry that is created at the given Unix second.
+// initialAccess returns the access field (eviction metadata) for an entry that is created at the given Unix second.
 func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	switch {
 	case c.Policy.tinyLFU():
@@ -137,8 +139,9 @@ func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	return second
 }
 
-// accessFast returns the new access field of e after an access on a fast path, or that of a new entry if e is nil.
-// If the policy does not track accesses, it returns second, or the unchanged field if second is 0.
+// accessFast returns the access field (eviction metadata) to store when a fast path uses e, or creates the key k if
+// e is nil. If the policy does not track accesses, the result is the parameter second, a Unix time; if that is 0,
+// an existing entry keeps its field.
 func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	c, chance := s.eng.config.Load(), 0.0
 	switch {
@@ -186,8 +189,9 @@ func (c *Config) increment(n uint8, chance float64) uint8 {
 	return n
 }
 
-// idle returns an entry's idle time in seconds for an LRU policy. now is in Unix milliseconds. An access field far
-// in the future was written under another policy, and is treated as never accessed.
+// idle returns an entry's idle time in seconds for an LRU policy, given its access field (the time of last use).
+// now is in Unix milliseconds. A field that lies far in the future was written under another policy, so the entry
+// is treated as never accessed.
 func idle(now int64, access uint32) int64 {
 	seconds := now/1000 - int64(access)
 	if seconds < -24*60*60 {
@@ -196,11 +200,12 @@ func idle(now int64, access uint32) int64 {
 	return max(seconds, 0)
 }
 
-// loadAccess loads the access field atomically, because shared readers may update it concurrently.
+// loadAccess atomically loads the entry's access field (eviction metadata), which readers under a shared lock may
+// update concurrently.
 func (e *Entry) loadAccess() uint32 { return atomic.LoadUint32(&e.access) }
 
-// LRU returns the low 24 bits of the access field, like Redis's lru field: the second of the last access or, under
-// an LFU policy, a minute and the counter.
+// LRU returns the equivalent of the 24-bit lru field of a Redis object. It holds the time of the last access in
+// seconds or, under an LFU policy, a time in minutes and the LFU counter.
 func (e *Entry) LRU() uint32 { return e.loadAccess() & (1<<24 - 1) }
 
 // Idle returns the number of seconds since the entry was last accessed. now is in Unix milliseconds. The result is

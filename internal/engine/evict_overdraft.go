@@ -32,17 +32,20 @@ type debt struct {
 	bytes  int64
 }
 
-// allowed returns how many bytes the store may hold above MaxMemory.
+// allowed returns the number of bytes by which the store may currently exceed MaxMemory because keys chosen for
+// eviction are in leased stripes.
 func (o *overdraft) allowed(c *Config) int64 {
 	return min(o.total.Load(), c.MaxMemory/overdraftDivisor)
 }
 
-// exhausted reports whether eviction has to wait for a lease.
+// exhausted reports whether the memory of keys that could not be evicted from leased stripes exceeds its limit.
+// Eviction must then wait for a lease to end.
 func (o *overdraft) exhausted(c *Config) bool {
 	return o.total.Load() > c.MaxMemory/overdraftDivisor
 }
 
-// find returns the debt of a stripe, or nil.
+// find returns the debt of s, which counts the bytes that could not be evicted from s while it is leased, or nil if
+// s has none.
 func (o *overdraft) find(s *stripe) *debt {
 	for i := range o.debts {
 		if o.debts[i].stripe == s {
@@ -52,14 +55,15 @@ func (o *overdraft) find(s *stripe) *debt {
 	return nil
 }
 
-// atLimit reports whether the debt of a stripe cannot grow.
+// atLimit reports whether the bytes that could not be evicted from the leased stripe s have reached the limit for
+// one stripe.
 func (o *overdraft) atLimit(c *Config, s *stripe) bool {
 	d := o.find(s)
 	return d != nil && d.bytes >= c.MaxMemory/debtDivisor
 }
 
-// add records that n bytes could not be evicted from a stripe that l holds. It reports false
-// if the stripe's debt is at its limit.
+// add records that n bytes could not be evicted from s because the lease l holds it. It reports false, and records
+// nothing, if the amount for s has already reached the limit for one stripe.
 func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
 	if o.atLimit(c, s) {
 		return false
@@ -75,7 +79,8 @@ func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
 	return true
 }
 
-// dropEnded drops the debts of leases that have ended.
+// dropEnded removes from the overdraft (the allowed excess over MaxMemory) the bytes that were recorded for leases
+// that have since ended.
 func (o *overdraft) dropEnded() {
 	o.debts = slices.DeleteFunc(o.debts, func(d debt) bool {
 		ended := d.stripe.lease.Load() != d.lease
@@ -86,7 +91,8 @@ func (o *overdraft) dropEnded() {
 	})
 }
 
-// largestDebtor returns a stripe of the lease with the largest debt, or nil if there are no debts.
+// largestDebtor finds the lease that keeps the most bytes from being evicted, and returns one of its stripes. It
+// returns nil if no lease is holding up eviction.
 func (o *overdraft) largestDebtor() (s *stripe) {
 	sums, largest := map[*Lease]int64{}, int64(-1)
 	for _, d := range o.debts {

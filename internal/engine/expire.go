@@ -16,8 +16,8 @@ const expiryBatch = 32
 // hasFieldTTL is implemented by collections whose elements can expire.
 type hasFieldTTL interface{ NextDeadline() int64 }
 
-// expiryCutoff returns the earliest expiration time, in Unix milliseconds, that has not passed for this
-// transaction.
+// expiryCutoff returns the time, in Unix milliseconds, that decides expiration in this transaction: a key has
+// expired if its expiration time is before the cutoff.
 func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 
 // schedule updates the position of b in the expiry heap after a change to its TTL or field TTLs, and arms the timer

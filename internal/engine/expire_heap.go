@@ -41,8 +41,8 @@ func (sp *space) expiryOf(e *Entry) int64 {
 	return sp.expiries.times[*pos-1]
 }
 
-// setExpiry schedules e, whose reference is r, in the expiry heap at the Unix millisecond at. If at is 0, it
-// removes e from the heap.
+// setExpiry schedules e, whose reference is r, in the expiry heap for the given time in Unix milliseconds. A time
+// of 0 removes e from the heap.
 func (sp *space) setExpiry(e *Entry, r slab.Ref, at int64) {
 	h, pos := &sp.expiries, e.heapPos()
 	if at == 0 {

@@ -35,7 +35,8 @@ func (t *expiryTimer) init(e *Engine) {
 	t.maxDelay = maxTimerDelay(e.clock)
 }
 
-// arm ensures that the timer fires no later than needed for the expiration time at. It does nothing on a replica.
+// arm ensures that active expiration runs for a key that expires at the given Unix millisecond, by moving the timer
+// earlier if necessary. It does nothing on a replica.
 func (t *expiryTimer) arm(at int64) {
 	if at >= t.at.Load() || t.eng.replica.Load() {
 		return
@@ -47,7 +48,8 @@ func (t *expiryTimer) arm(at int64) {
 	}
 }
 
-// set arms the timer for the expiration time at, replacing any pending timer. t.mu must be held.
+// set arms the timer for the given expiration time, in Unix milliseconds, replacing any pending timer. t.mu must be
+// held.
 func (t *expiryTimer) set(at int64) {
 	if t.timer != nil {
 		t.timer.Stop()
@@ -76,8 +78,9 @@ func (t *expiryTimer) fire(gen int) {
 	next = t.expire()
 }
 
-// start reports whether the timer of generation gen is still current and its expiration time has passed. If so, it
-// registers a run as in progress.
+// start reports whether a timer that has fired should run active expiration, and if so counts the run as in
+// progress. gen is the timer's generation. start returns false if that timer has been replaced or turned off, or if
+// it fired early, in which case start sets it again.
 func (t *expiryTimer) start(gen int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -16,8 +16,8 @@ type ReadGuard struct {
 }
 
 // Acquire is the fast path for reading a few elements of a collection. It locks the key's stripe and returns the
-// collection, and the caller must call Release promptly. Unless second is 0, it is recorded as the key's access
-// time.
+// collection, and the caller must call Release promptly. The parameter second is the Unix time to record as the
+// key's last access, or 0 for none.
 //
 // Acquire returns a nil collection, with nothing locked, if the caller must use a transaction instead: the stripe
 // is busy, the key does not hold a collection of this kind, the key or a field has a TTL, or the eviction policy
@@ -34,8 +34,9 @@ func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) 
 	return l, nil
 }
 
-// AcquireString is like Acquire for a packed string without a TTL. If ok is true, the caller must release l, and
-// value is nil if the key does not exist. If ok is false, the caller must use a transaction.
+// AcquireString is the fast path for reading a packed (short) string without a TTL under its stripe's lock. If ok
+// is true, the caller must release l, and value is nil if the key does not exist. If ok is false, the caller must
+// use a transaction. The parameter second is as for Acquire.
 func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l ReadGuard, value []byte, ok bool) {
 	l, ent := e.acquire(ctx, k)
 	switch {
@@ -94,8 +95,9 @@ func (l *ReadGuard) cancel() {
 	l.s = nil
 }
 
-// Release unlocks the stripe and counts the lookup as a hit or a miss. If the returned position is not 0, the
-// caller must wait for it with [Engine.AwaitCommit] before it exposes the value.
+// Release unlocks the stripe and counts the lookup as a hit or a miss. If position is not 0, it is the sequence
+// number of a commit that may not be durable yet, and the caller must wait for it with [Engine.AwaitCommit] before
+// it exposes the value that it read.
 func (l *ReadGuard) Release() (position int64) {
 	s, hits, misses := l.s, int64(1), int64(0)
 	l.s = nil

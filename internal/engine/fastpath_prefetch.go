@@ -6,9 +6,9 @@ import "github.com/residedb/reside/internal/ds/slab"
 // processor can have outstanding.
 const MaxPrefetch = 16
 
-// Prefetch warms the CPU cache for upcoming reads of the packed strings with the given key hashes. It loads all
-// their index words and then all their blocks, so that the cache misses overlap instead of stalling each command in
-// turn. It changes nothing and ignores the data that it reads.
+// Prefetch warms the CPU cache for upcoming reads of the short strings with the given key hashes. It loads all
+// their hash table slots and then all their entries, so that the cache misses overlap instead of stalling each
+// command in turn. It changes nothing and ignores the data that it reads.
 func (e *Engine) Prefetch(db int, hashes []uint64) {
 	if !optimisticReads {
 		return

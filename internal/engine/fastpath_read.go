@@ -57,8 +57,8 @@ func (s *stripe) beginWrite() {
 	}
 }
 
-// endWrite publishes the stripe's changes to optimistic readers: it replaces the view if necessary and makes the
-// seqlock version even. It is called when the stripe is unlocked.
+// endWrite publishes the stripe's changes to lock-free readers. It replaces their view of the hash tables if that
+// is outdated, and makes the seqlock version even. It is called when the stripe is unlocked.
 func (s *stripe) endWrite() {
 	if s.eng.failed.Load() {
 		return // the version stays odd, so no optimistic read succeeds
@@ -74,13 +74,14 @@ func (s *stripe) endWrite() {
 	s.seqlock().version.Add(1)
 }
 
-// viewCurrent reports whether the view last published to optimistic readers still refers to the index's current
-// memory.
+// viewCurrent reports whether lock-free readers still have valid pointers to the index's hash table and slab heap.
+// If not, a new view must be published to them.
 func (x *index) viewCurrent() bool {
 	return x.len() == 0 || x.words.Viewed() && x.heap.Viewed()
 }
 
-// view returns a linked list of new views, one for each database that has keys in the stripe.
+// view builds the views through which lock-free readers search the stripe, one for each database that has keys in
+// it. It returns them as a linked list.
 func (s *stripe) view() (first *view) {
 	for db := len(s.spaces) - 1; db >= 0; db-- {
 		if sp := s.spaces[db]; sp != nil && sp.keys.len() > 0 {
@@ -125,8 +126,8 @@ func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash ui
 	return value, at, version, seen
 }
 
-// beginRead starts an optimistic read. It returns the seqlock of the key's stripe, the version to validate against,
-// and the view of db, which is nil if the stripe has no keys in db.
+// beginRead starts a lock-free read of the key with the given hash. It returns the seqlock of the key's stripe, the
+// version to validate against, and a read-only view of the stripe's keys in db. v is nil if there are no such keys.
 func (e *Engine) beginRead(db int, hash uint64) (at *Seqlock, version uint64, v *view) {
 	at = &e.seqlocks[hash>>e.shift]
 	version = at.version.Load() &^ 1 // an odd version then never validates
@@ -156,8 +157,8 @@ func (e *Engine) valueAt(b []byte, key string) (value string, access uint32, see
 	return unsafe.String(unsafe.SliceData(b[n:]), end-n), head.access, Present
 }
 
-// keyEqual reports whether the len(key) bytes at the pointer equal key. It compares keys of 8 to 16 bytes as two
-// words, which is faster than a call.
+// keyEqual reports whether the len(key) bytes that p points to equal key. It compares keys of 8 to 16 bytes as two
+// words, which is faster than calling the runtime's comparison.
 func keyEqual(p unsafe.Pointer, key string) bool {
 	n := len(key)
 	if n < 8 || n > 16 {
@@ -167,8 +168,9 @@ func keyEqual(p unsafe.Pointer, key string) bool {
 	return *(*uint64)(p) == *(*uint64)(k) && *(*uint64)(unsafe.Add(p, n-8)) == *(*uint64)(unsafe.Add(k, n-8))
 }
 
-// skipExpiry advances b, the block of a packed string with a TTL, by the size of the expiration field, so that the
-// key is at the same offset as in a block without one. It returns nil if the string has expired.
+// skipExpiry checks the TTL of the packed string in b, and returns nil if the string has expired. Otherwise it
+// returns b advanced by the size of the expiration field, so that the caller finds the key at the same offset as in
+// a string without a TTL.
 func (e *Engine) skipExpiry(b []byte) []byte {
 	if len(b) < headerSize+expiryLen {
 		return nil
@@ -180,9 +182,9 @@ func (e *Engine) skipExpiry(b []byte) []byte {
 	return b[expiryLen:]
 }
 
-// Validate ends an optimistic read. It reports whether the stripe is unchanged since ReadOptimistic, and if so
-// counts the hit or miss. If position is not 0, the caller must wait for it with [Engine.AwaitCommit] before it
-// exposes the value.
+// Validate ends a lock-free read. It reports whether the stripe is unchanged since ReadOptimistic, and if so counts
+// the hit or miss. If position is not 0, it is the sequence number of a commit that may not be durable yet, and the
+// caller must wait for it with [Engine.AwaitCommit] before it exposes the value.
 func (e *Engine) Validate(at *Seqlock, version uint64, seen ReadResult) (position int64, ok bool) {
 	position = at.position
 	if at.version.Load() != version {
@@ -224,9 +226,9 @@ type OptimisticRead struct {
 	version uint64
 }
 
-// ReadOptimisticMany is like ReadOptimistic for several keys, and stores the results in reads. The caller must copy
-// the values and then call ValidateMany. It reports false if any key needs the lock. It locates all values before
-// it reads the first, so that the cache misses overlap.
+// ReadOptimisticMany looks up several packed (short) strings without locking, and stores the results in reads. The
+// caller must copy the values and then call ValidateMany. It reports false if any key needs the lock. It locates
+// all values before it reads the first, so that the cache misses overlap.
 func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []OptimisticRead) (ok bool) {
 	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return false
@@ -283,10 +285,10 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 	return position, true
 }
 
-// touchOptimistic records an access to a key that an optimistic read found with the access field old. For a hot key
-// the field rarely changes, because the second is the same or the counter grows slowly, and then nothing is
-// written. Otherwise it tries to take the lock, and drops the access if the stripe is busy. That is harmless,
-// because eviction policies are approximate.
+// touchOptimistic updates the eviction metadata of a key after a lock-free read. old is the access field that the
+// read saw. For a hot key the field rarely changes, because its time is in seconds and its counter grows slowly,
+// and then nothing is written. Otherwise touchOptimistic tries to lock the stripe, and skips the update if the
+// stripe is busy. That is harmless, because eviction policies are approximate.
 func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old uint32) {
 	s, second, chance := e.stripe(hash), uint32(0), 0.0
 	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock

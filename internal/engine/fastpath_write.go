@@ -14,9 +14,9 @@ import (
 // call, and the store is within MaxMemory. Otherwise it changes nothing, and the caller must run the command in a
 // transaction. SetFast and IncrByFast also work while Redis replicas are attached.
 
-// SetFast is the fast path of PutString without a TTL. It applies if the key is missing, or holds a packed string
-// without a TTL whose block fits the new value. If it reports false, nothing has changed and the caller must use a
-// transaction. Unless second is 0, it is recorded as the key's access time.
+// SetFast is the fast path of SET without a TTL. It applies if the key is missing, or holds a packed (short) string
+// without a TTL whose memory block fits the new value. If it reports false, nothing has changed and the caller must
+// use a transaction. The parameter second is the Unix time to record as the key's last access, or 0 for none.
 func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint32) bool {
 	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
 	if s == nil {
@@ -29,9 +29,9 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint3
 	return ok
 }
 
-// IncrByFast is the fast path of INCRBY. It adds by to the integer at k, which is 0 if the key is missing, and
-// returns the sum. If ok is false, nothing has changed and the caller must use a transaction. second is as for
-// SetFast.
+// IncrByFast is the fast path of INCRBY. It adds delta to the integer at k, which is 0 if the key is missing, and
+// returns the sum. If ok is false, nothing has changed and the caller must use a transaction. The parameter second
+// is the Unix time to record as the key's last access, or 0 for none.
 func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, ok bool) {
 	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
 	if s == nil {
@@ -52,8 +52,8 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uin
 }
 
 // EditBytesFast calls edit to overwrite bytes of a raw-encoded string in place, without a transaction. edit must
-// change nothing if it returns ok == false. If EditBytesFast reports false, the caller must use a transaction.
-// second is as for SetFast.
+// change nothing if it returns ok == false. If EditBytesFast reports false, the caller must use a transaction. The
+// parameter second is the Unix time to record as the key's last access, or 0 for none.
 func (e *Engine) EditBytesFast(ctx context.Context, k *Key, second uint32, edit func(b []byte) (changed, ok bool)) bool {
 	s, ent := e.lockFast(ctx, k, rawString, 0)
 	if s == nil {
@@ -84,8 +84,8 @@ func (e *Entry) editable() bool {
 	return e.Kind() == String && e.form() == formRaw && (e.fastWritable(String) || !e.packed() && e.asObject().fastWritable())
 }
 
-// DeleteFast is the fast path of Delete for a packed string without a TTL. It reports whether the key existed. If
-// ok is false, for example because the key holds another value, nothing has changed and the caller must use a
+// DeleteFast is the fast path of DEL for a packed (short) string without a TTL. It reports whether the key existed.
+// If ok is false, for example because the key holds a collection, nothing has changed and the caller must use a
 // transaction.
 func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was, ok bool) {
 	s, old := e.lockFast(ctx, k, String, allowMissing)
@@ -143,11 +143,12 @@ type WriteGuard struct {
 }
 
 // AcquireWrite is the fast path for changing a few elements of a collection. It locks the key's stripe and returns
-// the collection, and the caller must call Release promptly. Unless second is 0, it is recorded as the key's access
-// time.
+// the collection, and the caller must call Release promptly. The parameter second is the Unix time to record as the
+// key's last access, or 0 for none.
 //
 // AcquireWrite returns a nil collection, with nothing locked, if the caller must use a transaction instead: the key
-// does not hold a collection of this kind, the key or a field has a TTL, or something observes the change.
+// does not hold a collection of this kind, the key or a field has a TTL, or the change must be reported, for
+// example to a journal or a watcher.
 func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, second uint32) (c WriteGuard, coll Collection) {
 	s, ent := e.lockFast(ctx, k, kind, 0)
 	if s == nil {
@@ -174,7 +175,8 @@ func (e *Engine) AcquireOrCreate(ctx context.Context, k *Key, kind Kind, second 
 	return c, c.b.coll
 }
 
-// linkEmpty creates an empty collection for the missing key k. The stripe stays locked unless linkEmpty panics.
+// linkEmpty creates an empty collection for the missing key k and returns its entry. The caller must hold the
+// stripe's lock, which linkEmpty releases only if it panics.
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	c := WriteGuard{s: s}
 	defer c.Guard()
@@ -280,7 +282,8 @@ func (s *stripe) overwrite(k *Key, e *Entry, value []byte, second uint32) bool {
 	return true
 }
 
-// commitPut counts a fast-path write of value to k as one transaction, and passes it to the relay if there is one.
+// commitPut counts a fast-path write of value to k as one transaction. If Redis-protocol replication is on, it also
+// passes the write to the replication stream.
 func (s *stripe) commitPut(k *Key, value []byte) {
 	if r := s.eng.journal.relay.Load(); r != nil {
 		s.relayPut(*r, k, value)
@@ -342,9 +345,9 @@ func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, free boo
 	return held, len(held) > 0
 }
 
-// setMany stores all pairs as packed strings, whose stripes the caller has locked. It reports false, and changes
-// nothing, if any key is not eligible for the fast path. It loads all index words and then all blocks, so that the
-// cache misses overlap.
+// setMany stores all pairs as packed strings, for the fast path of MSET. The caller must have locked their stripes.
+// It reports false, and changes nothing, if any key is not eligible. It loads all hash table slots and then all
+// entries, so that the cache misses overlap.
 func (e *Engine) setMany(pairs []Pair, second uint32) bool {
 	var slots [MaxPrefetch]dict.Slot
 	for i := range pairs {

@@ -51,8 +51,9 @@ func (x *index) addObject(b *object) {
 	x.words.Insert(b.hash, objectRef+slab.Ref(b.slot))
 }
 
-// freeSlot returns an unused slot of x.objects. The list grows only when x.free is empty, so a slot that
-// compactObjects has truncated is never handed out twice.
+// freeSlot returns an unused index of x.objects, taking it from x.free or else growing x.objects. It discards free
+// indexes that compaction has cut off the end. x.objects grows only when x.free is empty, so such an index is never
+// handed out twice.
 func (x *index) freeSlot() uint32 {
 	for len(x.free) > 0 {
 		slot := x.free[len(x.free)-1]
@@ -98,8 +99,9 @@ func (x *index) release(r slab.Ref) {
 // sparse reports whether the index has enough unused memory to need compaction.
 func (x *index) sparse(c *Config) bool { return x.sparseHeap(c) || x.sparseObjects() }
 
-// sparseHeap reports whether the heap should be compacted. Its free blocks are not accounted for, so a store
-// with a memory limit compacts early. Other stores save that work, which doubles the cost of deleting many keys.
+// sparseHeap reports whether the slab heap that stores the index's short strings should be compacted. Free blocks
+// do not count toward MaxMemory, so a store with that limit compacts early. A store without it compacts later,
+// because early compaction doubles the cost of deleting many keys.
 func (x *index) sparseHeap(c *Config) bool {
 	if c.MaxMemory != 0 {
 		return x.heap.Fragmented()
@@ -107,8 +109,8 @@ func (x *index) sparseHeap(c *Config) bool {
 	return x.heap.NeedsCompaction()
 }
 
-// sparseObjects reports whether most object slots are free, so that they should be compacted. It reports false
-// while a snapshot is reading the space, because the snapshot reads the slots in order.
+// sparseObjects reports whether most slots of x.objects are free, so that they should be compacted. It reports
+// false while a snapshot is reading this index, because the snapshot reads the slots in order.
 func (x *index) sparseObjects() bool {
 	const minSpare = 32
 	return len(x.free) > max(len(x.objects)/2, minSpare) && !x.heap.Visited()
@@ -133,7 +135,8 @@ func (x *index) compact(c *Config, due *expiryHeap) {
 	}
 }
 
-// compactHeap moves packed strings to new chunks, so that the old chunks can be collected.
+// compactHeap moves packed strings to new slab chunks, so that the garbage collector can free the old chunks. It
+// updates their references in the expiry heap.
 func (x *index) compactHeap(due *expiryHeap) {
 	if !x.heap.Compacting() {
 		x.heap.StartCompaction()
@@ -148,8 +151,8 @@ func (x *index) compactHeap(due *expiryHeap) {
 	}
 }
 
-// compactObjects moves the last objects to free slots and shortens the list. That can leave slots beyond the end in
-// x.free; freeSlot skips them.
+// compactObjects shortens x.objects by moving objects from its end into free slots. That can leave indexes beyond
+// the new end in x.free; freeSlot skips them.
 func (x *index) compactObjects(due *expiryHeap) {
 	spare := x.free // oldest first: keys deleted in order leave the lowest slots there
 	for budget := compactBudget; budget > 0 && len(spare) > 0; budget -= slotCost {
@@ -174,7 +177,8 @@ func (x *index) compactObjects(due *expiryHeap) {
 	}
 }
 
-// redirect replaces the reference of an entry that has moved.
+// redirect updates the hash table after the entry with the given hash has moved: it replaces the entry's old
+// reference with its new one.
 func (x *index) redirect(hash uint64, from, to slab.Ref) {
 	at := x.words.First(hash)
 	for at.Ref() != from {

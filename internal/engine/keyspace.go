@@ -106,8 +106,8 @@ func (tx *Tx) Rename(src, dst Key) (bool, error) {
 	return true, nil
 }
 
-// move moves e from the key src in stripe s to the key dst in stripe d, which must not exist. A packed string is
-// copied; an object moves in O(1).
+// move moves the entry e from the key src in stripe s to the key dst in stripe d. dst must not exist. A packed
+// (short) string is copied; any other value moves in O(1).
 func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if !e.packed() {
 		was := e.asObject()
@@ -134,8 +134,9 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	}
 }
 
-// clearPreimage drops the preimage pointer of b after a rename has passed the value to a new object. b's allocation
-// may live as long as the value, and would otherwise retain the preimage.
+// clearPreimage drops b's pointer to its preimage (the old value that a snapshot is reading) after a rename has
+// passed b's value to a new object. b's allocation may live as long as the value, and would otherwise keep the
+// preimage in memory.
 func (tx *Tx) clearPreimage(b *object) {
 	img := b.preimage
 	if img == nil {
@@ -254,7 +255,8 @@ func (e *Engine) swapDB(a, b int) {
 	e.counts[b].Store(n)
 }
 
-// signalDB marks as modified every key of db in s that exists and has a watcher or waiter.
+// signalDB marks keys of db in stripe s as modified, so that clients that watch them or are blocked on them are
+// notified at commit. It marks only keys that exist and have such a client.
 func (tx *Tx) signalDB(s *stripe, db int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		if s.lookup(k) != nil {
@@ -263,8 +265,8 @@ func (tx *Tx) signalDB(s *stripe, db int) {
 	})
 }
 
-// signalSwapped marks keys of db in s as modified after db was swapped with other. It marks each key that has a
-// watcher or waiter, and that exists now or existed before the swap.
+// signalSwapped marks keys of db in stripe s as modified after SWAPDB has exchanged db and other. It marks each key
+// that a client watches or is blocked on, provided that the key exists in either database.
 func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	s.eachInterest(db, func(k Key, id keyID) {
 		is, was := s.lookup(k), s.lookup(k.In(other))
@@ -274,7 +276,7 @@ func (tx *Tx) signalSwapped(s *stripe, db, other int) {
 	})
 }
 
-// eachInterest calls f with each key of db that has a watcher or a waiter.
+// eachInterest calls f with each key of db in this stripe that a client watches (WATCH) or is blocked on.
 func (s *stripe) eachInterest(db int, f func(Key, keyID)) {
 	if s.interest == nil {
 		return

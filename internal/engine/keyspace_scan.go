@@ -56,7 +56,8 @@ func (tx *Tx) eachLive(x *index, fn func(*Entry) error) error {
 	return nil
 }
 
-// visible reports whether e is unexpired. A replaying transaction sees expired entries too.
+// visible reports whether the transaction can see e, that is, whether e is unexpired. A transaction that replays a
+// log or a primary's commands sees expired entries too.
 func (tx *Tx) visible(e *Entry) bool {
 	at := e.Deadline()
 	return at == 0 || tx.replaying || tx.expiryCutoff() <= at
@@ -149,8 +150,8 @@ func (tx *Tx) randomLive(db int) (found *Entry, err error) {
 	return found, err
 }
 
-// pick returns a random entry of db and its stripe. i is a random index below the number of keys in db, and selects
-// the stripe.
+// pick returns a random entry of db and its stripe. i must be a random number less than the number of keys in db;
+// it selects the stripe.
 func (e *Engine) pick(db, i int) (*stripe, *Entry) {
 	for j := range e.stripes {
 		sp := e.stripes[j].space(db)
@@ -181,8 +182,8 @@ func (e *Engine) Dump() string {
 	return strings.Join(lines, "\n")
 }
 
-// eachLogical is like Each, but expands internal batches, such as the blocks of a stream, into user-visible
-// elements.
+// eachLogical calls emit with every element of the entry's value as a user sees it. Unlike Entry.Each, it unpacks
+// internal batches, such as the blocks of a stream.
 func (e *Entry) eachLogical(emit func(parts ...[]byte)) {
 	if s := e.Kind().batchedType(); s != nil {
 		e.Each(func(parts ...[]byte) { s.expand(parts, emit) })

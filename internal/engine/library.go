@@ -118,8 +118,8 @@ func (l *loader) loadLibrary(ef *effect.Effect) error {
 	return nil
 }
 
-// mergeLibraries adds the libraries in from in one transaction. If keep is set, an existing library of the same
-// name is not replaced.
+// mergeLibraries adds the function libraries in src to e in one transaction. If keepExisting is set, an existing
+// library of the same name is not replaced.
 func (e *Engine) mergeLibraries(src Libraries, keepExisting bool) error {
 	if len(src) == 0 {
 		return nil

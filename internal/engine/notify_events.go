@@ -68,8 +68,8 @@ func (e *Engine) replaceListeners(change func(listeners) listeners) {
 	e.listeners.Store(&list)
 }
 
-// As overrides the event name of the next mutator, which otherwise follows from its effect. For example, INCR
-// stores a string, but its event is event.IncrBy:
+// As sets the name of the keyspace event that the next mutator sends, in place of the default for its effect. It
+// returns tx. For example, INCR stores a string, but its event is event.IncrBy:
 //
 //	return n, tx.As(event.IncrBy).PutString(k, text, deadline)
 func (tx *Tx) As(name event.Name) *Tx {
@@ -129,8 +129,8 @@ func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 	ev.Other, ev.InDB = string(src.B), src.DB
 }
 
-// defaultEvent returns the event name of an effect whose command did not override it with As. It is the event of
-// the Redis command as which the effect is propagated.
+// defaultEvent returns the keyspace event for an effect whose command did not choose one with Tx.As. It is the
+// event of the Redis command that replicas receive for the effect.
 func defaultEvent(op effect.Op, ints []int64) event.Name {
 	names := &operationOf(op).events
 	if len(ints) > 0 && ints[0] != 0 && names[1] != event.None {
@@ -139,7 +139,8 @@ func defaultEvent(op effect.Op, ints []int64) event.Name {
 	return names[0]
 }
 
-// fixedEvent returns an operation.events value for an effect whose event does not depend on its arguments.
+// fixedEvent returns the value of the field operation.events for an effect that always sends the same keyspace
+// event, whatever its arguments.
 func fixedEvent(name event.Name) [2]event.Name { return [2]event.Name{name} }
 
 // deliverEvents passes the queued events to all listeners, and publishes the queued messages and keyspace

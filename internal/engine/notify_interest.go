@@ -25,14 +25,15 @@ func (s *stripe) ensureInterest() *interest {
 	return s.interest
 }
 
-// dropIdleInterest sets s.interest to nil if no watcher, waiter or tracker remains.
+// dropIdleInterest frees s.interest, the stripe's registry of watched, awaited and client-cached keys, if it is
+// empty.
 func (s *stripe) dropIdleInterest() {
 	if i := s.interest; i != nil && len(i.watches) == 0 && len(i.waiters) == 0 && len(i.tracked) == 0 && len(s.eng.tracking.known) == 0 {
 		s.interest = nil
 	}
 }
 
-// contains reports whether k has a watcher or a waiter.
+// contains reports whether a client watches k (WATCH) or is blocked on it.
 func (i *interest) contains(k Key) bool {
 	return len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || i.waiters[keyID{k.DB, string(k.B)}] != nil
 }

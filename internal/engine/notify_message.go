@@ -27,8 +27,8 @@ func (e *Engine) Publish(m pubsub.Message) int64 {
 	return e.hub.Publish(m)
 }
 
-// send publishes ev: as a plain message if it is one, and otherwise as the keyspace notifications that
-// notify-keyspace-events enables.
+// send publishes ev to pub/sub subscribers. If ev is a queued PUBLISH message, it goes to its own channel.
+// Otherwise send publishes the keyspace notifications that notify-keyspace-events enables.
 func (e *Engine) send(ev *Event) {
 	if ev.Name == event.Message {
 		e.Publish(pubsub.Message{Kind: pubsub.Kind(ev.InDB), Channel: []byte(ev.Key), Payload: []byte(ev.Other)})
@@ -67,8 +67,8 @@ func (e *Engine) updateNotifier(was, is event.Classes) {
 	}
 }
 
-// WatchMisses registers (on) or unregisters a listener's interest in event.KeyMiss. While any listener is
-// interested, the fast paths are off and every read uses a transaction.
+// WatchMisses turns event.KeyMiss on or off for one listener; the calls are counted. While any listener has it on,
+// the fast paths are off and every read uses a transaction.
 func (e *Engine) WatchMisses(on bool) {
 	by := int64(1)
 	if !on {
@@ -78,8 +78,8 @@ func (e *Engine) WatchMisses(on bool) {
 	e.slowPath.Add(by)
 }
 
-// needsTx reports whether a read cannot be served optimistically, because misses are being watched or the call
-// would be rejected. The caller has seen that e.slowPath is not 0.
+// needsTx reports whether a read must use a transaction instead of the lock-free fast path. That is the case if a
+// listener wants key-miss events or the call would be rejected. Callers call it only if e.slowPath is not 0.
 func (e *Engine) needsTx(ctx context.Context) bool {
 	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil
 }

@@ -30,8 +30,8 @@ type TrackMode struct {
 	Prefixes  []string // key prefixes for broadcast mode
 }
 
-// Shared returns the value that all servers of this engine share for their trackers. The first call creates it by
-// calling create.
+// Shared returns an engine-wide value in which all servers on this engine keep their common client tracking state.
+// The first call obtains the value from create.
 func (e *Engine) Shared(create func() any) any {
 	e.configMu.Lock()
 	defer e.configMu.Unlock()
@@ -55,7 +55,7 @@ type tracking struct {
 	next  atomic.Uint32 // the stripe to trim next
 }
 
-// Track sets the mode of t. The transaction must hold all stripes.
+// Track sets the client tracking mode of t, as CLIENT TRACKING does. The transaction must hold all stripes.
 func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 	tr := &tx.eng.tracking
 	tx.replacePrefixes(t, mode.Prefixes)
@@ -80,7 +80,8 @@ func (e *Engine) RemoveTracker(t *Tracker) {
 	}
 }
 
-// replacePrefixes replaces the prefixes of t's current mode in the index of broadcasts.
+// replacePrefixes registers the tracker t for broadcast invalidations (CLIENT TRACKING BCAST) on the given key
+// prefixes, in place of the prefixes in t.mode.
 func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 	tr := &tx.eng.tracking
 	if tr.prefixes == nil {

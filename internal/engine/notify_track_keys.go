@@ -34,8 +34,8 @@ func (x *trackers) each(f func(*Tracker)) {
 	}
 }
 
-// invalidate sends an invalidation for key to the trackers in x. by is the tracker that changed the key, and self is
-// the tracker whose transaction is committing; either may be nil.
+// invalidate sends a client-side caching invalidation for key to the trackers in x. writer is the tracker of the
+// client that changed the key, and self is the tracker whose transaction is committing; either may be nil.
 func (x *trackers) invalidate(key string, writer, self *Tracker) {
 	x.each(func(t *Tracker) {
 		if t.mode.On && !t.mode.Broadcast && (!t.mode.NoLoop || t != writer) {
@@ -169,8 +169,8 @@ func (s *stripe) trimTracked(n int64, self *Tracker) {
 	s.dropIdleInterest()
 }
 
-// sweepTracked deletes the tracking entries of removed trackers. It is called when they make up more than half of
-// all entries, so its amortized cost is O(1) per tracked key.
+// sweepTracked deletes the client tracking records that still refer to removed trackers. It is called when those
+// make up more than half of all records, so its amortized cost is O(1) per tracked key.
 func (e *Engine) sweepTracked() {
 	for i := range e.stripes {
 		s := &e.stripes[i]

@@ -68,7 +68,9 @@ func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
 	return keys[:n]
 }
 
-// invalidatePrefix notifies the trackers of prefix p about the leading elements of keys that have that prefix.
+// invalidatePrefix sends invalidations to the broadcast trackers that are registered for prefix p. keys must be
+// sorted, with the keys that have the prefix at its start; only those are sent. self is the tracker whose
+// transaction is committing, or nil.
 func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracker) {
 	n := 0
 	for n < len(keys) && strings.HasPrefix(keys[n].name, p) {
@@ -86,7 +88,8 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracke
 	}
 }
 
-// names returns the names of keys. If except is not nil, it omits the keys that only that tracker changed.
+// names returns the names of the modified keys. If except is not nil, it omits each key that no client but that
+// tracker's has changed.
 func names(keys []broadcastKey, except *Tracker) (list []string) {
 	for _, k := range keys {
 		if except == nil || k.by != except {

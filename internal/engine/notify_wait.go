@@ -25,8 +25,8 @@ type Waiter struct {
 	finished    bool // served or canceled; guarded by the stripe of Keys[0]
 }
 
-// Park queues w on its keys, all of which the transaction must hold, and commits. w.Done is closed when w has been
-// served.
+// Park registers the blocked command w as waiting on its keys, and commits the transaction, which must hold all
+// those keys. w.Done is closed when a later transaction has run the command for w.
 func (tx *Tx) Park(w *Waiter) {
 	w.done = make(chan struct{})
 	w.stripes = sortStripes(tx.eng.stripesOf(tx.eng.stripesOf(nil, w.Keys), w.ExtraKeys))
@@ -47,15 +47,16 @@ func (tx *Tx) Park(w *Waiter) {
 	tx.Commit()
 }
 
-// Done returns a channel that is closed when the waiter has been served.
+// Done returns a channel that is closed when the blocked command has been served, that is, run to completion.
 func (w *Waiter) Done() <-chan struct{} { return w.done }
 
 // CommitPoint returns the commit point of the transaction that served the waiter. The blocked caller must pass it
 // to [Engine.AwaitCommit].
 func (w *Waiter) CommitPoint() CommitPoint { return w.commitPoint }
 
-// Cancel ends the wait of w. It reports false if w was already served or canceled; the caller must then not discard
-// its result. Cancel does not wait for user code.
+// Cancel ends the wait of the blocked command w. It reports false if w was already served or canceled. A served
+// command has taken effect, so the caller must then use its result. Cancel does not wait for transactions that are
+// running user code.
 func (e *Engine) Cancel(w *Waiter) bool {
 	s := e.stripe(w.Keys[0].Hash) // a transaction that serves w holds this stripe too
 	l := s.lockMeta()
@@ -91,8 +92,8 @@ func (tx *Tx) retire(w *Waiter) {
 	w.retire(tx.eng, func(_ *stripe, dequeue func()) { dequeue() })
 }
 
-// retire removes w from the wait queue of each of its keys. with must call dequeue while the given stripe is
-// locked.
+// retire removes w from the wait queue of each of its keys. It calls withLock for each key, which must call dequeue
+// while the given stripe is locked.
 func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 	for i := range w.nodes {
 		n := &w.nodes[i]
@@ -107,8 +108,9 @@ func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 	e.waiting.Add(-1)
 }
 
-// serve notifies the trackers and watchers of every modified key, and serves the key's waiters. Serving may modify
-// more keys, which are handled afterwards in order. self is the tracker whose transaction is committing, or nil.
+// serve notifies the tracking and watching clients of every modified key, and retries the commands that are blocked
+// on it. Those commands may modify more keys, which are handled afterwards in order. self is the tracker whose
+// transaction is committing, or nil.
 func (tx *Tx) serve(self *Tracker) {
 	for i := 0; i < len(tx.modified); i++ {
 		t := tx.modified[i]
@@ -145,8 +147,8 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	}
 }
 
-// attempt runs w.Try as a separately numbered transaction under the locks of tx. Unless Try returns ErrEmpty, it
-// dequeues and wakes w.
+// attempt retries the blocked command w by calling w.Try. The call uses the locks of tx, but commits with its own
+// sequence number. Unless Try returns ErrEmpty, attempt dequeues and wakes w.
 func (tx *Tx) attempt(w *Waiter) {
 	tx.reset()
 	tx.tracker, tx.now = nil, 0 // use the current time, however long this transaction took

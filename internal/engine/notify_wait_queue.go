@@ -26,7 +26,8 @@ type waitNeeds struct {
 	extra   []map[keyID]int // the keys in Waiter.ExtraKeys
 }
 
-// count adds the stripes and extra keys of w to the counts if by is 1, or subtracts them if by is -1.
+// count updates n, the tally of the stripes and keys that the blocked commands in a queue can touch. delta is 1
+// when w joins the queue, and -1 when it leaves.
 func (n *waitNeeds) count(e *Engine, w *Waiter, delta int) {
 	for _, s := range w.stripes {
 		n.stripes[s.index] += int32(delta)
@@ -82,8 +83,8 @@ func (q *waitQueue) count(n *waitNode, by int) {
 	}
 }
 
-// lockWaiterKeys locks every key that serving the waiters of k can touch. It is called before k is changed, because
-// afterwards it would be too late to restart.
+// lockWaiterKeys locks every key that the commands blocked on k can touch, so that they can run at commit. It must
+// be called before k is changed, because locking may require the transaction to restart.
 func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	if !s.interest.hasWaiters() || tx.serving {
 		return nil
@@ -95,8 +96,8 @@ func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	return tx.lockQueueKeys(q, map[*waitQueue]bool{})
 }
 
-// lockQueueKeys locks the stripes of the waiters in q, and recursively those of the waiters that they can wake in
-// turn. seen holds the queues already visited.
+// lockQueueKeys locks the stripes that the blocked commands in q need. Those commands can unblock others, so it
+// locks their stripes too, recursively. seen holds the queues already visited.
 func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 	if q == nil || seen[q] {
 		return nil
@@ -137,7 +138,7 @@ func (tx *Tx) lockNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
 	return nil
 }
 
-// queue returns the waiters for a key, or nil.
+// queue returns the queue of commands that are blocked on the key id, or nil.
 func (s *stripe) queue(id keyID) *waitQueue {
 	if s.interest == nil {
 		return nil
@@ -145,7 +146,8 @@ func (s *stripe) queue(id keyID) *waitQueue {
 	return s.interest.waiters[id]
 }
 
-// queuesOf returns the queues for any of the keys. It iterates over the smaller of the two maps.
+// queuesOf returns the stripe's queues of blocked commands for those of the given keys that have one. It iterates
+// over keys or over the stripe's queues, whichever are fewer.
 func (s *stripe) queuesOf(keys map[keyID]int) (queues []*waitQueue) {
 	switch {
 	case len(keys) == 0 || !s.interest.hasWaiters():

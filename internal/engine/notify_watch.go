@@ -121,8 +121,8 @@ func (i *interest) unwatch(id keyID, x *watchItem) {
 	}
 }
 
-// dirtyWatches marks the watches of the modified key t as dirty. A watch that saw the key as already expired is not
-// affected by its deletion.
+// dirtyWatches marks each WATCH on the modified key t as dirty. If the key had already expired when it was watched,
+// its deletion does not count as a change.
 func (tx *Tx) dirtyWatches(t touch) {
 	k := Key{B: []byte(t.id.key), Hash: t.hash, DB: t.id.db}
 	for _, x := range slices.Backward(t.s.interest.watches[t.id]) {

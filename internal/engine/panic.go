@@ -70,7 +70,8 @@ const (
 	ending                    // the transaction is being published or undone
 )
 
-// EndOp records that a command has returned, so that a later panic does not count as interrupting its changes.
+// EndOp records that a command has completed its changes. A later panic in the transaction then does not close the
+// engine as inconsistent on account of that command.
 func (tx *Tx) EndOp() {
 	if tx.phase&editing != 0 {
 		tx.phase &^= editing
@@ -137,7 +138,8 @@ func (c *WriteGuard) unlock() {
 	c.s = nil
 }
 
-// inspect calls f with the stripe locked by lockMeta, and unlocks it even if f panics.
+// inspect calls f with exclusive access to the stripe, and unlocks it even if f panics. It does not wait for a
+// transaction that is running user code, so f must neither change keys nor expose uncommitted ones; see lockMeta.
 func (s *stripe) inspect(f func()) {
 	defer s.unlockMeta(s.lockMeta())
 	f()

@@ -39,8 +39,8 @@ func (e *Engine) Recover() *Recovery {
 }
 
 // End finishes the recovery and makes the engine available. It must be called even after an error. It fails if a
-// key is missing elements. Otherwise it calls last, if not nil, with all stripes held and before keys begin to
-// expire, so a journal that last attaches misses no change.
+// key was only partly loaded. Otherwise it calls onEnd, if not nil, with all stripes held and before keys begin to
+// expire. A journal attached by onEnd therefore misses no change.
 func (r *Recovery) End(onEnd func(tx *Tx)) error {
 	r.lockAll()
 	err := r.checkComplete()
@@ -109,8 +109,9 @@ type replay struct {
 	replInfo effect.ReplInfo
 }
 
-// Replay applies rec, whose sequence number must directly follow the current position. It does not retain rec. All
-// calls to Load must come first. It returns ErrMalformed if the record is invalid or out of order.
+// Replay applies the log record rec, whose sequence number must be one more than that of the last transaction. It
+// does not retain rec. All calls to Load must come first. It returns ErrMalformed if the record is invalid or out
+// of order.
 func (r *Recovery) Replay(rec Record) error {
 	if r.tx == nil {
 		if err := r.checkComplete(); err != nil {

@@ -7,10 +7,10 @@ import (
 	"github.com/residedb/reside/internal/effect"
 )
 
-// Load creates the keys in a chunk written by [Snapshot.Export]. It may be called concurrently for different parts
-// of the snapshot, but the chunks of one part must be loaded in order. It is fastest if the engine has as many
-// stripes as the exporting engine. It returns ErrMalformed for a duplicate key or element, or anything else that a
-// snapshot cannot contain.
+// Load creates the keys in effects, one chunk of the output of [Snapshot.Export]. A snapshot is exported in
+// independent parts. Load may be called concurrently for different parts, but the chunks of one part must be loaded
+// in order. It is fastest if the engine has as many stripes as the exporting engine. It returns ErrMalformed for a
+// duplicate key or element, or anything else that a snapshot cannot contain.
 func (r *Recovery) Load(effects []byte) error {
 	if r.tx != nil {
 		return fmt.Errorf("cannot load a snapshot chunk after log replay has begun: %w", ErrMalformed)
@@ -100,7 +100,8 @@ func (l *loader) flushCounts() {
 	}
 }
 
-// putString creates a string key from its complete value. as is the string's form.
+// putString creates the string key k from a snapshot, given its complete value. encoding is the string's form,
+// which determines its OBJECT ENCODING.
 func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error {
 	if deadline < 0 || !isForm(encoding) {
 		return ErrMalformed
@@ -165,7 +166,8 @@ func (l *loader) build(k Key, ef *effect.Effect) error {
 // unknownLen is the number of remaining elements of a value whose length is not known in advance.
 const unknownLen = math.MaxInt64
 
-// setRemaining records that b still expects left more elements, or bytes if it is a string.
+// setRemaining records how much of the partly loaded value b is still to come: a number of elements or, for a
+// string, of bytes.
 func (l *loader) setRemaining(b *object, left int64) {
 	if left > 0 {
 		l.r.mu.Lock()
@@ -210,8 +212,9 @@ func (l *loader) extend(e *Entry, parts [][]byte) (err error) {
 	return nil
 }
 
-// assemble builds a collection from parts, which hold the first of its n elements, and returns the number of
-// elements still expected. It returns ErrMalformed for a duplicate element.
+// assemble starts building a collection of n elements while a snapshot is loaded. parts holds its first elements,
+// as byte strings. assemble returns the collection and the number of elements still expected, or ErrMalformed for a
+// duplicate element.
 func assemble(typ collectionType, parts [][]byte, n, form int64, lim *Limits) (coll Collection, left int64, err error) {
 	if coll, err = typ.build(parts, form, lim); err != nil {
 		return nil, 0, err
@@ -220,8 +223,9 @@ func assemble(typ collectionType, parts [][]byte, n, form int64, lim *Limits) (c
 	return coll, left, err
 }
 
-// Assemble builds a collection for Replace from all its elements, given in the format of [Entry.Each]. form is as
-// in [Item]. It returns ErrMalformed for a duplicate element. (RESTORE)
+// Assemble builds a collection to pass to Tx.Replace. parts holds all its elements in the format of [Entry.Each],
+// and form is the type-specific encoding hint described at [Item]. It returns ErrMalformed for a duplicate element.
+// (RESTORE)
 func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error) {
 	typ := collectionTypeOf(int64(kind))
 	if len(parts) == 0 || typ == nil {
@@ -231,8 +235,9 @@ func (tx *Tx) Assemble(kind Kind, parts [][]byte, form int64) (Collection, error
 	return coll, err
 }
 
-// addElements adds the elements in parts to coll, which expects left more, and returns the number still expected.
-// It returns ErrMalformed for invalid, duplicate or surplus elements.
+// addElements adds the elements in parts to the partly loaded collection coll. left is the number of elements
+// expected before the call, and the result is the number expected after it. It returns ErrMalformed for invalid,
+// duplicate or surplus elements.
 func addElements(typ collectionType, coll Collection, parts [][]byte, left int64, lim *Limits) (int64, error) {
 	had := coll.Len()
 	n, ok := typ.add(coll, parts, lim)
@@ -250,8 +255,9 @@ func maxLen(parts [][]byte, stride int) (n int) {
 	return n
 }
 
-// appendPieces appends pieces to the string in b, which expects left more bytes, and returns the number still
-// expected. The declared length is untrusted, so the buffer is not allocated up front; it doubles as data arrives.
+// appendPieces appends pieces to the partly loaded string in b. left is the number of bytes expected before the
+// call, and the result is the number expected after it. The declared length is untrusted, so the buffer is not
+// allocated up front; it doubles as data arrives.
 func (b *object) appendPieces(pieces [][]byte, left int64) (int64, error) {
 	str := b.str.bytes()
 	for _, p := range pieces {

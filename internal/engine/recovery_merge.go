@@ -9,13 +9,13 @@ import (
 // mergeBatchSize is the number of keys that Merge moves in one transaction.
 const mergeBatchSize = 64
 
-// Merge moves the keys and function libraries of from into e, and closes from. from must come from NewTemp and must
-// not be in use. Each key or library replaces an existing one of the same name or, if keep is set, is skipped.
-// Merge returns the number of skipped keys.
+// Merge moves the keys and function libraries of src into e, and closes src. src must come from NewTemp and must
+// not be in use. Each key or library replaces an existing one of the same name or, if keepExisting is set, is
+// skipped. Merge returns the number of skipped keys.
 //
-// Keys move in small transactions, so other callers can run meanwhile; done is called after each with its number of
-// keys. On error, the keys merged so far remain. Merge returns ErrIncompatible if the engines differ in stripes or
-// databases. O(keys), regardless of the size of collections.
+// Keys move in small transactions, so other callers can run meanwhile. After each transaction, Merge calls progress
+// with the number of keys in it. On error, the keys merged so far remain. Merge returns ErrIncompatible if the
+// engines differ in stripes or databases. O(keys), regardless of the size of collections.
 func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, progress func(keys int)) (skipped int64, err error) {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return 0, ErrIncompatible
@@ -60,8 +60,8 @@ func (e *Engine) mergeSpace(ctx context.Context, sp *space, keep bool, done func
 	return skipped, nil
 }
 
-// mergeBatch merges entries, which all belong to one stripe, under the given keys in one transaction. It returns
-// the number of keys skipped because of keep.
+// mergeBatch stores entries from another engine under the given keys, in one transaction. They must all belong to
+// one stripe. If keepExisting is set, it skips the keys that already exist, and returns their number.
 func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, keepExisting bool) (skipped int64, err error) {
 	if e.Closed() {
 		return 0, e.Err()
@@ -93,8 +93,8 @@ func (e *Engine) mergeBatch(ctx context.Context, entries []*Entry, keys []Key, k
 	return skipped, err
 }
 
-// mergeKey stores the value of e, an entry of another engine, at k. If keep is set and k exists, it changes nothing
-// and returns 1.
+// mergeKey stores the value of e, an entry of another engine, at k. If keepExisting is set and k exists, it changes
+// nothing and returns 1.
 func (tx *Tx) mergeKey(k Key, e *Entry, keepExisting bool) (skipped int64, err error) {
 	if keepExisting {
 		if old, err := tx.LookupNoEffects(k); old != nil || err != nil {

@@ -12,19 +12,20 @@ func (e *Engine) NewTemp() *Engine {
 	return n
 }
 
-// SwapData replaces the data and position of e with those of from, and closes from. from must come from NewTemp and
-// must not be in use. Other callers see one atomic transaction, but it has no sequence number and produces no
-// record.
+// SwapData replaces the data and the last sequence number of e with those of src, and closes src. src must come
+// from NewTemp and must not be in use. Other callers see one atomic transaction, but it has no sequence number of
+// its own and produces no log record.
 //
 // Watches on keys that existed before or exist now become dirty, waiters on keys that now exist are served, and
 // trackers are notified that all keys may have changed. Open snapshots of e continue with the old data.
 //
-// SwapData returns ErrSnapshotInProgress if from has an open snapshot, and ErrIncompatible if the engines differ in
+// SwapData returns ErrSnapshotInProgress if src has an open snapshot, and ErrIncompatible if the engines differ in
 // stripes or databases. O(stripes * databases).
 func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(src, nil) }
 
-// SwapDataAt is like SwapData, but if at is not nil, it calls at with all stripes held to get the new position. If
-// at fails, neither engine is changed.
+// SwapDataAt replaces the data of e with that of src, as SwapData does. If getPosition is not nil, it is called
+// with all stripes held, and its result becomes e's last sequence number. If getPosition fails, neither engine is
+// changed.
 func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible
@@ -71,7 +72,8 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	return nil
 }
 
-// signalAll marks as modified every existing key that has a watcher or waiter.
+// signalAll marks as modified every existing key that a client watches or is blocked on, so that those clients are
+// notified at commit.
 func (tx *Tx) signalAll() {
 	for _, s := range tx.held {
 		for db := range tx.eng.counts {
@@ -80,7 +82,7 @@ func (tx *Tx) signalAll() {
 	}
 }
 
-// takeData replaces the data of s with that of from, which becomes empty. Open snapshots keep reading the old data.
+// takeData replaces the data of s with that of src, which becomes empty. Open snapshots keep reading the old data.
 func (s *stripe) takeData(src *stripe) {
 	s.beginWrite()
 	src.beginWrite()
@@ -91,8 +93,8 @@ func (s *stripe) takeData(src *stripe) {
 	}
 }
 
-// copyFrequencies copies the TinyLFU state of from, because the access fields of its keys refer to the logical
-// clocks of its stripes.
+// copyFrequencies copies the TinyLFU state of src to e, when e takes over src's keys. The keys' access times are
+// meaningful only with src's logical clocks.
 func (e *Engine) copyFrequencies(src *Engine) {
 	own, uses := e.config.Load().frequencies, src.config.Load().frequencies
 	if own != nil && uses != nil {

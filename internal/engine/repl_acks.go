@@ -32,7 +32,7 @@ const NoPosition = -1
 // Acks returns the acknowledgments of the engine's followers.
 func (e *Engine) Acks() *Acks { return &e.acks }
 
-// Join registers follower, which has all records up to position.
+// Join registers a follower that already has all log records up to the sequence number position.
 func (a *Acks) Join(follower any, position int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -20,19 +20,20 @@ type Followers struct {
 	Capacity  int64   // memory that the records may use while all followers keep up
 }
 
-// Followers returns the state of the engine's followers. kept is false if no backlog is retained. The transaction
-// must hold all stripes.
+// Followers returns the state of the engine's followers. kept is false if the engine retains no replication backlog
+// for followers. The transaction must hold all stripes.
 func (tx *Tx) Followers() (f Followers, kept bool) { return tx.eng.journal.followers() }
 
-// Followers returns the state of the engine's followers. kept is false if no backlog is retained. It does not wait
-// for scripts or user transactions.
+// Followers returns the state of the engine's followers. kept is false if the engine retains no replication backlog
+// for followers. It does not wait for scripts or user transactions.
 func (e *Engine) Followers() (f Followers, kept bool) {
 	e.all[0].inspect(func() { f, kept = e.journal.followers() })
 	return f, kept
 }
 
-// followers returns the observer's followers, or false if there is no observer. The caller must hold at least one
-// stripe, because the observer changes only under all of them.
+// followers returns the state of the engine's followers, as reported by j.observer, which feeds them. kept is false
+// if there is no observer. The caller must hold at least one stripe, because j.observer changes only under all of
+// them.
 func (j *journal) followers() (f Followers, kept bool) {
 	if o := j.observer; o != nil {
 		return o.Followers(), true
@@ -40,15 +41,18 @@ func (j *journal) followers() (f Followers, kept bool) {
 	return f, false
 }
 
-// Follow passes every later record to o, and returns the position of the last transaction before them. There is at
-// most one observer; nil removes it. The transaction must hold all stripes and must not have changed anything.
+// Follow makes o receive the log record of every later transaction, and returns the sequence number of the last
+// transaction before them. There is at most one Observer; nil removes it. The transaction must hold all stripes and
+// must not have changed anything.
 func (tx *Tx) Follow(o Observer) (position int64) {
 	tx.eng.journal.observer = o
 	return tx.connectJournal()
 }
 
-// connectJournal installs the current combination of journal, observer and relay, and returns the current position.
-// If there is none of them, each stripe counts its own commits. The transaction must hold all stripes.
+// connectJournal routes the records of later commits to their current receivers: the attached Journal, the Observer
+// that feeds followers, and the Relay that feeds Redis-protocol replicas. It must be called when one of them
+// changes. If there is no receiver, each stripe just counts its own commits. It returns the last sequence number.
+// The transaction must hold all stripes.
 func (tx *Tx) connectJournal() (position int64) {
 	j := &tx.eng.journal
 	j.epoch.Add(1)
@@ -71,7 +75,8 @@ func (tx *Tx) connectJournal() (position int64) {
 	return j.seq
 }
 
-// combined returns a Journal that feeds both j.main and j.observer, or nil if nothing receives records.
+// combined returns one Journal that passes each record to both j.main and j.observer, or to whichever is set. It
+// returns nil if neither they nor Redis-protocol replication need records.
 func (j *journal) combined(e *Engine) Journal {
 	switch {
 	case j.observer == nil && j.main == nil && j.relay.Load() != nil:
@@ -104,7 +109,8 @@ func (o *observedJournal) Record(r Record) {
 	o.observer.Record(r)
 }
 
-// notifyReplaced informs the observer, if any, that SwapData has replaced all data.
+// notifyReplaced informs the Observer that feeds the engine's followers, if there is one, that SwapData has
+// replaced all data.
 func (tx *Tx) notifyReplaced() {
 	if o := tx.eng.journal.observer; o != nil {
 		o.Replaced(tx.eng.journal.seq)

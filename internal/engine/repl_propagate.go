@@ -24,8 +24,8 @@ type Relay interface {
 	Promoted(*Tx)
 }
 
-// Relay returns the engine's relay, which the first call creates by calling create. The relay receives records and
-// messages only while [Tx.SetRelaying] is on.
+// Relay returns the engine's Relay, its connection to Redis-protocol replication. The first call obtains it from
+// create. The Relay receives records and messages only while [Tx.SetRelaying] is on.
 func (e *Engine) Relay(create func() Relay) Relay {
 	if e.relay.Load() == nil {
 		r := create()
@@ -34,8 +34,8 @@ func (e *Engine) Relay(create func() Relay) Relay {
 	return *e.relay.Load()
 }
 
-// SetBehind sets whether the engine lacks data that a replica has. While it does, Behind returns ErrBehind and the
-// fast paths are off.
+// SetBehind records whether a replica has data that this engine has lost. While that is so, reads and writes are
+// rejected: e.Behind returns ErrBehind, and the fast paths are off.
 func (e *Engine) SetBehind(behind bool) {
 	switch {
 	case e.behind.Load() == behind, e.behind.Swap(behind) == behind:
@@ -46,7 +46,7 @@ func (e *Engine) SetBehind(behind bool) {
 	}
 }
 
-// Behind returns ErrBehind if data access is rejected because of SetBehind, and otherwise nil.
+// Behind returns ErrBehind if a replica has data that this engine has lost (see SetBehind), and otherwise nil.
 func (e *Engine) Behind() error {
 	if e.behind.Load() {
 		return ErrBehind
@@ -54,8 +54,8 @@ func (e *Engine) Behind() error {
 	return nil
 }
 
-// SetRelaying sets whether the relay receives records and messages. The transaction must hold all stripes and must
-// not have changed anything.
+// SetRelaying sets whether log records and pub/sub messages are passed to the Relay, which sends them to
+// Redis-protocol replicas. The transaction must hold all stripes and must not have changed anything.
 func (tx *Tx) SetRelaying(on bool) {
 	var r *Relay
 	if on {
@@ -65,8 +65,9 @@ func (tx *Tx) SetRelaying(on bool) {
 	tx.connectJournal()
 }
 
-// relay passes r to the relay, the journal and the observer. Only the journal's copy includes the replication ID
-// and offset. The journal must be locked.
+// relay delivers the committed record r while Redis-protocol replication is on. It passes r to the given Relay,
+// then to the attached Journal, and then to the Observer that feeds followers. Only the Journal's copy includes the
+// replication ID and offset. The journal must be locked.
 func (tx *Tx) relay(to Relay, r Record) {
 	j := &tx.eng.journal
 	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.Bookmark {
@@ -81,19 +82,22 @@ func (tx *Tx) relay(to Relay, r Record) {
 	}
 }
 
-// appliesExpiration reports whether the transaction applies a primary's deletion to data whose deadline has passed.
-// That counts as an expiration, not as a write.
+// appliesExpiration reports whether a deletion in this transaction counts as an expiration instead of a write. It
+// does if the transaction replays a primary's commands and deadline, the expiration time of the deleted data, has
+// passed.
 func (tx *Tx) appliesExpiration(deadline int64) bool {
 	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
 }
 
-// onlyRelayed reports whether nothing can reject or delay a write, and nothing but the relay receives records. The
-// caller must hold a stripe, and must notify the relay itself.
+// onlyRelayed reports whether a write may use the fast path while Redis-protocol replication is on. That requires
+// that nothing can reject or delay the write, and that no Journal or Observer needs its record. The caller must
+// hold a stripe, and must pass the write to the Relay itself.
 func (e *Engine) onlyRelayed() bool {
 	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
 }
 
-// relayPut assigns a sequence number to a fast-path write of value to k, and passes the write to the relay.
+// relayPut assigns a sequence number to a fast-path write of value to k, and passes the write to the given Relay
+// for Redis-protocol replicas.
 func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
 	j := &s.eng.journal
 	t := j.attached().(*relayJournal)
@@ -104,8 +108,8 @@ func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
 	t.Unlock()
 }
 
-// FastCommitPoint returns a commit point that covers the caller's preceding fast-path write. It is zero unless the
-// relay is on.
+// FastCommitPoint returns the commit point to pass to AwaitCommit after a fast-path write. It is zero unless
+// Redis-protocol replication is on.
 func (e *Engine) FastCommitPoint() CommitPoint {
 	if e.journal.relay.Load() == nil {
 		return CommitPoint{}
@@ -129,7 +133,8 @@ func (tx *Tx) ForceBookmark() {
 	tx.removals++
 }
 
-// Replaced notifies the relay that all data has been replaced. The transaction must hold all stripes.
+// Replaced notifies Redis-protocol replication (the Relay) that all data has been replaced. The transaction must
+// hold all stripes.
 func (tx *Tx) Replaced() {
 	if r := tx.eng.relay.Load(); r != nil {
 		(*r).Replaced(tx)
@@ -139,7 +144,8 @@ func (tx *Tx) Replaced() {
 // ReplInfo returns the last replication ID and offset in the recovered data. The ID is empty if there was none.
 func (r *Recovery) ReplInfo() effect.ReplInfo { return r.replInfo }
 
-// applyBookmark ignores an effect.Bookmark, which only recovery interprets.
+// applyBookmark does nothing. It is the handler for effect.Bookmark, which changes no data: it holds a replication
+// ID and offset that only recovery reads.
 func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
 
 // loadBookmark records the replication ID and offset in ef, an effect from a snapshot.

@@ -52,8 +52,8 @@ func (tx *Tx) Demoted() bool {
 	return tx.eng.demoted && (tx.serving || !tx.replaying) && !tx.eng.finishing && tx.eng.readOnly()
 }
 
-// Finish runs f, which may keep writing after it has demoted the engine. The transaction holds the whole store, and
-// f does not end it.
+// Finish calls f and lets it write to the end, even if f turns the engine from a primary into a read-only replica
+// on the way. The transaction must hold all stripes, and f must not end it.
 func (tx *Tx) Finish(f func() error) error {
 	e := tx.eng
 	e.finishing = !e.replica.Load()
@@ -69,8 +69,8 @@ func (e *Engine) readOnly() bool { return e.replica.Load() && !e.writable.Load()
 // KeyFilter reports whether a partial replica copies the given key from its primary.
 type KeyFilter func(db int, key []byte) bool
 
-// SetKeyFilter makes lookups return ErrKeyNotReplicated for missing keys that the filter rejects. A nil filter
-// accepts all keys.
+// SetKeyFilter declares which keys a partial replica copies from its primary. Looking up a missing key that the
+// filter rejects then returns ErrKeyNotReplicated. A nil filter accepts all keys.
 func (e *Engine) SetKeyFilter(has KeyFilter) {
 	if has == nil {
 		e.keyFilter.Store(nil)

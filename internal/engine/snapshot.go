@@ -102,7 +102,8 @@ func (e *Engine) TrySnapshot() (*Snapshot, error) {
 // are served in FIFO order.
 func (e *Engine) Snapshot(ctx context.Context) (*Snapshot, error) { return e.SnapshotWith(ctx, nil) }
 
-// SnapshotWith is like Snapshot, but calls at, if not nil, at the instant of the snapshot, with all stripes held.
+// SnapshotWith takes a snapshot, waiting for an open one to close as Snapshot does. If onSnapshot is not nil, it is
+// called at the instant of the snapshot, with all stripes held.
 func (e *Engine) SnapshotWith(ctx context.Context, onSnapshot func(*Tx)) (*Snapshot, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -158,10 +159,12 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Sna
 // HasWaiters reports whether another caller is waiting for this snapshot to close in order to take its own.
 func (c *Snapshot) HasWaiters() bool { return c.eng.snapshotWaiters.Load() > 0 }
 
-// Parts returns the number of parts in the snapshot.
+// Parts returns the number of parts in the snapshot. Parts are disjoint subsets of the keys that can be read
+// concurrently.
 func (c *Snapshot) Parts() int { return len(c.parts) }
 
-// Visit passes all parts of the snapshot to the visitor, one after another. It checks ctx periodically.
+// Visit passes all keys of the snapshot and their values to the visitor, on the calling goroutine. It checks ctx
+// periodically.
 func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 	for i := range c.parts {
 		if err := c.VisitPart(ctx, i, to); err != nil {
@@ -171,7 +174,7 @@ func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 	return nil
 }
 
-// VisitPart passes the keys of part i to the visitor. Every key is in exactly one part.
+// VisitPart passes the keys in part i of the snapshot to the visitor. Every key is in exactly one part; see Parts.
 func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
@@ -188,8 +191,8 @@ func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 	return nil
 }
 
-// EachPart calls fn for every part, on up to GOMAXPROCS goroutines. It returns the first error, which cancels the
-// context of the other calls.
+// EachPart calls fn with the index of every part (disjoint subset of keys) of the snapshot, on up to GOMAXPROCS
+// goroutines. It returns the first error, which cancels the context of the other calls.
 func (c *Snapshot) EachPart(ctx context.Context, fn func(ctx context.Context, part int) error) error {
 	return c.Parallel(ctx, runtime.GOMAXPROCS(0), func(ctx context.Context, parts iter.Seq[int]) error {
 		for i := range parts {
@@ -201,9 +204,10 @@ func (c *Snapshot) EachPart(ctx context.Context, fn func(ctx context.Context, pa
 	})
 }
 
-// Parallel calls fn once on each of up to the given number of goroutines. The iterators draw part indexes from a
-// shared counter, so each part goes to one call. Parallel returns the first error, which cancels the context of the
-// other calls. If fn panics, Parallel panics with a *ctxcall.PanicError once the others have returned.
+// Parallel divides the snapshot's parts (disjoint subsets of keys) among up to the given number of goroutines. Each
+// goroutine calls fn once, with an iterator that yields part indexes from a shared counter, so each part goes to
+// one call. Parallel returns the first error, which cancels the context of the other calls. If fn panics, Parallel
+// panics with a *ctxcall.PanicError once the others have returned.
 func (c *Snapshot) Parallel(ctx context.Context, goroutines int, fn func(ctx context.Context, parts iter.Seq[int]) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -247,7 +251,8 @@ func (c *Snapshot) Close() {
 	<-c.eng.snapshotSem
 }
 
-// step reads one batch under the stripe's lock and passes it to the visitor. It reports whether more remains.
+// step passes the next batch of p's keys or elements to the visitor, and reports whether more remains. It holds the
+// stripe's lock only while it reads the batch.
 func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	switch {
 	case len(p.preimages) > 0:
@@ -263,8 +268,8 @@ func (p *snapshotPart) step(to Visitor) (more bool, err error) {
 	return false, nil
 }
 
-// readSpace reads one batch of keys from c. It passes packed strings to the visitor, and queues the preimages of
-// objects for later steps.
+// readSpace reads the next batch of keys from c, the snapshot of one database in p's stripe. It passes packed
+// (short) strings to the visitor immediately, and queues all other values for later calls of p.step.
 func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	var read slab.Blocks
 	p.stripe.inspect(func() {
@@ -288,7 +293,7 @@ func (p *snapshotPart) readSpace(c *spaceSnapshot, to Visitor) error {
 	return nil
 }
 
-// close releases the unread spaces and preimages of the part.
+// close releases the keys and saved values of p that have not been read, so that writers stop preserving them.
 func (p *snapshotPart) close() {
 	p.stripe.inspect(func() {
 		for _, c := range p.spaces {
@@ -323,15 +328,16 @@ func (sp *space) beginSnapshot(number uint32) *spaceSnapshot {
 	return sp.snapshot
 }
 
-// end detaches the snapshot from its space in stripe s, so that writers stop saving preimages.
+// end stops the snapshot of one database in stripe s, so that writers no longer save old values for it.
 func (c *spaceSnapshot) end(s *stripe) {
 	c.strings.Close()
 	c.space.snapshot = nil
 	s.needsCompaction = s.needsCompaction || s.sparse(c.space) // compaction was deferred during the snapshot
 }
 
-// read reads one batch, and reports whether more remains. It returns copies of packed strings, and appends
-// preimages of objects to p. The stripe must be locked.
+// read reads the next batch of keys of the snapshot, and reports whether more remain. It returns copies of the
+// packed (short) strings. For other values it appends a preimage, which reads the value as of the snapshot, to
+// p.preimages. The stripe must be locked.
 func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	if strings, more = c.strings.Next(p.used, batchEntries); !more {
 		more = c.readObjects(p)
@@ -344,7 +350,8 @@ func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	return strings, more
 }
 
-// readObjects creates the preimages of the next batch of objects, and reports whether more may remain.
+// readObjects adds the next batch of collections and long strings to c.saved, each as a preimage that reads the
+// value as of the snapshot. It reports whether more may remain.
 func (c *spaceSnapshot) readObjects(p *snapshotPart) (more bool) {
 	for n, bytes := 0, 0; n < batchEntries && bytes < batchBytes; n++ {
 		if c.slot >= min(c.slots, len(c.space.keys.objects)) {
@@ -373,9 +380,10 @@ func (sp *space) prepareWrite(k Key, e *Entry) {
 	sp.keys.heap.PrepareWrite(at.Ref(), e.length())
 }
 
-// Export encodes one part of the snapshot as chunks of effects, which [Recovery.Load] can load into another engine
-// (see effect.Chunks). It calls emit with each chunk and the number of keys that begin in it. A string longer than
-// 64 KiB is split into pages of that size. Part 0 begins with the bookmark and the function libraries.
+// Export encodes one part (a disjoint subset of the keys) of the snapshot as chunks of effects, which
+// [Recovery.Load] can load into another engine (see effect.Chunks). It calls emit with each chunk and the number of
+// keys that begin in it. A string longer than 64 KiB is split into pages of that size. Part 0 begins with the
+// replication ID and offset and the function libraries.
 //
 // No lock is held during emit. A chunk is valid only during the call, unless emit returns ErrChunkRetained. Any
 // other error from emit ends the export.

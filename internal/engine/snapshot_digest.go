@@ -55,7 +55,7 @@ func (e *Engine) Digest(ctx context.Context) (Digest, error) {
 	return c.Digest(ctx)
 }
 
-// Digest returns the digest of the snapshot's contents. It visits all parts.
+// Digest returns the digest of the snapshot's contents. It reads the whole snapshot.
 func (c *Snapshot) Digest(ctx context.Context) (sum Digest, err error) {
 	sums := make([]Digest, c.Parts())
 	err = c.EachPart(ctx, func(ctx context.Context, part int) error {
@@ -127,7 +127,7 @@ func (d *digester) Element(parts ...[]byte) error {
 	return nil
 }
 
-// write writes each part of an element to the hash, prefixed with its length.
+// write writes the byte strings of one collection element to the given hash, each prefixed with its length.
 func (d *digester) write(to hash.Hash, parts [][]byte) error {
 	for _, p := range parts {
 		d.buf = appendSized(d.buf[:0], p)
@@ -138,12 +138,12 @@ func (d *digester) write(to hash.Hash, parts [][]byte) error {
 	return nil
 }
 
-// appendSized appends the length of b as 8 bytes, followed by b.
+// appendSized appends the length of b as 8 bytes, followed by b, and returns the extended slice.
 func appendSized(to, b []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64(to, uint64(len(b))), b...)
 }
 
-// end adds the digest of the current key, if any, to the sum.
+// end finishes the key being hashed, if any, and adds its digest to the running sum.
 func (d *digester) end() {
 	if !d.begun {
 		return

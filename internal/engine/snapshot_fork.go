@@ -59,7 +59,7 @@ func (sp *space) fork() *space {
 	return n
 }
 
-// fork returns a copy of b for the space into. The two objects share the value copy-on-write.
+// fork returns a copy of b for dst, a database of a forked engine. The two objects share the value copy-on-write.
 func (b *object) fork(dst *space) *object {
 	b.shared = true
 	n := *b

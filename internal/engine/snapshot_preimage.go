@@ -30,15 +30,16 @@ type reader interface {
 	Close()
 }
 
-// savePreimage saves the current value of b for the open snapshot, unless there is none or it no longer needs b. It
-// must be called before b is changed.
+// savePreimage preserves the current value of b for the open snapshot. It must be called before b is changed. It
+// does nothing if no snapshot is open or the snapshot no longer needs b.
 func (s *stripe) savePreimage(b *object) {
 	if c := b.space.snapshot; c != nil && b.snapshotID != c.id {
 		c.saved = append(c.saved, c.newPreimage(s, b))
 	}
 }
 
-// newPreimage returns a preimage of b, an object in stripe s, and marks b as handled for this snapshot.
+// newPreimage returns a preimage of b, an object in stripe s: a reader for b's current value that later writes do
+// not affect. It marks b so that this snapshot does not save it again.
 func (c *spaceSnapshot) newPreimage(s *stripe, b *object) *preimage {
 	b.snapshotID = c.id
 	img := &preimage{value: b.reader()}
@@ -66,8 +67,9 @@ func (b *object) reader() reader {
 	return &stringReader{str: b.str}
 }
 
-// lock locks the stripe that currently guards the value, if any, and returns a function that unlocks it. It retries
-// if a concurrent RENAME moves the value.
+// lock locks the stripe that holds the live value from which img still reads, and returns a function that unlocks
+// it. It locks nothing if img has its own copy. It retries if a concurrent RENAME moves the value to another
+// stripe.
 func (img *preimage) lock() (unlock func()) {
 	for {
 		s := img.home.Load()
@@ -82,8 +84,8 @@ func (img *preimage) lock() (unlock func()) {
 	}
 }
 
-// step passes the next batch of elements to the visitor, preceded by the key on the first call. It reports whether
-// more remain.
+// step passes the next batch of the saved value's elements to the visitor, and reports whether more remain. The
+// first call passes the key before them.
 func (img *preimage) step(to Visitor) (more bool, err error) {
 	if !img.begun {
 		img.begun = true
@@ -100,7 +102,8 @@ func (img *preimage) step(to Visitor) (more bool, err error) {
 	return more, err
 }
 
-// read buffers the next batch of elements under the lock, and reports whether more remain.
+// read buffers the next batch of the saved value's elements under the stripe's lock, and reports whether more
+// remain.
 func (img *preimage) read() (more bool) {
 	defer img.lock()()
 	if more = img.value.Read(batchEntries); !more {
@@ -124,7 +127,8 @@ func (img *preimage) detach() {
 	}
 }
 
-// moveTo records that the value now belongs to the object b in stripe s.
+// moveTo records that the live value from which img reads now belongs to the object b in stripe s, as after a
+// RENAME.
 func (img *preimage) moveTo(s *stripe, b *object) {
 	img.object = b
 	img.home.Store(s)
@@ -141,14 +145,15 @@ type stringReader struct {
 // stringPage is the number of bytes of a string that are read per lock acquisition.
 const stringPage = 64 << 10
 
-// page returns a copy of page i.
+// page returns a copy of page i of the string, which is read in pages of stringPage bytes.
 func (r *stringReader) page(i int) []byte {
 	b := r.str.bytes()
 	return slices.Clone(b[i*stringPage : min((i+1)*stringPage, len(b))])
 }
 
-// savePages copies the unread pages that a write of n bytes at offset from is about to change. It does nothing if
-// str, the string's current buffer, is no longer the buffer being read.
+// savePages preserves the old contents of a long string for a snapshot, before n bytes are written at the given
+// offset. It copies the affected pages that have not been read yet. It does nothing if str, the string's current
+// buffer, is no longer the buffer being read.
 func (r *stringReader) savePages(str blob, from, n int) {
 	if str.first != r.str.first {
 		return

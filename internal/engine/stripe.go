@@ -45,15 +45,16 @@ type space struct {
 	fieldTTLs int64 // number of hashes that have fields with a TTL
 }
 
-// lock locks the stripe exclusively. It does not check for a lease.
+// lock locks the stripe exclusively. It does not check whether a long-running transaction has leased (reserved) the
+// stripe.
 func (s *stripe) lock() {
 	if out := s.gate.Lock(); out != nil {
 		s.collectReaders(out)
 	}
 }
 
-// lockUnlessLeased locks the stripe and reports true, unless the stripe is leased. It is for work that can be
-// retried later.
+// lockUnlessLeased locks the stripe and reports true, unless a long-running transaction has leased (reserved) it.
+// It is for work that can be retried later.
 func (s *stripe) lockUnlessLeased() bool {
 	s.lock()
 	if s.lease.Load() == nil {
@@ -63,7 +64,9 @@ func (s *stripe) lockUnlessLeased() bool {
 	return false
 }
 
-// tryLockMeta is like lockMeta, but reports false instead of waiting for the mutex of a lease.
+// tryLockMeta gives the caller exclusive access to the stripe, as lockMeta does, even if a long-running transaction
+// has leased it. It reports false instead of waiting if that transaction is executing a command. On success the
+// caller must pass l to unlockMeta.
 func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
 	for {
 		s.lock()
@@ -81,7 +84,8 @@ func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
 	}
 }
 
-// awaitLease waits until the stripe's current lease, if any, releases it, or until ctx is done.
+// awaitLease waits until the transaction that has leased (reserved) the stripe, if any, releases it, or until ctx
+// is done.
 func (s *stripe) awaitLease(ctx context.Context) error {
 	s.lock()
 	l := s.lease.Load()
@@ -114,8 +118,8 @@ func (s *stripe) unlock() {
 	s.gate.Unlock()
 }
 
-// collectReaders adds the hits and misses of the drained shared readers to the stripe's statistics, and updates its
-// contention estimate.
+// collectReaders adds the hits and misses of readers that have shared the stripe's lock to the stripe's statistics,
+// after the last of them has left. It also updates the stripe's estimate of lock contention.
 func (s *stripe) collectReaders(out *bravo.Readers) {
 	n, hits, misses := out.Total()
 	s.stats.hits += hits
@@ -137,7 +141,7 @@ func (t *stats) lookup(e *Entry) {
 	}
 }
 
-// space returns the stripe's part of database db, or nil if it has not been created.
+// space returns the space that holds this stripe's keys of database db, or nil if it has not been created.
 func (s *stripe) space(db int) *space {
 	if db >= len(s.spaces) {
 		return nil
@@ -145,7 +149,7 @@ func (s *stripe) space(db int) *space {
 	return s.spaces[db]
 }
 
-// setSpace installs sp, which may be nil, as the stripe's part of database db.
+// setSpace makes sp, which may be nil, the space that holds this stripe's keys of database db.
 func (s *stripe) setSpace(db int, sp *space) {
 	s.beginWrite()
 	s.viewStale = true
@@ -177,7 +181,8 @@ func (s *stripe) lookup(k Key) *Entry {
 	return e
 }
 
-// spaceForInsert returns the stripe's part of k's database, creating it if necessary. k must not exist.
+// spaceForInsert returns the space that holds this stripe's keys of k's database, creating it if necessary. k must
+// not exist.
 func (s *stripe) spaceForInsert(k Key) *space {
 	if s.space(k.DB) == nil {
 		s.setSpace(k.DB, new(space))
@@ -226,8 +231,8 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 	}
 }
 
-// unregister removes e from the memory accounting and the expiry heap of sp. If e is an object, it is first saved
-// for an open snapshot.
+// unregister removes e from the memory accounting and the expiry heap of sp. If e is a collection or long string,
+// its value is first saved for an open snapshot.
 func (s *stripe) unregister(sp *space, e *Entry) {
 	sp.removeExpiry(e)
 	if !e.packed() {
@@ -296,7 +301,8 @@ func (s *stripe) addMemory(sp *space, d int64) {
 	s.eng.addMemory(d)
 }
 
-// sparse reports whether a space of the stripe needs compaction.
+// sparse reports whether sp, which holds this stripe's keys of one database, has enough unused memory to need
+// compaction.
 func (s *stripe) sparse(sp *space) bool { return sp.keys.sparse(s.eng.config.Load()) }
 
 // compact reclaims some of the memory of the stripe's fragmented indexes. Entries may move, so the caller must not

@@ -154,10 +154,12 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 	return tx.lookupLive(s, k, false)
 }
 
-// lookupLive returns the entry for k, or nil if the key is missing or has expired. A primary deletes an expired
-// entry. A read-only replica only hides it, and so does a writable replica or an engine with paused expiration,
-// unless edited is set. A replaying transaction sees expired entries, because the primary has logged every deletion
-// explicitly.
+// lookupLive returns the entry for k, or nil if the key is missing or has expired. edited is true if the caller is
+// about to write the key.
+//
+// A primary deletes an expired entry. A read-only replica only hides it. A writable replica, or an engine with
+// paused expiration, deletes it if edited is true and hides it otherwise. A transaction that replays a primary's
+// changes gets the expired entry, because the primary logs every deletion explicitly.
 func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	e := s.lookup(k)
 	if e == nil && tx.eng.Partial() {
@@ -202,9 +204,9 @@ func (tx *Tx) CanWriteBack() bool {
 	return tx.replaying || tx.shared == nil && !e.replica.Load() && e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()
 }
 
-// edit is the first half of every mutator. It looks up k, checks its kind unless kind is None, locks the keys that
-// its waiters need, and prepares copy-on-write and undo. It returns the stripe and the entry, which is nil if the
-// key does not exist.
+// edit prepares k for a change; every mutator calls it first, and recordChange afterwards. It looks up k, checks
+// its kind unless kind is None, locks the keys that commands blocked on k need, and prepares copy-on-write and
+// undo. It returns the stripe and the entry, which is nil if the key does not exist.
 func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if invariants.Enabled && tx.shared != nil {
 		panic("engine: mutator called in a shared read-only transaction")
@@ -246,14 +248,15 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	return s, e, nil
 }
 
-// create inserts a new object with the collection coll at k, and returns its entry. The collection may be moved, so
-// the caller must then use the entry's collection instead of coll. The mutator fills it before it calls
-// recordChange.
+// create inserts the collection coll at the new key k, and returns its entry. coll may be copied into the entry, so
+// from then on the caller must use the entry's collection instead. The caller must add elements to it before
+// calling recordChange.
 func (tx *Tx) create(s *stripe, k Key, kind Kind, coll Collection) *Entry {
 	return tx.createWithAccess(s, k, kind, coll, tx.initialAccess(k))
 }
 
-// createWithAccess is like create, but takes the access field, so that a replaced key can keep its own.
+// createWithAccess inserts the collection coll at k with the given access field (eviction metadata), and returns
+// its entry. Unlike create, it lets a key that is overwritten keep its metadata.
 func (tx *Tx) createWithAccess(s *stripe, k Key, kind Kind, coll Collection, access uint32) *Entry {
 	b := kind.collectionType().newObject(coll)
 	b.init(k, kind, access)

@@ -19,9 +19,9 @@ type touch struct {
 	waitersOnly bool      // notify waiters but not watchers
 }
 
-// recordChange is the second half of every mutator. It updates the memory accounting, buffers the effect for the
-// journal, and queues the notifications for commit. It deletes a collection that has become empty. That needs no
-// effect of its own, because replay runs the same mutator.
+// recordChange completes a change to k; every mutator calls it last. It updates the memory accounting, buffers the
+// effect for the journal, and queues the notifications for commit. It also deletes a collection that has become
+// empty. That deletion is not logged separately, because replaying the effect repeats it.
 func (tx *Tx) recordChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
 	tx.changes++
 	if !e.packed() {
@@ -142,8 +142,9 @@ func (tx *Tx) Rollback() (m CommitPoint) {
 	return m
 }
 
-// undoAll runs the undo log in reverse. It also restores expired keys that the transaction deleted, which the next
-// lookup deletes again. Without an undo log, those deletions are committed.
+// undoAll reverts the transaction's changes by running the undo log in reverse. That also restores expired keys
+// that the transaction deleted; the next lookup deletes them again. If the transaction has no undo log, the
+// deletions of expired keys are committed instead.
 func (tx *Tx) undoAll() {
 	if tx.eng.failed.Load() { // the undo log may not match the data
 		tx.reset()

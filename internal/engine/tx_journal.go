@@ -98,8 +98,8 @@ func (tx *Tx) assignSeq() {
 	}
 }
 
-// commitPoint returns the transaction's commit point. It covers the last change in every held stripe, regardless of
-// the keys that the transaction accessed.
+// commitPoint returns the commit point that AwaitCommit must wait for before the transaction's results are exposed.
+// It covers the last change in every held stripe, even a change to a key that the transaction did not access.
 func (tx *Tx) commitPoint(wrote bool) CommitPoint {
 	m := CommitPoint{Wrote: wrote}
 	for _, s := range tx.held {
@@ -139,7 +139,8 @@ func (e *Engine) Admit(ctx context.Context) error {
 // may then skip CheckBegin, Evict and Admit.
 func (e *Engine) Unrestricted() bool { return e.config.Load().MaxMemory == 0 && e.unrestricted() }
 
-// unrestricted is like Unrestricted, but leaves the check of MaxMemory to the caller.
+// unrestricted reports whether no journal is attached and nothing else can reject or delay a write. Unlike
+// Unrestricted, it leaves the check of MaxMemory to the caller.
 func (e *Engine) unrestricted() bool {
 	return e.journal.to.Load() == nil && e.acceptsWrites()
 }
@@ -149,8 +150,8 @@ func (e *Engine) acceptsWrites() bool {
 	return e.slowPath.Load() == 0 && e.writePause.Load() == nil && e.diskErr.Load() == nil && e.replErr.Load() == nil && !e.replica.Load()
 }
 
-// AdmitRecord is like Admit, but skips the checks for the replica role and for replication errors. A replica calls
-// it before it applies a record.
+// AdmitRecord waits until a replica may apply a record from its primary, or returns the reason why it cannot. It is
+// Admit without the checks for the replica role and for replication errors.
 func (e *Engine) AdmitRecord(ctx context.Context) error {
 	if held := e.writePause.Load(); held != nil {
 		select {
@@ -239,8 +240,8 @@ func (e *Engine) Position() int64 {
 	}
 }
 
-// sumCommits computes the position while no journal is attached, by adding the commit counts of all stripes to the
-// base position.
+// sumCommits returns the sequence number of the last transaction while no journal is attached. Stripes then count
+// their commits separately, so it adds their counts to the last number that was assigned.
 func (e *Engine) sumCommits() (n int64) {
 	for i, s := range e.all {
 		l := s.lockMeta()

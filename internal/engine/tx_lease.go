@@ -37,8 +37,9 @@ type Lease struct {
 // leaseKey is the context key under which user code's context carries its lease.
 type leaseKey struct{ e *Engine }
 
-// Lease returns a new lease without stripes, and the context for the user code that runs under it. CheckBegin uses
-// that context to detect calls that did not join the transaction. The caller must call End.
+// Lease returns a new Lease, with which a transaction can reserve stripes while user code runs. It holds no stripes
+// yet. The returned context is for that user code: CheckBegin uses it to detect calls that did not join the
+// transaction. The caller must call End.
 func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 	l := e.newLease(ctx)
 	return l, context.WithValue(ctx, leaseKey{e}, l)
@@ -56,7 +57,7 @@ func (l *Lease) End() {
 	}
 }
 
-// InTx reports whether ctx belongs to a lease that has not ended.
+// InTx reports whether ctx is the context of user code in a transaction that is still running; see Engine.Lease.
 func (e *Engine) InTx(ctx context.Context) bool {
 	if e.slowPath.Load() == 0 {
 		return false
@@ -103,8 +104,8 @@ func (l *Lease) Begin(keys []Key, all bool) error {
 	return l.begin(set, all, 0)
 }
 
-// begin leases the stripes in set and starts a transaction on them. Unless now is 0, it becomes the transaction's
-// time.
+// begin leases the stripes in set and starts a transaction on them. The parameter now is the transaction's time in
+// Unix milliseconds, or 0 to use the clock.
 func (l *Lease) begin(set []*stripe, all bool, now int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,9 +127,9 @@ const firstHold = 10 * time.Millisecond
 // takeAll leases the stripes in set in order, or none of them on error. l.mu must be held, and is released while
 // waiting.
 //
-// Keeping the first stripes while it waits for a slow lease would stall their keys, too. So it releases them after
-// a timeout, and starts over when that lease has ended. The timeout doubles each time, so that a series of leases
-// cannot starve it.
+// If another lease holds one of the stripes for long, keeping the earlier ones would block their keys too. takeAll
+// therefore releases them after a timeout, and starts over when the other lease has ended. The timeout doubles each
+// time, so that a series of leases cannot starve the caller.
 func (l *Lease) takeAll(set []*stripe) error {
 	hold := firstHold
 	for i := 0; i < len(set); {
@@ -149,8 +150,8 @@ func (l *Lease) takeAll(set []*stripe) error {
 	return nil
 }
 
-// closesWithin reports whether free is closed, or the lease's context is done, within d. l.mu must be held, and is
-// released while waiting.
+// closesWithin waits up to d for the channel free to be closed or the lease's context to be done, and reports
+// whether either happened. l.mu must be held, and is released while waiting.
 func (l *Lease) closesWithin(free <-chan struct{}, d time.Duration) bool {
 	l.mu.Unlock()
 	defer l.mu.Lock()
@@ -175,8 +176,9 @@ func (l *Lease) take(s *stripe) error {
 	return nil
 }
 
-// await waits until another lease closes free, or the context is done. l.mu must be held, and is released while
-// waiting, so that other goroutines can use lockMeta on this lease's stripes.
+// await waits until the channel free is closed, which means that another lease has released its stripes, or until
+// l's context is done. l.mu must be held. It is released while waiting, so that other goroutines can use lockMeta
+// on l's stripes.
 func (l *Lease) await(free <-chan struct{}) error {
 	l.mu.Unlock()
 	err := l.eng.await(l.ctx, free)
@@ -249,8 +251,9 @@ func (l *Lease) check() error {
 // Leave unlocks the lease after Enter.
 func (l *Lease) Leave() { l.mu.Unlock() }
 
-// grow adds s to the lease's transaction, or returns ErrRestart. To keep the lock ordering, it waits only for a
-// stripe above all held ones. A LongTx never waits, because it could be revoked meanwhile.
+// grow adds s to the lease's transaction, or returns ErrRestart if another lease holds s and waiting is not
+// allowed. To keep the lock order, grow waits only if s has a higher index than all held stripes. It never waits
+// for a slow script (a LongTx), because that lease could be revoked meanwhile.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
 	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {
@@ -265,7 +268,8 @@ func (l *Lease) grow(s *stripe) error {
 	return nil
 }
 
-// claim converts the lease back into stripe locks, and returns the now ordinary transaction. l.mu must be held.
+// claim locks the leased stripes and ends the lease on them. It returns the transaction, which now holds ordinary
+// stripe locks. l.mu must be held.
 func (l *Lease) claim() *Tx {
 	tx := l.tx
 	for _, s := range tx.held {
@@ -317,7 +321,8 @@ func (l *Lease) revoke() {
 	}
 }
 
-// await waits until a lease closes free, or returns ctx's error if ctx is done first.
+// await waits until the channel free is closed, which means that a lease has released its stripes. It returns ctx's
+// error if ctx is done first.
 func (e *Engine) await(ctx context.Context, free <-chan struct{}) error {
 	select {
 	case <-free:
@@ -327,9 +332,10 @@ func (e *Engine) await(ctx context.Context, free <-chan struct{}) error {
 	}
 }
 
-// lockMeta gives the caller exclusive access to the stripe without waiting for a lease to end. If the stripe is
-// leased, it locks and returns the lease; otherwise it locks the stripe and returns nil. The caller must neither
-// change keys nor expose uncommitted ones, and must pass the result to unlockMeta.
+// lockMeta gives the caller exclusive access to the stripe, without waiting for a long-running transaction that has
+// leased (reserved) it. If the stripe is leased, lockMeta locks and returns the lease; otherwise it locks the
+// stripe and returns nil. The caller must neither change keys nor expose uncommitted ones, and must pass the result
+// to unlockMeta.
 func (s *stripe) lockMeta() *Lease {
 	for {
 		s.lock()

@@ -11,8 +11,8 @@ func (e *Engine) BeginKey(k Key) *Tx {
 	return tx
 }
 
-// BeginKeyCtx is like BeginKey, but fails if CheckBegin rejects the call, or if ctx is done while it waits for a
-// lease.
+// BeginKeyCtx starts a transaction on one key, as BeginKey does. It fails if CheckBegin rejects the call, or if ctx
+// is done while a long-running transaction has leased the key's stripe.
 func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	s := e.stripe(k.Hash)
 	if s.gate.TryLockRaw() { // an inlined s.lock, because every read passes here
@@ -58,14 +58,16 @@ func (tx *Tx) unlessClosed(err error) (*Tx, error) {
 	return tx, err
 }
 
-// Begin starts a transaction on keys, or on all stripes if all is set. With undo, it can be rolled back after
-// changes. If there are no keys and all is false, it starts on the first stripe and grows as needed.
+// Begin starts a transaction on keys, or on all stripes if all is set. If undo is set, the transaction keeps an
+// undo log, so that it can be rolled back after changes. If there are no keys and all is false, it starts on the
+// first stripe and locks others as needed.
 func (e *Engine) Begin(keys []Key, all, undo bool) *Tx {
 	tx, _ := e.begin(context.Background(), keys, all, undo)
 	return tx
 }
 
-// BeginCtx is like Begin, but fails if CheckBegin rejects the call, or if ctx is done while it waits for a lease.
+// BeginCtx starts a transaction as Begin does. It fails if CheckBegin rejects the call, or if ctx is done while a
+// long-running transaction has leased one of the stripes.
 func (e *Engine) BeginCtx(ctx context.Context, keys []Key, all, undo bool) (*Tx, error) {
 	if len(keys) == 1 && !all && !undo {
 		return e.BeginKeyCtx(ctx, keys[0])
@@ -157,7 +159,7 @@ func (e *Engine) beginAll(undo bool) *Tx {
 // begin initializes and returns the Tx embedded in the stripe. The stripe must be locked.
 func (s *stripe) begin() *Tx { return s.beginAs(flags{}) }
 
-// beginAs is like begin, with the initial flags f.
+// beginAs initializes the Tx embedded in the stripe with the flags f, and returns it. The stripe must be locked.
 func (s *stripe) beginAs(f flags) *Tx { return s.beginOn(&s.tx, f) }
 
 // beginOn initializes tx as a transaction on s, with the flags f. It writes only the fields that differ from the
@@ -216,9 +218,9 @@ func (tx *Tx) holds(s *stripe) bool {
 	return ok
 }
 
-// grow adds s to the transaction. To keep the lock ordering, it waits only for a stripe above all held ones, and
-// merely tries to lock a lower one. It returns ErrRestart if that fails, if s is leased, or if the transaction
-// holds a shared lock.
+// grow locks s and adds it to the transaction. To keep the lock order, it waits only if s has a higher index than
+// all held stripes, and otherwise just tries the lock. It returns ErrRestart if that try fails, if another
+// transaction has leased s, or if this transaction holds a shared lock.
 func (tx *Tx) grow(s *stripe) error {
 	if l := tx.held[0].lease.Load(); l != nil {
 		return l.grow(s)

@@ -19,8 +19,9 @@ type sharedTx struct {
 	rng     *rand.Rand
 }
 
-// ReadKeyCtx is like BeginKeyCtx for a read-only transaction. Under contention, readers of the same stripe share
-// its lock. The caller must not call a mutator; the invariants build panics if it does.
+// ReadKeyCtx starts a read-only transaction on one key, and fails in the same cases as BeginKeyCtx. Under
+// contention, readers of the same stripe share its lock. The caller must not call a mutator; the invariants build
+// panics if it does.
 func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 	s := e.stripe(k.Hash)
 	if invariants.Enabled {
@@ -65,7 +66,7 @@ func (s *stripe) openNow() {
 	}
 }
 
-// beginShared starts a read-only transaction under the shared lock in.
+// beginShared starts a read-only transaction on s. readers is the shared lock that the caller has taken on s.
 func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 	x, _ := s.eng.sharedTxPool.Get().(*sharedTx)
 	if x == nil {

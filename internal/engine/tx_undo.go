@@ -52,7 +52,8 @@ func (tx *Tx) needsUndo(k Key) bool {
 
 func (tx *Tx) saved(k Key) bool { return tx.undoKeys[keyID{k.DB, string(k.B)}] == keySaved }
 
-// tracksUndo reports whether the undo log is large enough to be tracked per key, and if so creates tx.undoKeys.
+// tracksUndo reports whether the transaction counts the size of its undo records for each key, in tx.undoKeys.
+// Counting starts, and tracksUndo creates that map, once the undo log retains trackUndoFrom bytes.
 func (tx *Tx) tracksUndo() bool {
 	if tx.undoKeys == nil && tx.retained >= trackUndoFrom {
 		tx.undoKeys = map[keyID]int{}
@@ -137,9 +138,9 @@ func (b *object) saveFields() func() {
 	}
 }
 
-// prepareUndo updates the undo log before the value of e is changed. It saves the whole key if its inverse
-// operations have outgrown the value. Otherwise it logs a collection's encoding, which is restored after the change
-// has been reverted.
+// prepareUndo updates the undo log before the value of e is changed. If the undo records for k already take more
+// memory than the value, it saves a copy of the whole value instead of logging further changes. Otherwise, for a
+// collection, it logs the current encoding, which a rollback restores after reverting the change.
 func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	if e.packed() {
 		return

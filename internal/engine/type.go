@@ -33,7 +33,7 @@ var kinds = [kindBits + 1]dataType{
 // String returns the name that the TYPE command reports.
 func (k Kind) String() string { return kinds[k].name() }
 
-// Order returns the significance of element order for the kind.
+// Order returns how the order of elements matters in values of this kind.
 func (k Kind) Order() Order { return kinds[k].order() }
 
 // collectionType returns the implementation of the kind, or nil if the kind is not a collection.

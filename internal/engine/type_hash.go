@@ -22,7 +22,8 @@ func (hashKind) name() string            { return "hash" }
 func (hashKind) order() Order            { return AnyOrder }
 func (hashKind) operations() []operation { return hashOperations[:] }
 
-// form returns 1 if any field has a TTL, and otherwise 0. An RDB file needs to know that before the fields.
+// form returns the encoding hint that a snapshot stores with a hash: 1 if any field has a TTL, and otherwise 0. An
+// RDB writer needs to know that before it writes the fields.
 func (hashKind) form(coll Collection) int64 {
 	if coll.(*hash.Hash).NextDeadline() != 0 {
 		return 1
@@ -98,7 +99,7 @@ func (tx *Tx) HashUpdate(k Key, pairs ...[]byte) (int, error) {
 	return tx.hashPut(k, effect.HashUpdate, pairs)
 }
 
-// editHash is like edit for a hash, but first deletes its expired fields, as LiveHash does.
+// editHash prepares the hash at k for a change, as Tx.edit does, but first deletes its expired fields.
 func (tx *Tx) editHash(k Key) (*stripe, *Entry, error) {
 	as := tx.nextEvent
 	s, e, err := tx.edit(k, Hash)
@@ -214,8 +215,8 @@ func (tx *Tx) deleteFields(s *stripe, e *Entry, fields [][]byte) (removed int) {
 	return removed
 }
 
-// HashDeadline sets the expiration time of fields, which must exist, to the Unix millisecond at. If at is 0, it
-// removes their TTLs. (HPEXPIREAT, HPERSIST)
+// HashDeadline sets the expiration time of the given hash fields, which must exist, in Unix milliseconds. A time of
+// 0 removes their TTLs. (HPEXPIREAT, HPERSIST)
 func (tx *Tx) HashDeadline(k Key, at int64, fields ...[]byte) error {
 	s, e, err := tx.edit(k, Hash)
 	if err != nil || e == nil {

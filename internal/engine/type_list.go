@@ -82,7 +82,8 @@ func totalLen(elements [][]byte) (bytes int) {
 	return bytes
 }
 
-// endIndex returns the start index of a range at one end of a list: i for the tail (back), and 0 for the head.
+// endIndex returns the start index of a range at one end of a list: i if the range is at the tail (back is true),
+// and 0 if it is at the head.
 func endIndex(back bool, i int) int {
 	if back {
 		return i
@@ -118,8 +119,8 @@ func (tx *Tx) ListPop(k Key, back bool, limit int64) ([][]byte, error) {
 	return popped, nil
 }
 
-// reinsert pushes the elements in kept, which are in list order, back onto the tail (back) or head of l, for a
-// rollback.
+// reinsert undoes a removal from one end of l: it pushes the saved elements, which are in list order, onto the tail
+// if back is true, and otherwise onto the head.
 func reinsert(l *list.List, back bool, kept [][]byte) {
 	if !back {
 		slices.Reverse(kept)
@@ -315,7 +316,8 @@ func applyListTrim(tx *Tx, k Key, ef *effect.Effect) error {
 	return tx.ListTrim(k, int(first), int(last))
 }
 
-// checkList validates an effect on a list. It returns ErrMalformed unless k holds a list whose length satisfies valid.
+// checkList checks that a logged effect can be applied to the list at k. It returns ErrMalformed unless k holds a
+// list and the callback valid accepts its length.
 func (tx *Tx) checkList(k Key, valid func(length int64) bool) error {
 	e, err := tx.LookupNoEffects(k)
 	if err != nil {

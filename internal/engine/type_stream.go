@@ -22,7 +22,8 @@ func (streamKind) name() string            { return "stream" }
 func (streamKind) order() Order            { return InOrder }
 func (streamKind) operations() []operation { return streamOperations[:] }
 
-// form returns the metadata that an RDB file needs before the stream's entries.
+// form returns the encoding hint that a snapshot stores with a stream, which an RDB writer needs before the
+// entries; see stream.Stream.Form.
 func (streamKind) form(coll Collection) int64 { return coll.(*stream.Stream).Form() }
 
 func (streamKind) build([][]byte, int64, *Limits) (Collection, error) { return new(stream.Stream), nil }
@@ -40,8 +41,8 @@ func (streamKind) each(coll Collection, emit func(parts ...[]byte)) {
 	coll.(*stream.Stream).Pieces(func(piece []byte) { emit(append([]byte(nil), piece...)) })
 }
 
-// expand calls emit with the ID and fields of each entry in a block of the stream. Other pieces are emitted
-// unchanged.
+// expand unpacks parts[0], one record of a serialized stream. If the record is a block of entries, expand calls
+// emit with the ID and fields of each entry. It emits any other record unchanged.
 func (streamKind) expand(parts [][]byte, emit func(parts ...[]byte)) {
 	if !stream.EachEntry(parts[0], func(e *stream.Entry) {
 		fields, _ := e.Append([][]byte{e.ID.AppendBinary(nil)}, nil)
@@ -74,7 +75,8 @@ func (r streamReader) Whole() bool { return true }
 func (r streamReader) Copied() int { return 0 }
 func (r streamReader) Close()      {}
 
-// editStream is like edit for a stream. If create is set, it creates a missing stream.
+// editStream prepares the stream at k for a change, and returns its stripe and entry; see Tx.edit. If create is
+// set, it creates a missing stream.
 func (tx *Tx) editStream(k Key, create bool) (*stripe, *Entry, error) {
 	s, e, err := tx.edit(k, Stream)
 	if err == nil && e == nil && create {

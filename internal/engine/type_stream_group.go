@@ -29,8 +29,8 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 	return nil
 }
 
-// recordMetaChange is like recordChange for a change to a stream's metadata or consumer groups. As in Redis, it
-// does not notify watchers, trackers or waiters.
+// recordMetaChange logs a change to a stream's metadata or consumer groups. Unlike recordChange, and as in Redis,
+// it does not notify clients that watch, track or are blocked on the key.
 func (tx *Tx) recordMetaChange(s *stripe, k Key, e *Entry, op effect.Op, ints []int64, blobs ...[]byte) {
 	tx.changes++
 	s.account(e.asObject(), e.asObject().size())
@@ -40,8 +40,8 @@ func (tx *Tx) recordMetaChange(s *stripe, k Key, e *Entry, op effect.Op, ints []
 	}
 }
 
-// editGroup is like edit for a consumer group of the stream at k. g is nil if the stream or the group does not
-// exist.
+// editGroup prepares the stream at k for a change to the named consumer group (see Tx.edit), and returns its
+// stripe, its entry and the group. g is nil if the stream or the group does not exist.
 func (tx *Tx) editGroup(k Key, group []byte) (s *stripe, e *Entry, g *stream.Group, err error) {
 	s, e, err = tx.editStream(k, false)
 	if err != nil || e == nil {

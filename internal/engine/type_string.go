@@ -22,7 +22,8 @@ func (tx *Tx) PutString(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formAuto)
 }
 
-// PutText is like PutString, but the encoding is text even if the value is an integer. (INCRBYFLOAT)
+// PutText stores a string as PutString does, but never gives it the int encoding, even if the value is an integer.
+// (INCRBYFLOAT)
 func (tx *Tx) PutText(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formText)
 }
@@ -32,14 +33,14 @@ func (tx *Tx) PutRaw(k Key, value []byte, deadline int64) error {
 	return tx.putString(k, value, deadline, formRaw)
 }
 
-// CopyString stores the value, TTL and encoding of the string from at k. (COPY)
+// CopyString stores a copy of the string entry src at k, with the same TTL and encoding. (COPY)
 func (tx *Tx) CopyString(k Key, src *Entry) error {
 	return tx.putString(k, src.Bytes(), src.Deadline(), src.form())
 }
 
-// BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It calls write to fill
-// each consecutive piece, which starts at offset at. During that call, the key's old bytes from at onward are still
-// intact. (BITOP)
+// BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It produces the string by
+// calling write for each consecutive piece, with a buffer to fill and the piece's offset. During that call, the
+// key's old bytes from that offset onward are still intact. (BITOP)
 func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error {
 	s, e, err := tx.edit(k, None)
 	if err != nil {
@@ -89,7 +90,7 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
 	return nil
 }
 
-// accessOf returns the access field of e, or the initial one for the new key k if e is nil.
+// accessOf returns the access field (eviction metadata) of e or, if e is nil, the initial field for the new key k.
 func (tx *Tx) accessOf(k Key, e *Entry) uint32 {
 	if e == nil {
 		return tx.initialAccess(k)
@@ -156,7 +157,7 @@ func newLongString(k Key, p packedSpec, value []byte, owned bool) *object {
 }
 
 // setString sets the string value of b. If owned is set, b takes ownership of value. Otherwise value is copied,
-// into the old buffer if that is reusable and fresh is false.
+// into b's old buffer if possible. Setting fresh prevents reuse of the old buffer.
 func (b *object) setString(value []byte, owned, fresh bool) {
 	if owned {
 		b.str = blobOf(value)
@@ -169,8 +170,9 @@ func (b *object) setString(value []byte, owned, fresh bool) {
 	b.str = blobOf(append(to, value...))
 }
 
-// reusable returns b's string buffer, truncated to length 0, for a new value of n bytes. It returns nil if fresh is
-// set, if a fork or snapshot still needs the contents, or if the capacity is not between n and 2*n.
+// reusable returns b's string buffer, truncated to length 0, if it can be reused for a new value of n bytes. It
+// returns nil if the caller demands a new buffer by setting fresh, if a fork or snapshot still needs the contents,
+// or if the capacity is not between n and 2*n.
 func (b *object) reusable(n int, fresh bool) []byte {
 	if capacity := int(b.str.cap); fresh || b.shared || b.preimage != nil || capacity < n || capacity > 2*n {
 		return nil

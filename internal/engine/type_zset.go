@@ -24,8 +24,8 @@ func (zsetKind) operations() []operation           { return zsetOperations[:] }
 func (zsetKind) newObject(coll Collection) *object { return &object{coll: coll} }
 func (zsetKind) embeds() bool                      { return false }
 
-// form returns 1 if the sorted set uses the large encoding, and otherwise 0. The encoding must be preserved because
-// the compact one cannot store a score of -0, now or later.
+// form returns the encoding hint that a snapshot stores with a sorted set: 1 for the large encoding, and otherwise
+// 0. The encoding must survive a reload because it affects behavior: only the large one can store a score of -0.
 func (zsetKind) form(coll Collection) int64 {
 	if coll.(*zset.ZSet).Large() {
 		return 1
@@ -88,8 +88,9 @@ func (r zsetReader) each(emit func(parts [][]byte)) {
 	})
 }
 
-// ZSetPut sets the score of each member that next returns, until next reports false. next receives the set with all
-// earlier updates applied, and must not return NaN. (ZADD)
+// ZSetPut sets the scores of members of the sorted set at k. It calls nextMember repeatedly for a member and its
+// score, until ok is false. nextMember receives the set with all earlier updates applied, and must not return NaN.
+// (ZADD)
 func (tx *Tx) ZSetPut(k Key, nextMember func(z *zset.ZSet) (member []byte, score float64, ok bool)) error {
 	s, e, err := tx.edit(k, ZSet)
 	if err != nil {

@@ -25,8 +25,8 @@ func (e *Error) Error() string {
 // Unwrap returns the underlying error, such as that of a marshaling method, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
-// Explain returns an *Error with the message why that wraps cause. The text of cause is omitted, because it may
-// contain a value.
+// Explain returns an *Error with the message msg that wraps cause. The text of cause is omitted, because it may
+// contain a stored value.
 func Explain(msg string, cause error) error { return &Error{msg: msg, cause: cause} }
 
 // maxPath is the approximate maximum length of an error's field path.

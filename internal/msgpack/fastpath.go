@@ -19,7 +19,8 @@ type fastField struct {
 	offset uintptr      // offset in the struct
 }
 
-// newFastField returns the fast-path description of field f of the struct type in.
+// newFastField returns the encoded name, offset and kind of field f of structType, which the decoder's fast path
+// uses to set the field without reflection.
 func newFastField(f *field, structType reflect.Type) fastField {
 	var w writer
 	w.text(f.name)

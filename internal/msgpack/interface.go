@@ -122,7 +122,7 @@ func (r *reader) any() (any, error) {
 	return nil, nil
 }
 
-// anyDict decodes a map of n entries as map[string]any, or as map[any]any if a key is not a string.
+// anyDict decodes a map of n entries as map[string]any or, if it has a non-string key, as map[any]any.
 func (r *reader) anyDict(n int) (any, error) {
 	if err := r.enterFor(2 * n); err != nil {
 		return nil, err
@@ -144,8 +144,8 @@ func (r *reader) anyDict(n int) (any, error) {
 	return named, nil
 }
 
-// otherDict decodes the remaining n entries of a map that has a non-string key. It returns a map[any]any that also
-// contains the entries in named.
+// otherDict finishes decoding a map that turned out to have a non-string key. named holds the entries decoded so
+// far, and n is the number that remain. It returns a map[any]any with all of them.
 func (r *reader) otherDict(named map[string]any, n int) (any, error) {
 	all := make(map[any]any, len(named)+n)
 	for key, x := range named {
@@ -169,8 +169,8 @@ func (r *reader) otherDict(named map[string]any, n int) (any, error) {
 	return all, nil
 }
 
-// anyExtension decodes the extension value with header h that starts at offset from: a timestamp, or a type
-// registered with vmihailenco/msgpack.
+// anyExtension decodes a MessagePack extension value: a timestamp, or a type registered with vmihailenco/msgpack. h
+// is the value's header, and the parameter from is the value's offset in the input.
 func (r *reader) anyExtension(from int, h head) (any, error) {
 	if t, ok := r.time(h); ok {
 		return t, nil

@@ -90,7 +90,8 @@ func (c *slice) decode(r *reader, v reflect.Value) error {
 	return decodeElems(r, v, c.elem, int(h.n))
 }
 
-// decode also accepts an encoded array that is shorter than v, and leaves the remaining elements zero.
+// decode decodes an encoded array into the Go array v. If the encoded array is shorter than v, the remaining
+// elements stay zero.
 func (c *array) decode(r *reader, v reflect.Value) error {
 	h, err := r.next()
 	switch {

@@ -8,9 +8,10 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// byMethods returns the coder for a type with marshaling methods, or nil if t has none. The methods of
-// vmihailenco/msgpack take precedence, and may exist for only one direction. The binary and text methods are needed
-// in both directions for a value to round-trip.
+// byMethods returns the coder for a type with marshaling methods, or nil if t has none. The interfaces of
+// vmihailenco/msgpack take precedence, and t may implement them for only encoding or only decoding. The binary and
+// text marshalers of package encoding come next; a value round-trips through them only if t also has the matching
+// unmarshaler.
 func (k *state) byMethods(t reflect.Type) coder {
 	p := reflect.PointerTo(t)
 	reads := has[msgpack.CustomDecoder](p) || has[msgpack.Unmarshaler](p)

@@ -15,8 +15,9 @@ type promoted struct {
 	alone coder // encodes only the embedded field, with the same method
 }
 
-// checkPromoted returns make(t), the coder of a type with a marshal method. If the method may be promoted from an
-// embedded field, it wraps the coder in a check for lost fields. has reports whether a pointer type has the method.
+// checkPromoted returns the coder for t, a type with a marshal method, which it creates by calling build. If t may
+// have inherited that method from an embedded field, the method would not encode t's other fields, so checkPromoted
+// wraps the coder in a check for such data loss. hasMethod reports whether a pointer type has the method.
 func checkPromoted(t reflect.Type, hasMethod func(reflect.Type) bool, build func(reflect.Type) coder) coder {
 	c := &promoted{coder: build(t), t: t, at: -1}
 	for i := range fieldsOf(t) {
@@ -64,7 +65,8 @@ func (c *promoted) encode(w *writer, v reflect.Value) error {
 	return nil
 }
 
-// hasMore reports whether any encodable field of v other than the embedded one is nonzero.
+// hasMore reports whether the struct v has a nonzero encodable field besides the embedded field that provides its
+// marshal method.
 func (c *promoted) hasMore(v reflect.Value) bool {
 	for _, i := range c.rest {
 		if !v.Field(i).IsZero() {

@@ -40,7 +40,8 @@ func (r *reader) reset() {
 	*r = reader{kit: r.kit, dec: r.dec}
 }
 
-// read decodes b into v with the coder c. Trailing bytes are an error, unless the library has decoded part of b.
+// read decodes b into v with the coder c. Trailing bytes are an error, unless part of b was decoded by
+// vmihailenco/msgpack.
 func (r *reader) read(b []byte, c coder, v reflect.Value) error {
 	r.b, r.budget = b, memoryBudget(len(b))
 	if err := c.decode(r, v); err != nil {
@@ -101,8 +102,8 @@ func (r *reader) charge(n uint64, t reflect.Type) error {
 	return r.checkPrealloc(int64(n) * size)
 }
 
-// enterFor is like enter, for a caller that is about to allocate n strings or interface values. It calls
-// checkPrealloc first.
+// enterFor increments the nesting depth, as enter does, for a caller that is about to allocate n strings or
+// interface values. It first checks that allocation with checkPrealloc.
 func (r *reader) enterFor(n int) error {
 	if err := r.checkPrealloc(int64(n) * nameSize); err != nil {
 		return err
@@ -110,8 +111,9 @@ func (r *reader) enterFor(n int) error {
 	return r.enter()
 }
 
-// checkPrealloc must be called before allocating memory bytes for elements that have not been read yet. Once such
-// allocations exceed twice the size of the input, which is rare, it validates the entire input.
+// checkPrealloc guards against forged lengths. Call it before allocating space for elements that have not been read
+// yet; memory is the size in bytes. Once such allocations total more than twice the size of the input, which is
+// rare, it validates the entire input.
 func (r *reader) checkPrealloc(memory int64) error {
 	const little = 256
 	if r.preallocated += memory; r.checked || r.preallocated <= little+2*int64(len(r.b)) {

@@ -22,7 +22,8 @@ func (k *state) table(t reflect.Type) *table {
 // item is addressable scratch space for a map key and its value.
 type item struct{ key, value reflect.Value }
 
-// item returns the cached scratch item, or a new one if an enclosing map of the same type is using it.
+// item returns a scratch key and value for encoding or decoding one map entry. It reuses the cached pair, unless an
+// enclosing map of the same type is using that.
 func (c *table) item() *item {
 	if one := c.spare; one != nil {
 		c.spare = nil
@@ -114,7 +115,7 @@ func content(key []byte) []byte {
 	return key
 }
 
-// distinct returns an error if two of the sorted, encoded keys in all would decode as equal.
+// distinct returns an error if two keys of an encoded map would decode as equal. The entries must be sorted by key.
 func (c *table) distinct(w *writer, all []entry) error {
 	if k := c.t.Key().Kind(); k == reflect.Interface || w.untyped > 0 && k != reflect.String {
 		return c.distinctUntyped(w, all)
@@ -127,8 +128,8 @@ func (c *table) distinct(w *writer, all []entry) error {
 	return nil
 }
 
-// distinctUntyped is like distinct, for keys that may decode to a type other than their original one. It decodes
-// the keys to compare them.
+// distinctUntyped returns an error if two keys of an encoded map would decode as equal. It is for keys that may
+// decode to a type other than their original one, so it decodes the keys to compare them.
 func (c *table) distinctUntyped(w *writer, all []entry) error {
 	seen := make(map[any]bool, len(all))
 	for _, e := range all {

@@ -8,9 +8,9 @@ type slot[T any] struct {
 	at    *T
 }
 
-// Value decodes b as a T and does not retain b. It allocates only the memory that the result points to, unless part
-// of T has both pointers and an unmarshal method. Such a method may retain its input and its receiver, so those are
-// then allocated too.
+// Value decodes b as a T and does not retain b. It normally allocates only the memory that the result points to.
+// The exception is a T that contains a type with both pointers and an unmarshal method: that method may retain its
+// input and its receiver, so both are allocated too.
 func Value[T any](b []byte) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)

@@ -78,8 +78,8 @@ func (w *writer) enter(v reflect.Value) error {
 	return nil
 }
 
-// charge counts n values of type t as reader.charge will, so that Append can reject a value that would exceed the
-// decoder's memory budget.
+// charge adds n values of type t to the memory that decoding the output will need, by the same rule as
+// reader.charge. Append uses the total to reject a value that would exceed the decoder's memory budget.
 func (w *writer) charge(n int, t reflect.Type) { w.memory += int64(n) * max(int64(t.Size()), 1) }
 
 // checkLength returns ErrTooLong if the output exceeds the limit. This stops a value with many shared pointers from

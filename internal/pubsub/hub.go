@@ -171,8 +171,8 @@ func (h *Hub) CountReceivers(m Message) (n int64) {
 	return n
 }
 
-// each calls f for the topic of m's channel and for every matching pattern. During each call, h.mu is held and
-// h.message is the message for that topic's subscribers.
+// each calls f with every topic (subscribed channel or pattern) that matches m's channel. During each call, h.mu is
+// held and h.message is the message for that topic's subscribers.
 func (h *Hub) each(m Message, f func(*topic)) {
 	if h.count.Load() == 0 {
 		return

@@ -62,7 +62,7 @@ func (q *Queue[T]) grow() {
 	q.ring, q.head = bigger, 0
 }
 
-// Unlock unlocks the queue and wakes a reader if Take has a result.
+// Unlock unlocks the queue, and wakes a waiting consumer if there is an item or a count of dropped items for it.
 func (q *Queue[T]) Unlock() {
 	if q.n > 0 || q.lost > 0 {
 		q.signal()
@@ -84,8 +84,8 @@ func (q *Queue[T]) Ready() bool {
 	return q.n > 0 || q.lost > 0
 }
 
-// Take removes and returns the next item. If items were dropped before it, Take first returns their number in lost
-// instead. It does not block; ok is false if there is nothing to return.
+// Take removes and returns the next item. If items were dropped just before that item, Take instead returns their
+// number in lost, and the next call returns the item. It does not block; ok is false if there is nothing to return.
 func (q *Queue[T]) Take() (v T, lost int64, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

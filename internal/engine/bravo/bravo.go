@@ -27,8 +27,8 @@ type Gate struct {
 	open atomic.Pointer[Readers] // nil while the gate is closed; written under mu
 }
 
-// Lock blocks until the caller has exclusive access. If the gate was open, Lock closes it and returns the drained
-// readers. Otherwise it returns nil.
+// Lock blocks until the caller has exclusive access. If the gate was open (in shared mode), Lock closes it, waits
+// for its readers to leave, and returns their counters. Otherwise it returns nil.
 func (g *Gate) Lock() *Readers {
 	g.mu.Lock()
 	if g.open.Load() == nil {
@@ -37,8 +37,8 @@ func (g *Gate) Lock() *Readers {
 	return g.Revoke()
 }
 
-// TryLock is like Lock, but reports false instead of waiting for another exclusive holder, so the caller may hold
-// other gates. It does wait for shared readers, which never block.
+// TryLock is like Lock, but reports false instead of waiting for another exclusive holder. It is therefore safe to
+// call while holding other gates. It does wait for shared readers, but they never block.
 func (g *Gate) TryLock() (out *Readers, ok bool) {
 	if !g.mu.TryLock() {
 		return nil, false
@@ -49,16 +49,16 @@ func (g *Gate) TryLock() (out *Readers, ok bool) {
 	return g.Revoke(), true
 }
 
-// TryLockRaw tries to take the mutex without closing the gate. For exclusive access the caller must then check
-// IsOpen and call Revoke. It exists because the calls in TryLock are measurable in a single-key read, which takes
-// tens of nanoseconds.
+// TryLockRaw tries to take the gate's mutex, without excluding shared readers. For exclusive access the caller must
+// then check IsOpen and call Revoke. It exists because the function calls in TryLock are measurable in a single-key
+// read, which takes tens of nanoseconds.
 func (g *Gate) TryLockRaw() bool { return g.mu.TryLock() }
 
 // IsOpen reports whether the gate admits shared readers.
 func (g *Gate) IsOpen() bool { return g.open.Load() != nil }
 
-// Revoke closes the open gate, waits for the active readers to leave, and returns them. The caller must hold the
-// mutex.
+// Revoke ends shared mode: it stops admitting readers, waits for the active ones to leave, and returns their
+// counters. The gate must be open, and the caller must hold the mutex.
 func (g *Gate) Revoke() *Readers {
 	r := g.open.Load()
 	g.open.Store(nil)
@@ -69,18 +69,19 @@ func (g *Gate) Revoke() *Readers {
 // Unlock releases the mutex.
 func (g *Gate) Unlock() { g.mu.Unlock() }
 
-// UnlockOpen opens the gate and releases the mutex. Readers share the gate until the next exclusive lock.
+// UnlockOpen switches the gate to shared mode and releases the mutex. Readers share the gate until the next
+// exclusive lock.
 func (g *Gate) UnlockOpen() {
 	g.open.Store(newReaders())
 	g.mu.Unlock()
 }
 
-// RLockSlow locks the gate for a reader that found the mutex held. It waits for the mutex, and then takes a shared
-// lock if the gate has been opened meanwhile or if d shows enough contention to open it now. Otherwise it returns
-// nil, and the caller holds the gate exclusively.
+// RLockSlow locks the gate for a reader that found the mutex held. It first waits for the mutex. If the gate is
+// then in shared mode, or d shows enough contention to switch to it, RLockSlow takes a shared lock and returns the
+// Readers to unlock. Otherwise it returns nil, and the caller holds the gate exclusively.
 //
 // mayOpen is called with the mutex held. It returns the number of lookups made under exclusive locks so far, and
-// whether the gate may be opened.
+// whether shared mode is allowed.
 func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool)) *Readers {
 	d.waiting.Add(1)
 	g.mu.Lock()
@@ -96,8 +97,8 @@ func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool))
 	return r
 }
 
-// TryRLock takes a shared lock, which the caller releases with [Readers.RUnlock]. It returns nil if the gate is
-// closed or should be closed.
+// TryRLock takes a shared lock, which the caller releases with [Readers.RUnlock]. It returns nil if the gate is not
+// in shared mode, or is due to leave that mode.
 func (g *Gate) TryRLock() *Readers {
 	if r := g.open.Load(); r != nil {
 		return g.tryJoin(r)
@@ -105,8 +106,8 @@ func (g *Gate) TryRLock() *Readers {
 	return nil
 }
 
-// tryJoin adds the caller to r, the readers that it loaded from g.open. It returns nil if the gate has been closed
-// since, or should be closed.
+// tryJoin takes a shared lock by counting the caller in r, which the caller loaded from g.open, and returns r. It
+// returns nil if the gate has left shared mode since that load, or is due to leave it.
 func (g *Gate) tryJoin(r *Readers) *Readers {
 	n := r.count.Add(arrival + 1)
 	if g.open.Load() == r && (n>>activeBits%sampleInterval != 0 || !r.shouldRevoke(n)) {
@@ -148,9 +149,10 @@ func newReaders() *Readers {
 	return r
 }
 
-// shouldRevoke reports whether the gate should be closed. Every 32nd reader calls it with the new value of r.count.
-// It returns true at the end of a round in which few readers overlapped, because an uncontended read is slightly
-// faster under the mutex, or when the number of arrivals reaches its limit.
+// shouldRevoke reports whether the gate should leave shared mode. Every 32nd reader calls it with the new value of
+// r.count, and it decides once per roundLength readers. It returns true if few of those readers overlapped, because
+// an uncontended read is slightly faster under the mutex. It also returns true when the total number of readers
+// reaches maxArrivals.
 func (r *Readers) shouldRevoke(count uint64) bool {
 	met := r.overlaps.Load()
 	if count&activeMask != 1 {
@@ -175,8 +177,9 @@ func (r *Readers) RUnlock(g *Gate, hits, misses int64) {
 	r.release(g, 1)
 }
 
-// release subtracts n from the reader count, and wakes the waiting writer if the caller was the last reader. n is 1
-// for a reader that held the lock, and arrival+1 for a reader that was turned away.
+// release subtracts n from r.count, and wakes the waiting writer if the caller was the last active reader. n is 1
+// for a reader that held the lock. For a reader that failed to get it, n is arrival+1, which also removes it from
+// the total number of readers.
 func (r *Readers) release(g *Gate, n uint64) {
 	if r.count.Add(-n)&activeMask == 0 && g.open.Load() != r {
 		r.mu.Lock()
@@ -188,7 +191,7 @@ func (r *Readers) release(g *Gate, n uint64) {
 // spinCount is the number of times that wait checks the count before it sleeps. Most readers leave quickly.
 const spinCount = 64
 
-// wait blocks until no reader is active. The gate must be closed.
+// wait blocks until no reader is active. The gate must already have stopped admitting readers.
 func (r *Readers) wait() {
 	for range spinCount {
 		if r.idle() {
@@ -202,7 +205,7 @@ func (r *Readers) wait() {
 	r.mu.Unlock()
 }
 
-// idle reports whether no reader is active. It also records the number of arrivals in r.total.
+// idle reports whether no reader is active. It also stores the total number of readers so far in r.total.
 func (r *Readers) idle() bool {
 	n := r.count.Load()
 	r.total = int64(n >> activeBits)
@@ -232,8 +235,9 @@ const (
 	maxThreshold     = 64
 )
 
-// recordWait records that a reader had to wait, and reports whether the gate should be opened. queued says whether
-// more readers are waiting, and lookups is the total number of lookups so far.
+// recordWait records that a reader had to wait for the mutex, and reports whether contention is high enough to
+// switch the gate to shared mode. queued says whether more readers are waiting, and lookups is the total number of
+// lookups so far.
 func (d *Contention) recordWait(queued bool, lookups int64) bool {
 	if !queued {
 		if d.waits++; d.waits < waitsPerWindow {
@@ -251,8 +255,8 @@ func (d *Contention) recordWait(queued bool, lookups int64) bool {
 	return true
 }
 
-// RecordReaders adjusts the threshold for opening the gate, given that n readers used the gate while it was last
-// open.
+// RecordReaders adjusts the contention threshold for switching the gate to shared mode. n is the number of readers
+// that the last period in shared mode served.
 func (d *Contention) RecordReaders(n int64) {
 	if n >= minUsefulReaders {
 		d.threshold = 0

@@ -20,7 +20,7 @@ const numAll = len("g$lshzxetd")
 var ErrClass = errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
 
 // ParseClasses parses a value of notify-keyspace-events. K and E select the channels __keyspace@db__:key and
-// __keyevent@db__:event. A is an alias for every class except those of New and KeyMiss.
+// __keyevent@db__:event. A is an alias for every class except n (new key) and m (key miss).
 func ParseClasses(text string) (c Classes, err error) {
 	for _, letter := range []byte(text) {
 		at := strings.IndexByte(letters, letter)
@@ -36,7 +36,7 @@ func ParseClasses(text string) (c Classes, err error) {
 	return c, nil
 }
 
-// String formats c as Redis does, which omits n if A is present.
+// String returns c as a value of notify-keyspace-events. As in Redis, the letter n is omitted if A is present.
 func (c Classes) String() string {
 	var b strings.Builder
 	from := 0

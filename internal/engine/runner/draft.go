@@ -18,10 +18,12 @@ type Draft interface {
 	End(ctx context.Context, tx *engine.Tx, err error) (again bool, _ error)
 }
 
-// NewDraftSession returns a session that runs its work on d. The caller must call [Session.Close].
+// NewDraftSession returns a session for a transaction on a remote server. Its calls run on d, which holds local
+// copies of the keys. The caller must call [Session.Close].
 func NewDraftSession(d Draft, readOnly bool) *Session { return &Session{draft: d, readOnly: readOnly} }
 
-// WithTxContext calls f with a context for which calls on e fail with [engine.ErrInTx], as they do inside [Update].
+// WithTxContext calls f with a context that is marked as being inside a transaction. Calls on e with that context
+// fail with [engine.ErrInTx], as they do inside [Update].
 func WithTxContext(ctx context.Context, e *engine.Engine, f func(inner context.Context) error) error {
 	if err := Check(ctx, e); err != nil {
 		return err

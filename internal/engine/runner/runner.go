@@ -39,9 +39,10 @@ type Work func(tx *engine.Tx) error
 // ErrParked is returned by work that has ended its transaction itself by calling [engine.Tx.Park].
 var ErrParked = errors.New("runner: transaction ended early because the command is blocked on a key")
 
-// Admit waits until work with the needs n may start. It returns an error if ctx is done, the engine is closed or
-// behind a replica, the caller is already in a transaction, or memory is exhausted. For a write, it also fails if
-// the engine is a replica or persistence has failed. The caller must not hold a transaction.
+// Admit waits until an operation with the requirements n may start. It returns an error if ctx is done, the engine
+// is closed or has lost data that a replica has, the caller is already in a transaction, or memory is exhausted.
+// For a write, it also fails if the engine is a replica or persistence has failed. The caller must not hold a
+// transaction.
 func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -92,7 +93,7 @@ func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work
 	return run(ctx, tx, work)
 }
 
-// Run is like RunKey for any number of keys.
+// Run runs work in a transaction on the given keys, and returns the commit point to pass to AwaitCommit.
 func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work Work) (engine.CommitPoint, error) {
 	if n.Has(Undo) && e.Log().Timing() { // EXEC, a script, or the like
 		defer e.Log().Start().Stop("commands")
@@ -138,8 +139,8 @@ func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, e
 	return m, err
 }
 
-// AwaitCommit waits until the data at m is durable enough to be exposed. It returns err, the error of the work
-// itself, if that is not nil, and otherwise the error of the wait.
+// AwaitCommit waits until the commit m is durable enough for its results to be exposed. err is the error of the
+// transaction itself. AwaitCommit returns err if it is not nil, and otherwise the error of the wait.
 func AwaitCommit(ctx context.Context, e *engine.Engine, m engine.CommitPoint, err error) error {
 	if m.Position == 0 && !m.FlushAll {
 		return err

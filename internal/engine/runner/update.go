@@ -48,7 +48,7 @@ func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
 	return err
 }
 
-// Check returns an error if work with the needs n may not run in the session.
+// Check returns an error if an operation with the requirements n may not run in the session.
 func (s *Session) Check(n Needs) error {
 	switch {
 	case s.err != nil:
@@ -111,8 +111,8 @@ func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 	return err
 }
 
-// begin leases the keys in p and, unless the transaction is read-only, evicts to free memory. full is true if no
-// memory could be freed.
+// begin starts the lease's transaction on p.Keys. Unless the transaction is read-only, it first evicts keys to get
+// within MaxMemory. full is true if that was not possible.
 func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Options) (full bool, err error) {
 	if p.ReadOnly {
 		return false, lease.Begin(p.Keys, false)
