@@ -12,11 +12,11 @@ type Target struct {
 	Position int64
 }
 
-// Adopt moves e to the history and position in to. If other is not nil, its data replaces that of e. Adopt calls at
-// during the switch, with the whole store locked. There must be no concurrent writes.
+// Adopt switches e to the history ID and log position in target. If newData is not nil, its data replaces that of
+// e. Adopt calls onSwitch during the switch, with the whole store locked. There must be no concurrent writes.
 //
-// If m is not nil, Adopt returns when the result is durable. An error after the call of at means that the result is
-// not durable yet. After an earlier error nothing has changed, and other is closed.
+// If m is not nil, Adopt returns when the switch is durable. If Adopt fails after calling onSwitch, the switch has
+// happened but is not durable yet. If it fails earlier, e is unchanged and newData is closed.
 func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.Engine, target Target, onSwitch func(*engine.Tx)) error {
 	if m != nil {
 		return m.adopt(ctx, newData, target, onSwitch)
@@ -27,8 +27,8 @@ func Adopt(ctx context.Context, e *engine.Engine, m *Manager, newData *engine.En
 	})
 }
 
-// replace calls at with the whole store locked and, if that succeeds and other is not nil, replaces the data of e
-// with that of other.
+// replace calls onSwitch with the whole store locked. If onSwitch succeeds and newData is not nil, it then replaces
+// the data of e with that of newData.
 func replace(e, newData *engine.Engine, onSwitch func(*engine.Tx) (position int64, err error)) error {
 	if newData == nil {
 		tx := e.Begin(nil, true, false)

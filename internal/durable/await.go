@@ -47,8 +47,9 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	return ctx.Err() // reads succeed even if the log has failed
 }
 
-// awaitOverdueSync waits until no sync is overdue. A writer that had to wait for the log passed Admit long ago, so
-// without this second check it would add to the acknowledged writes that a power failure can lose.
+// awaitOverdueSync blocks while the log's periodic fsync is running late. Admit makes the same check before a
+// write, but a writer that then waited for the log may have passed it long ago. Checking again limits the
+// acknowledged writes that a power failure can lose.
 func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	for j.blocked.Load() {
 		j.mu.Lock()
@@ -65,7 +66,8 @@ func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	return nil
 }
 
-// MustWait reports whether AwaitCommit may block for m. If m is zero, it reports whether Admit may block.
+// MustWait reports whether AwaitCommit may block waiting for the log to reach m. If m is zero, it instead reports
+// whether Admit may block a new write.
 func (j *journal) MustWait(m engine.CommitPoint) bool {
 	switch {
 	case m.Position == 0:
@@ -77,8 +79,8 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 	return p == Always || p == EverySecond && j.handedOff.Load() < m.Position
 }
 
-// checkLogged returns ErrNotDurable if m is a write and the log failed before the write reached it. It does not
-// wait.
+// checkLogged returns ErrNotDurable if m belongs to a write whose record did not reach the log because the log
+// failed. It does not wait.
 func (j *journal) checkLogged(m engine.CommitPoint) error {
 	if !m.Wrote || !j.blocked.Load() {
 		return nil
@@ -104,8 +106,8 @@ const (
 	waitRecovery // like waitExplicit, but keep waiting while the log has failed
 )
 
-// reached reports whether the record at position is on disk or, for waitOS, has been passed to the operating
-// system.
+// reached reports whether the log record at position has been synced to disk. If mode is waitOS, it is enough that
+// the record has been passed to the operating system.
 func (j *journal) reached(position int64, mode waitMode) bool {
 	if mode == waitOS {
 		return j.handedOff.Load() >= position
@@ -113,11 +115,12 @@ func (j *journal) reached(position int64, mode waitMode) bool {
 	return j.durable.Load() >= position
 }
 
-// await waits until position is durable, and flushes the buffer itself if no flush is running. It returns an error
-// if ctx is done, if no record has that position, or if the log has failed and mode is not waitRecovery.
+// await waits until the log record at position is as durable as mode requires, and flushes the buffer itself if no
+// flush is running. It returns an error if ctx is done or no record has that position. A log failure is an error
+// too, except in mode waitRecovery, which waits for the repair.
 //
-// While the log is being enabled, waitPolicy does not wait. Once the log is disabled, no mode waits. waitOS waits
-// only while the log is healthy.
+// It returns without waiting in three cases: in mode waitPolicy while the log is being enabled, in mode waitOS
+// while the log is not healthy, and in every mode once the log is disabled.
 func (j *journal) await(ctx context.Context, position int64, mode waitMode) error {
 	for !j.reached(position, mode) {
 		j.mu.Lock()

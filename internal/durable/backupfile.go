@@ -133,8 +133,9 @@ func listBackups(dir vfs.FS) (files []backupFile, err error) {
 	return files, err
 }
 
-// expendable returns the index of the backup file to delete when there are too many. It is never the newest or the
-// largest. Of the others it is the oldest, unless another is less than half as large.
+// expendable returns the index of the backup file to delete when there are too many. It never picks the newest or
+// the largest file. Among the rest it prefers the oldest, but switches to a newer file that is less than half the
+// size of its current choice.
 func expendable(files []backupFile) int {
 	largest, victim := 0, -1
 	for i, f := range files {

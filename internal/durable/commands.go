@@ -50,7 +50,8 @@ func (m *Manager) schedule(why reason) {
 	})
 }
 
-// Scheduled reports whether a snapshot and whether a log rewrite is waiting for the current snapshot to finish.
+// Scheduled reports whether a background snapshot (saving) and a log rewrite (rewritten) are scheduled to start
+// when the current snapshot has finished.
 func (m *Manager) Scheduled() (saving, rewritten bool) {
 	m.withStatus(func(s *status) { saving, rewritten = s.scheduled[manual], s.scheduled[rewriting] })
 	return saving, rewritten
@@ -69,8 +70,8 @@ const (
 	SaveNever
 )
 
-// Finish prepares for shutdown, as SHUTDOWN does. It pauses writes, takes a snapshot if last requires one, and
-// syncs the log. It returns ErrClosed if it is too late to save.
+// Finish prepares for shutdown, as SHUTDOWN does. It pauses writes, takes a snapshot if saveMode requires one, and
+// syncs the log. It returns ErrClosed if m is already closing and so can no longer save.
 //
 // Writes stay paused until Close, because they would be acknowledged but not persisted. They resume only if Finish
 // fails and force is false. Close takes another snapshot only if a write that was admitted earlier commits after

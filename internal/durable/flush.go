@@ -120,7 +120,7 @@ func (j *journal) fail(err error) {
 	j.blocked.Store(true)
 }
 
-// appendTo appends records to log, and starts a new segment after each position in begins.
+// appendTo appends records to log, and starts a new log segment after each position in segmentStarts.
 func appendTo(log persist.Log, history string, records []persist.Record, segmentStarts []int64) error {
 	for _, position := range segmentStarts {
 		n := 0
@@ -189,8 +189,9 @@ func (j *journal) start(log persist.Log, history string, position int64) {
 	j.durable.Store(position)
 }
 
-// onSnapshot is called with the whole store locked when a snapshot begins at position. A running journal starts a
-// new log segment there. A broken journal starts buffering records for repair.
+// onSnapshot is called with the whole store locked when a snapshot begins at position. If the log is healthy, a new
+// log segment starts at that position. If the log has failed, the journal starts buffering records, so that the log
+// can restart from this snapshot.
 func (j *journal) onSnapshot(position int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -202,8 +203,9 @@ func (j *journal) onSnapshot(position int64) {
 	}
 }
 
-// repair restarts a failed or newly enabled log after the durable snapshot at position, so that writes are accepted
-// again. It reports whether it did so. Records after the snapshot may not be durable yet.
+// repair starts a failed or newly enabled log from position, where a snapshot has just become durable, so that
+// writes are accepted again. It reports whether it started the log. Records after the snapshot may not be durable
+// yet.
 func (j *journal) repair(position int64) (mended bool, err error) {
 	j.acquire()
 	j.mu.Lock()
@@ -236,9 +238,9 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	return err == nil, err
 }
 
-// abortRepair handles the failure of the snapshot that the log was waiting for. A journal under repair becomes
-// broken again. A journal that was being enabled is disabled again, and abortRepair returns true: the caller must
-// detach it from the engine.
+// abortRepair is called when the snapshot from which the log was to start has failed. If the log was being
+// repaired, it returns to the failed state. If it was being enabled, it is disabled again and abortRepair returns
+// true: the caller must then detach the journal from the engine.
 func (j *journal) abortRepair(err error) (detach bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -264,8 +266,9 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 	j.state, j.err, j.seq = opening, nil, position
 }
 
-// rebase tells the journal that the store's data is being replaced. The new data is at position, which is after all
-// records so far or in another history. Nothing is written to the log until a snapshot of the new data is durable.
+// rebase tells the journal that the store's data is being replaced by data with the given history ID and position.
+// Unless the history ID changes, position is after all records so far. Nothing is written to the log until a
+// snapshot of the new data is durable.
 //
 // rebase returns false, and does nothing, if earlier records still have to be flushed. The whole store must be
 // locked.

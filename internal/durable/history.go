@@ -25,7 +25,8 @@ const (
 	promoted   = 0x40
 )
 
-// newHistory returns a random history ID whose first two bits are those of origin.
+// newHistory returns a random history ID, which names one sequence of log positions. The ID's first two bits, which
+// tell what kind of store created it, are taken from origin.
 func newHistory(origin byte) string {
 	var b [16]byte
 	_, _ = rand.Read(b[:])
@@ -36,8 +37,9 @@ func newHistory(origin byte) string {
 // NewPromoted returns a random history ID for a follower that has been promoted.
 func NewPromoted() string { return newHistory(promoted) }
 
-// supersedes reports whether a snapshot with this history ID may have been taken on a switch of histories, in which
-// case a log with a different ID is obsolete and not an error.
+// supersedes reports whether a snapshot with the given history ID takes precedence over a log with a different ID.
+// That is so for the IDs of followers and former followers. Such a store may have crashed while switching IDs,
+// after writing the snapshot but before restarting the log, so the mismatch is not an error.
 func supersedes(history string) bool { return history != "" && history[0] >= '4' }
 
 // History returns the store's current history ID.

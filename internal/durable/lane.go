@@ -25,8 +25,9 @@ func (o *snapshotSink) newLane(ctx context.Context) *lane {
 	return &lane{snapshotSink: o, ctx: ctx, ticker: time.NewTicker(bufferDelay)}
 }
 
-// put writes c to the backend and waits for the write. If the lane buffers c instead, put returns
-// engine.ErrChunkRetained.
+// put writes the snapshot chunk c to the backend and waits for the write. If the backend is holding up another
+// snapshot, put may instead leave c queued and return engine.ErrChunkRetained, which tells the caller not to reuse
+// c's memory.
 func (l *lane) put(c persist.Chunk) error {
 	l.queue = append(l.queue, c)
 	for l.next() {
@@ -51,8 +52,8 @@ func (l *lane) finish() error {
 	return nil
 }
 
-// next starts writing the next queued chunk, unless a write is in progress. It reports whether one is in progress
-// now.
+// next starts writing the next queued snapshot chunk to the backend, unless a write is in progress. It reports
+// whether a write is in progress when it returns.
 func (l *lane) next() bool {
 	if l.call != nil {
 		return true
@@ -67,7 +68,7 @@ func (l *lane) next() bool {
 	return true
 }
 
-// end records that the current write has returned with err, and returns err.
+// end records that the current write to the snapshot backend has returned with err, and returns err.
 func (l *lane) end(err error) error {
 	l.call = nil
 	l.lastProgress.Store(int64(time.Since(l.began)))
@@ -78,8 +79,9 @@ func (l *lane) end(err error) error {
 	return err
 }
 
-// await waits for the current write and returns true. It returns false if the lane has instead reserved size bytes
-// to buffer the newest chunk, or has given up with ErrTooSlow.
+// await waits for the current write to the snapshot backend, and returns true with the write's error. If another
+// snapshot is waiting, await may stop early and return false. It has then either reserved size bytes to buffer the
+// newest chunk, or given up on a stalled backend with ErrTooSlow.
 func (l *lane) await(size int64) (done bool, err error) {
 	for {
 		select {
@@ -99,8 +101,9 @@ func (l *lane) await(size int64) (done bool, err error) {
 	}
 }
 
-// tryBuffer reserves size bytes for a chunk if another snapshot is waiting and the buffer has capacity, and reports
-// whether it did. It returns ErrTooSlow if the buffer is full and the backend has stalled.
+// tryBuffer reports whether a snapshot chunk of size bytes may be buffered instead of waiting for the backend, and
+// reserves the memory if so. Buffering is allowed only while another snapshot is waiting to start. tryBuffer
+// returns ErrTooSlow if the buffer is full and the backend has stalled.
 func (l *lane) tryBuffer(size int64) (bool, error) {
 	if !l.snap.HasWaiters() {
 		l.contendedSince.Store(0)

@@ -156,7 +156,7 @@ func (m *Manager) startLog() error {
 // Found returns a description of the snapshot and the log that Open loaded.
 func (m *Manager) Found() Found { return m.found }
 
-// Configure calls change on a copy of the configuration, and then applies the copy.
+// Configure passes a copy of the configuration to the callback change, and then applies the modified copy.
 func (m *Manager) Configure(change func(*Config)) {
 	m.mu.Lock()
 	next := *m.config.Load()

@@ -22,8 +22,9 @@ func (j *journal) setLog(log persist.Log, history string) {
 	j.mapped, _ = log.(mappedLog)
 }
 
-// handOff copies r into the memory-mapped log tail, if the policy is EverySecond and the log has such a tail. If r
-// is not copied, its writer has to wait for the next flush. j.mu must be held.
+// handOff copies r into the log's memory-mapped buffer, where it survives a process crash, if the policy is
+// EverySecond and the log has such a buffer. If r is not copied, the goroutine that committed r has to wait for the
+// next flush. j.mu must be held.
 func (j *journal) handOff(r engine.Record) {
 	if j.state != running || j.mapped == nil || Policy(j.policy.Load()) != EverySecond ||
 		!j.mapped.Keep(persist.Record{Position: r.Seq, Clock: r.Clock, Effects: r.Effects}) {
@@ -77,7 +78,8 @@ func (j *journal) syncConcurrently() {
 	j.finishSync(history, upTo, err)
 }
 
-// finishSync records the result of syncConcurrently, which covered the records of history up to position upTo.
+// finishSync records the result of a background fsync started by syncConcurrently. That fsync covered the records
+// with the given history ID up to position upTo.
 func (j *journal) finishSync(history string, upTo int64, err error) {
 	j.mu.Lock()
 	if j.state != running || j.history != history {

@@ -11,8 +11,9 @@ import (
 // errNotEmpty means that the engine already has keys or function libraries.
 var errNotEmpty = errors.New("durable: cannot swap in merged data: the store is not empty")
 
-// Merge reads and verifies a complete snapshot, and then adds its keys to e. See engine.Engine.Merge for keep, done
-// and left. If e is empty and not persistent, all keys are added atomically.
+// Merge reads and verifies a complete snapshot, and then adds its keys to e. A key that already exists is
+// overwritten or, if keepExisting is set, counted in skipped. onProgress is called with the number of keys in each
+// merged batch. If e is empty and not persistent, all keys are added atomically.
 func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.SnapshotReader, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
 	other, err := LoadTemp(ctx, e, in, nil)
 	if err != nil {
@@ -21,8 +22,8 @@ func Merge(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snapsho
 	return MergeTemp(ctx, e, m, other, keepExisting, onProgress)
 }
 
-// MergeTemp is like Merge, but takes the keys from other, an engine created by LoadTemp or NewTemp. It closes
-// other, even on error.
+// MergeTemp adds the keys of temp, an engine created by LoadTemp or NewTemp, to e. The other parameters and the
+// result are those of Merge. It closes temp, even on error.
 func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine, keepExisting bool, onProgress func(keys int)) (skipped int64, err error) {
 	if m == nil {
 		if err = e.SwapDataAt(temp, requireEmpty); err != errNotEmpty {

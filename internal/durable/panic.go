@@ -34,7 +34,8 @@ func (l *guardedLog) Trim(upTo int64) error {
 	return l.eng.Contain(logTask, func() error { return l.Log.Trim(upTo) })
 }
 
-// takeContained runs t against the store's snapshot backend, and converts a panic into an error.
+// takeContained runs the snapshot job t, writing to the store's snapshot backend, and converts a panic into an
+// error.
 func (m *Manager) takeContained(ctx context.Context, t *snapshotJob) (about persist.Snapshot, err error) {
 	err = m.eng.Contain("snapshot", func() error {
 		about, err = t.run(ctx, m.snaps)

@@ -90,7 +90,8 @@ func load(ctx context.Context, e *engine.Engine, r *engine.Recovery, in persist.
 // parallel produces chunks in bursts.
 const chunksAhead = 16
 
-// loadLane loads the chunks from lane, and sends their buffers to loaded for reuse.
+// loadLane is a worker of a parallel snapshot load. It applies each chunk from the channel lane to r, and sends the
+// chunk's buffer to the channel loaded for reuse.
 func loadLane(r *engine.Recovery, lane <-chan persist.Chunk, loaded chan<- []byte) error {
 	for c := range lane {
 		if err := r.Load(c.Effects); err != nil {
@@ -116,8 +117,8 @@ func chunkError(c persist.Chunk, err error) error {
 	return &persist.CorruptionError{File: "the snapshot", Offset: c.Offset, Reason: "cannot load chunk: " + err.Error()}
 }
 
-// nextInto returns a function that reads the next chunk from in. If in supports it, the function reuses the buffers
-// received from loaded.
+// nextInto returns a function that reads the next chunk of a snapshot. If the reader supports buffer reuse, the
+// function recycles the buffers that it receives from the channel loaded.
 func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.Chunk, error) {
 	into, ok := in.(persist.IntoReader)
 	if !ok {
@@ -133,8 +134,8 @@ func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.C
 	}
 }
 
-// dispatchChunks reads chunks from next until EOF and distributes them among lanes. All chunks of one snapshot part
-// go to the same lane, in order.
+// dispatchChunks reads snapshot chunks by calling next until EOF, and distributes them among lanes, the input
+// channels of the loading goroutines. Chunks with the same Part number go to the same channel, in order.
 func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, progress func(keys int64)) error {
 	for keys, told := int64(0), int64(0); ; {
 		c, err := next()

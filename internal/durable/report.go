@@ -33,8 +33,8 @@ func (h *health) record(err error) {
 	}
 }
 
-// Reporting wraps the archive a so that its failures and recoveries are logged. It returns a itself if either
-// argument is nil.
+// Reporting wraps the archive a so that its failures and recoveries are logged to the given logger. It returns a
+// unwrapped if either argument is nil.
 func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
 	if a == nil || to == nil {
 		return a

@@ -22,14 +22,14 @@ func Restore(ctx context.Context, e *engine.Engine, m *Manager, in persist.Snaps
 	return Replace(ctx, e, m, other)
 }
 
-// Replace is like Restore, but takes the new data from other, an engine created by LoadTemp or NewTemp. It closes
-// other, even on error.
+// Replace atomically replaces all data of e with that of temp, an engine created by LoadTemp or NewTemp. It closes
+// temp, even on error. Durability and errors are as for Restore.
 func Replace(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.Engine) error {
 	return ReplaceIf(ctx, e, m, temp, func() error { return nil })
 }
 
-// ReplaceIf is like Replace, but first calls check with the whole store locked. If check returns an error, nothing
-// is replaced.
+// ReplaceIf atomically replaces all data of e with that of the temporary engine other, as Replace does, but first
+// calls check with the whole store locked. If check returns an error, nothing is replaced.
 func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.Engine, check func() error) error {
 	if m != nil {
 		return m.replaceData(ctx, other, check)
@@ -37,8 +37,8 @@ func ReplaceIf(ctx context.Context, e *engine.Engine, m *Manager, other *engine.
 	return replace(e, other, func(tx *engine.Tx) (int64, error) { return tx.Position() + 1, check() })
 }
 
-// LoadTemp loads a snapshot into a new temporary engine, for use with Replace. Its keys do not expire until then.
-// progress may be nil.
+// LoadTemp loads a snapshot into a new temporary engine, for use with Replace. Keys do not expire while they are in
+// the temporary engine. progress may be nil.
 func LoadTemp(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, progress func(Progress)) (*engine.Engine, error) {
 	if progress == nil {
 		progress = func(Progress) {}
@@ -98,8 +98,9 @@ func (m *Manager) saveReplaced(ctx context.Context) error {
 // errRetry means that records were added concurrently, and the operation must be retried.
 var errRetry = errors.New("durable: cannot replace data: the log has unflushed records")
 
-// rebase assigns the next position to the data that is about to replace the engine's, and tells the journal. It
-// returns errRetry if records still have to be flushed.
+// rebase prepares the log for a replacement of all the engine's data. It returns the position of the new data,
+// which is the next position, and passes it to the journal. It returns errRetry if records still have to be
+// flushed.
 func (m *Manager) rebase(tx *engine.Tx) (position int64, err error) {
 	position = tx.Position() + 1
 	if !m.journal.rebase(m.History(), position) {

@@ -82,7 +82,7 @@ func (m *Manager) saveAndRelease(ctx context.Context, why reason) error {
 	return m.save(ctx, throttled, why)
 }
 
-// withStatus calls change on the snapshot statistics, with m.mu held.
+// withStatus passes the snapshot statistics to the callback change, with m.mu held.
 func (m *Manager) withStatus(change func(*status)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -58,7 +58,7 @@ const (
 // waiting.
 var ErrTooSlow = errors.New("reside: snapshot aborted: its destination accepted no data for a minute while another snapshot was waiting; use a faster destination, such as a local file")
 
-// newSnapshotSink returns a sink for snap, and calls backend.Create in the background.
+// newSnapshotSink returns a snapshotSink that writes snap to backend. It calls backend.Create in the background.
 func newSnapshotSink(ctx context.Context, snap *engine.Snapshot, backend Backend, about persist.Snapshot, noTimeout bool) *snapshotSink {
 	o := &snapshotSink{ctx: ctx, snap: snap, trusted: isBuiltin(backend), noTimeout: noTimeout, began: time.Now()}
 	o.created = o.begin(func() error {
@@ -98,8 +98,8 @@ func (o *snapshotSink) write(f func(persist.SnapshotWriter) error) *ctxcall.Call
 	})
 }
 
-// wait waits for the backend call c and returns its error. If ctx is done, it may abandon the call, unless the
-// backend is built in.
+// wait waits for c, a call to the snapshot backend, and returns its error. If ctx is done, wait may return while
+// the call is still running. A call to one of the library's own backends is always awaited.
 func (o *snapshotSink) wait(ctx context.Context, c *ctxcall.Call) error {
 	if o.trusted {
 		<-c.Done()
@@ -117,8 +117,9 @@ func (o *snapshotSink) commit() error {
 	return o.wait(o.ctx, o.write(persist.SnapshotWriter.Commit))
 }
 
-// abort aborts a snapshot that failed with err, once all backend calls have returned, and then calls onDone. If a
-// call has been abandoned, this happens in the background. It returns err, joined with any error from aborting.
+// abort discards a snapshot that failed with err. It waits for all backend calls to return, aborts the snapshot
+// writer, and calls onDone. If an earlier wait gave up on a call that is still running, these steps run in the
+// background. abort returns err, joined with any error from aborting.
 func (o *snapshotSink) abort(err error, onDone func()) error {
 	end := ctxcall.Go(func() error {
 		defer onDone()

@@ -115,7 +115,8 @@ func (t *snapshotJob) export(ctx context.Context, snap *engine.Snapshot, o *snap
 	})
 }
 
-// exportParts writes the given parts of snap to l, one after another.
+// exportParts writes the given parts (independent subsets of the keys) of snap to the backend through l, one after
+// another.
 func (t *snapshotJob) exportParts(ctx context.Context, snap *engine.Snapshot, parts iter.Seq[int], l *lane) error {
 	for part := range parts {
 		if err := t.exportPart(ctx, snap, part, l); err != nil {
@@ -133,7 +134,8 @@ func (t *snapshotJob) workers() int {
 	return allProcessors()
 }
 
-// exportPart writes one part of snap to l and updates the progress counters.
+// exportPart writes one part (an independent subset of the keys) of snap to the backend through l, and updates the
+// progress counters.
 func (t *snapshotJob) exportPart(ctx context.Context, snap *engine.Snapshot, part int, l *lane) error {
 	rest := throttle{eng: t.eng, began: time.Now()}
 	return snap.Export(ctx, part, func(keys int, effects []byte) error {
@@ -158,7 +160,8 @@ type throttle struct {
 	last  int64 // engine position at the last pause
 }
 
-// pause sleeps briefly if the snapshot has run for workSlice and the store has changed since the last pause.
+// pause yields to writers during a background snapshot. It sleeps briefly if the snapshot has run for the duration
+// workSlice and the store has changed since the last pause.
 func (b *throttle) pause() {
 	worked := time.Since(b.began)
 	if worked < workSlice {
@@ -187,13 +190,13 @@ func (o *Origin) historyAt(position int64) string {
 }
 
 // Backup writes a throttled snapshot of e to backend while e stays in use. The snapshot's history ID comes from m
-// or, if m is nil, from the Origin.
+// or, if m is nil, from the given Origin.
 func Backup(ctx context.Context, e *engine.Engine, m *Manager, from *Origin, backend Backend) (persist.Snapshot, error) {
 	t := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: historyFunc(m, from)}
 	return t.run(ctx, backend)
 }
 
-// Export is like Backup, but is not throttled and uses all processors.
+// Export writes a snapshot of e to backend, as Backup does, but without throttling and on all processors.
 func Export(ctx context.Context, e *engine.Engine, m *Manager, from *Origin, backend Backend) (persist.Snapshot, error) {
 	t := snapshotJob{eng: e, how: fullSpeed, counts: new(counts), onSnapshot: historyFunc(m, from)}
 	return t.run(ctx, backend)
@@ -208,11 +211,11 @@ func historyFunc(m *Manager, from *Origin) func(*engine.Tx) string {
 	return func(tx *engine.Tx) string { return from.historyAt(tx.Position()) }
 }
 
-// Copy writes a throttled snapshot of e to backend, for the full sync of a follower. It calls at with the whole
-// store locked, at the snapshot's point in time, to get the history ID.
+// Copy writes a throttled snapshot of e to backend, for the full sync of a follower. At the snapshot's point in
+// time it calls onSnapshot, with the whole store locked, to get the snapshot's history ID.
 //
-// Copy never fails with ErrTooSlow: a stalled backend must cancel ctx itself. Copy returns when ctx is done, and
-// calls onDone when all backend calls have returned.
+// Copy never fails with ErrTooSlow: a stalled backend must cancel ctx itself. If ctx is done, Copy returns without
+// waiting for the backend. It calls onDone when all backend calls have returned.
 func Copy(ctx context.Context, e *engine.Engine, onSnapshot func(*engine.Tx) (history string), backend Backend, onDone func()) (persist.Snapshot, error) {
 	t := snapshotJob{eng: e, how: throttled, counts: new(counts), onSnapshot: onSnapshot, noTimeout: true, onDone: onDone}
 	return t.run(ctx, backend)

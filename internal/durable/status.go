@@ -38,7 +38,7 @@ type Outcome struct {
 // Status returns the current state of persistence. O(stripes).
 func (m *Manager) Status() Status { return m.StatusAt(m.eng.Position()) }
 
-// StatusAt is like Status, for a caller that already knows the engine's position.
+// StatusAt returns the current state of persistence, for a caller that already knows the engine's position.
 func (m *Manager) StatusAt(position int64) Status {
 	s := Status{History: m.History(), Position: position}
 	m.journal.describe(&s)

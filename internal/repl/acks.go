@@ -30,7 +30,9 @@ func (m *marks) add(x mark) {
 	}
 }
 
-// reach removes the marks up to offset, and records the position of the last one in to as acknowledged by replica.
+// reach handles a replica's acknowledgement of the replication stream up to offset. It removes the marks (pairs of
+// stream offset and store position) up to that offset, and records in acked that replica has reached the position
+// of the last removed mark.
 func (m *marks) reach(offset int64, acked *engine.Acks, replica *Replica) {
 	n := 0
 	for n < len(*m) && (*m)[n].offset <= offset && offset > 0 {
@@ -42,7 +44,8 @@ func (m *marks) reach(offset int64, acked *engine.Acks, replica *Replica) {
 	}
 }
 
-// expect queues m until the replica acknowledges its offset. Node.mu must be held.
+// expect queues m, a stream offset paired with its store position, until the replica acknowledges that offset.
+// Node.mu must be held.
 func (a *acks) expect(m mark) {
 	a.unacked.add(m)
 	a.unsynced.add(m)
@@ -70,7 +73,7 @@ func (p *Replica) Ack(offset, synced int64) {
 	n.broadcast()
 }
 
-// RequestAcks sends REPLCONF GETACK to the replicas, unless the stream is quiesced.
+// RequestAcks sends REPLCONF GETACK to the replicas, unless Quiesce is in effect.
 func (n *Node) RequestAcks() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -156,8 +159,8 @@ func (n *Node) Drain(ctx context.Context) error {
 	return n.await(ctx, func() bool { return !slices.ContainsFunc(n.replicas, lags) })
 }
 
-// AwaitAcks waits until want replicas have acknowledged every write so far, and returns how many have. acks is the
-// engine's Acks for WAIT, or n.Synced for WAITAOF. It returns engine.ErrReplica if the store is a replica or
+// AwaitAcks waits until numReplicas replicas have acknowledged every write so far, and returns how many have. acks
+// is the engine's Acks for WAIT, or n.Synced for WAITAOF. It returns engine.ErrReplica if the store is a replica or
 // becomes one.
 func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int64) (count int64, err error) {
 	demoted := n.eng.Demotion()

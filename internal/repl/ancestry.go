@@ -40,8 +40,8 @@ type Ancestry struct {
 	Confirmed bool // it was promoted or confirmed, in this run or an earlier one
 }
 
-// String encodes a without spaces, as "id:offset,wrote,floor,flags" followed by ",id:offset" for each former
-// history. An exclamation mark follows a history that a restart ended.
+// String encodes the ancestry without spaces, as "id:offset,wrote,floor,flags" followed by ",id:offset" for each
+// former replication ID. An exclamation mark follows each ID whose use was ended by a restart.
 func (a Ancestry) String() string {
 	mark := func(set bool, s string) string {
 		if set {
@@ -80,19 +80,21 @@ func ParseAncestry(s string) (a Ancestry, ok bool) {
 	return a, endOK && wroteOK && err == nil
 }
 
-// find looks up a current or former replication ID, and returns the offset at which its history ends.
+// find looks up id among the current and former replication IDs, and returns an entry with the last offset reached
+// under that ID.
 func (a Ancestry) find(id string) (f formerID, known bool) {
 	l := replIDs{ID: a.ID, Former: a.Former}
 	return l.find(id, a.Offset)
 }
 
-// contains reports whether the node is known to have the write w.
+// contains reports whether the node that a describes is known to have the write w.
 func (a Ancestry) contains(w Write) bool {
 	f, known := a.find(w.ID)
 	return known && w.Offset <= min(f.reached(), a.Offset)
 }
 
-// lost reports whether the node lost the write w in a restart. A replica has received w from the node.
+// lost reports whether the node that a describes has lost the write w in a restart. w must be a write that a
+// replica received from that node.
 func (a Ancestry) lost(w Write) bool {
 	f, known := a.find(w.ID)
 	switch {
@@ -119,8 +121,8 @@ const (
 	unrelated             // the primary is empty, or no common history is known
 )
 
-// riskOf classifies the data that a replica may lose in a full sync, by comparing its replication IDs with the
-// primary's ancestry.
+// riskOf classifies the data that a replica may lose in a full sync. It compares the replica's replication IDs,
+// own, with the primary's current and former IDs.
 func riskOf(own replIDs, primary Ancestry, primaryEmpty bool) risk {
 	shared := func(f formerID) bool {
 		_, known := primary.find(f.ID)

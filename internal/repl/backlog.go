@@ -50,7 +50,7 @@ func (l *backlog) trim(before int64) {
 // has reports whether the backlog contains all stream data after offset.
 func (l *backlog) has(offset int64) bool { return l.first <= offset && offset <= l.end }
 
-// read copies as much of the data after offset as fits into to, and returns the filled part.
+// read copies as much of the stream data after offset as fits into dst, and returns the filled prefix of dst.
 func (l *backlog) read(offset int64, dst []byte) []byte {
 	dst = dst[:min(int64(len(dst)), l.end-offset)]
 	for n := 0; n < len(dst); {

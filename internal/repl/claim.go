@@ -31,8 +31,9 @@ const (
 	Copying                  // by psync.Follow
 )
 
-// inheritClaim decides whether the new link l inherits the store's claim (see Link.Claim), and clears the claim if
-// not. n.mu must be held.
+// inheritClaim decides whether the new link l may report the store's last replicated write to its primary (see
+// Link.Claim). That is allowed only if l resumes replication from the same primary. Otherwise inheritClaim forgets
+// which primary the write came from. n.mu must be held.
 func (n *Node) inheritClaim(l *Link, origin Origin) {
 	same := strings.EqualFold(n.ids.Source, l.Address)
 	if !same || origin == Copying || origin == Commanded && n.link == nil {
@@ -44,8 +45,9 @@ func (n *Node) inheritClaim(l *Link, origin Origin) {
 	l.served = origin != Copying
 }
 
-// Claim returns the last write that the store received from the link's primary. There is no claim if the store is
-// empty, or has not synced with that primary since it was promoted or pointed there.
+// Claim returns the last write that the store received from the link's primary. The replica reports it in the
+// handshake, so that the primary can detect that it has lost data. ok is false if the store is empty, or has not
+// synced with that primary since it was last promoted or told to follow it.
 func (l *Link) Claim() (w Write, ok bool) {
 	n := l.node
 	n.mu.Lock()
@@ -65,8 +67,9 @@ func (l *Link) joined(primary Ancestry) {
 	n.releaseGuard() // a refused replica asks again, and is judged by the new data
 }
 
-// Refused records that the primary answered PSYNC with err. A refusal by its data-loss guard affects whether
-// sentinel may promote this replica.
+// Refused records that the primary answered PSYNC with err. If err says that the primary has lost data, Refused
+// notes whether this replica or another one still has that data, which affects whether Sentinel may promote this
+// replica.
 func (l *Link) Refused(err error) {
 	l.Update(func(s *LinkState) {
 		switch GuardRefusal(err.Error()) {
@@ -94,8 +97,8 @@ func isEmpty(e *engine.Engine) bool {
 	return len(e.Libraries()) == 0
 }
 
-// backUp writes the store's persisted data to a backup file, if replacing it with other may lose writes. It returns
-// an error if the sync must not proceed.
+// backUp writes the store's persisted data to a backup file before a full sync replaces it with newData, if the
+// sync may lose writes. It returns an error if the sync must not proceed.
 func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	n := l.node
 	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {
@@ -126,8 +129,8 @@ func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	return nil
 }
 
-// postponed returns the error of the last full sync that was refused for lack of a backup, until it is time to
-// retry. Retries are delayed because each costs the primary a snapshot.
+// postponed returns an error while a full sync must not be retried, because the last one was refused when the
+// replica could not back up its data. Retries are delayed because each costs the primary a snapshot.
 func (l *Link) postponed() (err error) {
 	l.Update(func(*LinkState) {
 		if !l.waived && l.node.config.Guard != GuardOff && time.Now().Before(l.retry) {

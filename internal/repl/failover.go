@@ -33,7 +33,7 @@ func (n *Node) SetFailover(s FailoverState) {
 var errMoved = errors.New("repl: failover: more writes were replicated after the target replica had caught up")
 
 // StepDown waits until the replica at address, or any replica if address is "", has acknowledged the whole stream.
-// It then atomically makes the store a replica of that server, and returns a link that lasts until life is done.
+// It then atomically makes the store a replica of that server, and returns a link that lasts until linkCtx is done.
 // The caller must have paused writes.
 func (n *Node) StepDown(ctx, linkCtx context.Context, address string) (l *Link, err error) {
 	successor := func() int {

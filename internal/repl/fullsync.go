@@ -67,7 +67,8 @@ func (p *Replica) awaitSnapshot() (err error) {
 	return err
 }
 
-// release drops the replica's reference to its transfer. The last reference cancels the transfer.
+// release drops the replica's reference to its full sync transfer, which several replicas may share. Dropping the
+// last reference cancels the transfer.
 func (p *Replica) release() {
 	if p.content != nil {
 		_ = p.content.Close()

@@ -48,8 +48,8 @@ var (
 	errCatchingUp = asynclog.Errorf("Can't SYNC while catching up with my master")
 )
 
-// GuardRefusal returns the data-loss guard's error if text, an error reply from a primary, ends with its message.
-// Otherwise it returns nil.
+// GuardRefusal checks whether text, an error reply from a primary, is a refusal to sync by the data-loss guard,
+// which protects replicas from a primary that has lost writes. It returns the matching error, or nil.
 func GuardRefusal(text string) error {
 	for _, refusal := range []error{errAhead, errOtherAhead} {
 		if strings.HasSuffix(text, refusal.Error()) {
@@ -59,8 +59,9 @@ func GuardRefusal(text string) error {
 	return nil
 }
 
-// ancestry describes the writes that this node has. A replica that has synced has those of its primary, and is
-// suspect only if the primary is too. n.mu must be held.
+// ancestry returns the node's replication IDs and offsets, which describe the writes that it has. The result is
+// marked Suspect if the node may have lost writes in a restart. A replica that has synced reports its primary's
+// former IDs, and is Suspect only if the primary is too. n.mu must be held.
 func (n *Node) ancestry() Ancestry {
 	a := Ancestry{Former: n.ids.Former, Floor: n.ids.Floor, Suspect: true, Empty: n.empty, Confirmed: n.ids.Confirmed}
 	if n.upstream != nil {
@@ -71,8 +72,8 @@ func (n *Node) ancestry() Ancestry {
 	return a
 }
 
-// claim returns the last write that the requesting replica received from this node. ok is false if the guard
-// ignores that replica in the given mode.
+// claim returns the last write that the replica making the request q received from this node, so that the node can
+// check whether it has lost that write. ok is false if the given mode exempts that replica from the check.
 func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	switch {
 	case mode == GuardOff, q.RDBOnly:
@@ -83,8 +84,9 @@ func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	return Write{q.ID, q.Offset}, mode == GuardAll && q.Name == "" && len(q.ID) == IDLength && q.Offset > 0
 }
 
-// checkGuard applies the data-loss guard to a sync request, and returns an error if the request is refused. It
-// engages the guard if the replica has a write that this node lost. n.mu must be held.
+// checkGuard returns an error if the sync request q must be refused to protect a replica's data. If the replica has
+// a write that this node lost, checkGuard also calls engageGuard, which stops the node from serving. n.mu must be
+// held.
 func (n *Node) checkGuard(q Request) error {
 	w, claims := q.claim(n.config.Guard)
 	mayJudge := claims && (!n.eng.Replica() || n.upstream != nil && n.refusal() == nil)
@@ -135,9 +137,9 @@ func (n *Node) recordRefused(x refused) {
 	}
 }
 
-// expireRefusals forgets refused replicas that have not retried within repl-timeout, and releases the data-loss
-// guard when none with lost writes is left. The node stays suspect, so the guard engages again if such a replica
-// returns. n.mu must be held.
+// expireRefusals forgets the replicas that were refused a sync and have not retried within repl-timeout. If no
+// remaining replica has writes that this node lost, it releases the data-loss guard and the node serves again. The
+// guard engages again if such a replica returns. n.mu must be held.
 func (n *Node) expireRefusals() {
 	if !n.behind {
 		return
@@ -164,8 +166,8 @@ func (n *Node) releaseGuard() {
 	n.updateAccess()
 }
 
-// Confirm accepts the node's data as correct, whatever its replicas have. On a replica it also lets the next full
-// sync proceed if the backup fails.
+// Confirm accepts the node's data as correct, even if its replicas have writes that it lacks. On a replica, Confirm
+// also lets the next full sync proceed even if the data that it replaces cannot be backed up.
 func (n *Node) Confirm() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -95,7 +95,7 @@ func (l *Link) Ready() error {
 	return n.eng.AdmitRecord(l.ctx)
 }
 
-// Update calls change on the link's state with Node.mu held. It does nothing if the link has ended.
+// Update passes the link's state to the callback change, with Node.mu held. It does nothing if the link has ended.
 func (l *Link) Update(change func(*LinkState)) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -116,7 +116,7 @@ func (l *Link) update(change func(*LinkState)) {
 	l.node.updateAccess()
 }
 
-// Received records that size bytes were read from the primary. all is true if no more input was waiting.
+// Received records that size bytes were read from the primary. drained is true if no more input was waiting.
 func (l *Link) Received(size int, drained bool) {
 	l.Update(func(s *LinkState) {
 		l.node.counts.Received += int64(size)
@@ -126,7 +126,7 @@ func (l *Link) Received(size int, drained bool) {
 	})
 }
 
-// End ends the link for the reason why. The store remains a replica.
+// End ends the link to the primary, with the given error as the cause. The store remains a replica.
 func (l *Link) End(why error) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -190,8 +190,8 @@ func (l *Link) Circular(id string) bool {
 	return id == l.node.ids.ID && l.node.ids.generated
 }
 
-// ReplaceData completes a full sync. It replaces the store's data with that of the temporary engine other, closes
-// other, and returns when the new data is durable. Persisted data that the primary lacks is backed up first.
+// ReplaceData completes a full sync. It replaces the store's data with that of the temporary engine temp, closes
+// temp, and returns when the new data is durable. Persisted data that the primary lacks is backed up first.
 func (l *Link) ReplaceData(temp *engine.Engine, primary Ancestry, db int) error {
 	if err := l.backUp(temp, primary); err != nil {
 		temp.Close()
@@ -204,9 +204,10 @@ func (l *Link) ReplaceData(temp *engine.Engine, primary Ancestry, db int) error 
 	})
 }
 
-// BeginApply declares that the caller's transaction applies commands, the raw bytes received from the primary,
-// after which db is selected. The bytes join the store's stream when the transaction commits, and must remain valid
-// until EndApply. If BeginApply returns an error, the transaction must not change anything.
+// BeginApply declares that the caller's transaction is about to apply commands received from the primary. The slice
+// commands holds their raw bytes, and db is the database that is selected after them. The bytes are appended to the
+// store's replication stream when the transaction commits, and must remain valid until EndApply. If BeginApply
+// returns an error, the transaction must not change anything.
 func (l *Link) BeginApply(commands []byte, db int) error {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()

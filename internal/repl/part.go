@@ -32,7 +32,7 @@ func (p Part) equal(o Part) bool {
 	return slices.Equal(p.Databases, o.Databases) && slices.Equal(p.Patterns, o.Patterns)
 }
 
-// filter returns p as an engine.KeyFilter, or nil if p selects all keys.
+// filter returns the key selection p as an engine.KeyFilter, or nil if p selects all keys.
 func (p Part) filter() engine.KeyFilter {
 	if p.Whole() {
 		return nil

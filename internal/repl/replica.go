@@ -137,7 +137,8 @@ func (p *Replica) answer() error {
 	return p.sendLine("+CONTINUE")
 }
 
-// suffix returns the encoded ancestry to append to the PSYNC reply, or "" if the replica does not accept one.
+// suffix returns the text that appends a, the primary's current and former replication IDs, to the PSYNC reply. It
+// returns "" if the replica does not support that extension.
 func (p *Replica) suffix(a Ancestry) string {
 	if !p.Guarded {
 		return ""
@@ -192,7 +193,7 @@ func (p *Replica) Leave() {
 	p.locked(func() { p.node.dropWhere(nil, func(x *Replica) bool { return x == p }) })
 }
 
-// dropAll disconnects all replicas for the reason why. n.mu must be held.
+// dropAll disconnects all replicas, with the given error as the cause. n.mu must be held.
 func (n *Node) dropAll(why error) { n.dropWhere(why, func(*Replica) bool { return true }) }
 
 // dropWhere disconnects the replicas for which the predicate returns true. If why is not nil, it is recorded as the

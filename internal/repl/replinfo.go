@@ -60,8 +60,9 @@ func (n *Node) restoreIDs(ids replIDs, offset int64) {
 	n.ids, n.log = ids, backlog{first: offset, end: offset}
 }
 
-// Bookmark implements engine.Relay. It appends the replication offset to a record's effects, with the replication
-// IDs if they have changed or effects is empty.
+// Bookmark implements engine.Relay. It appends the current replication offset to the effects of a log record, so
+// that the offset is persisted with the data. It includes the replication IDs if they have changed or if effects is
+// empty.
 func (n *Node) Bookmark(effects []byte) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -17,7 +17,8 @@ func (n *Node) Follow(ctx context.Context, tx *engine.Tx, address string, part P
 	return n.follow(ctx, tx, address, part)
 }
 
-// FollowAs is like Follow, but takes the origin of the link, for a link that no command requested.
+// FollowAs makes the store a replica of the server at address, as Follow does. It is for links that no command
+// requested; origin says why the store follows the server.
 func (n *Node) FollowAs(ctx context.Context, tx *engine.Tx, address string, part Part, origin Origin) *Link {
 	n.mu.Lock()
 	defer n.mu.Unlock()

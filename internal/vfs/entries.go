@@ -29,8 +29,8 @@ func (c change) apply(files map[string]*node) {
 	}
 }
 
-// sync marks the pending changes as durable, except those affected by a failed sync. It applies the leading durable
-// changes to e.disk.
+// sync simulates an fsync of the directory. It marks the pending changes as durable, except those affected by an
+// earlier failed sync. It then applies the changes to e.disk in order, up to the first that is not durable.
 func (e *entries) sync() {
 	for i := range e.pending {
 		e.pending[i].durable = !e.pending[i].doubtful

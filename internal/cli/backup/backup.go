@@ -20,7 +20,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Take writes a backup of the current state of the store in dir to the file to.
+// Take writes a backup of the current state of the store in dir to outFile.
 func Take(ctx context.Context, c *console.Console, dir, outFile string) error {
 	return Past(ctx, c, Source{Dir: dir}, datadir.Now(), outFile)
 }
@@ -32,7 +32,8 @@ type Source struct {
 	Base    string // a backup to start from, instead of a snapshot of Dir
 }
 
-// ParsePoint returns the recovery point for a position or for the time when. Exactly one of them must be set.
+// ParsePoint returns the recovery point given either as a log position or as a time in timeText. Exactly one of the
+// two must be set.
 func ParsePoint(position int64, timeText string) (p store.Point, err error) {
 	if position < 0 || (position == 0) == (timeText == "") {
 		return p, console.UsageError("specify exactly one of -position (1 or greater) and -time")
@@ -55,7 +56,8 @@ func ParseTime(s string) (time.Time, error) {
 	return t, nil
 }
 
-// Past recovers the store in from to the point at, and writes a backup of that state to the file to.
+// Past performs point-in-time recovery: it loads the store in src as it was at point, and writes a backup of that
+// state to outFile.
 func Past(ctx context.Context, c *console.Console, src Source, point store.Point, outFile string) error {
 	s, err := src.load(ctx, c, point)
 	if err != nil {
@@ -131,8 +133,9 @@ func Write(ctx context.Context, c *console.Console, s *store.Store, w io.Writer)
 	return s.Backup(ctx, io.MultiWriter(w, also))
 }
 
-// countKeys reads a backup while it is being written and shows its progress. It counts keys, because the header has
-// their number but the size in bytes is not known in advance.
+// countKeys shows the progress of a backup by reading the backup's bytes while they are being written. Progress is
+// measured in keys, because the backup's header gives the number of keys, whereas its size in bytes is not known in
+// advance.
 func countKeys(c *console.Console, written io.Reader) {
 	r, err := snapshot.NewReader(written, snapshot.Options{})
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/residedb/reside/persist/appendlog"
 )
 
-// Log prints the log records of the store in dir that follow position after. It returns any corruption as an error
-// after printing the intact records.
+// Log prints the log records of the store in dir, skipping those up to and including the given position. It returns
+// any corruption as an error after printing the intact records.
 func Log(ctx context.Context, c *console.Console, dir string, after int64) error {
 	v, err := datadir.Open(ctx, dir, c)
 	if err != nil {

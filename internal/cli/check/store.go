@@ -41,8 +41,9 @@ func checkStore(ctx context.Context, c *console.Console, dir string) (r Result, 
 	return r, nil
 }
 
-// fixStore repairs the store in dir by opening it with Durability.Repair. It first saves the data that Repair would
-// discard: a torn tail and the memory-mapped log tail.
+// fixStore repairs the store in dir by opening it with Durability.Repair. It first saves copies of the data that
+// Repair would discard: an incomplete write at the end of the log, and the memory-mapped file that buffers the
+// newest records.
 func fixStore(ctx context.Context, c *console.Console, dir string) (Result, error) {
 	lock, err := datadir.Lock(dir)
 	if err != nil {

@@ -111,8 +111,9 @@ func (c *comparison) database(ctx context.Context, a, b int) error {
 	return c.confirm(ctx)
 }
 
-// scanSide scans the keys of s and passes each batch to suspect, which adds keys to c.suspects. It rechecks the
-// suspects whenever their buffer is full.
+// scanSide scans the keys of the server s. It passes each batch to the callback suspect, which adds the keys that
+// appear to differ to c.suspects. Whenever c.suspects is full, scanSide rechecks those keys and prints the ones
+// that still differ.
 func (c *comparison) scanSide(ctx context.Context, s *side, suspect func(context.Context, []string) error) error {
 	return s.scan(ctx, c.Match, func(keys []string, passed int) error {
 		c.meter.Add(passed)
@@ -187,8 +188,9 @@ func (c *comparison) differences(ctx context.Context, keys []string) (found []co
 	return found, nil
 }
 
-// differ compares two values of a key. only names the side that has the key if the other lacks it, and why
-// describes any other difference. A key that expires within tolerance may be missing on one side.
+// differ compares a and b, the values of one key on the two servers. If only one server has the key, the result
+// only names that server. Any other difference is described in why. A key that expires within tolerance may be
+// missing on one server without counting as a difference.
 func differ(a, b *value, tolerance time.Duration) (only, why string) {
 	switch {
 	case a.kind == none && b.expiresWithin(tolerance), b.kind == none && a.expiresWithin(tolerance):

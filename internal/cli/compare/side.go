@@ -42,7 +42,8 @@ func connect(ctx context.Context, a client.Address, o Options) (s *side, err err
 	return s, s.wrapError(s.Flush(ctx))
 }
 
-// probe queues a command, and sets *has to whether the server knows it when the reply arrives.
+// probe tests whether the server supports a command. It queues the command in args, and stores the answer in *has
+// when the reply arrives.
 func (s *side) probe(has *bool, args ...any) {
 	s.Queue(func(r client.Reply) error {
 		*has = !r.HasErrorPrefix("ERR unknown command")
@@ -58,8 +59,9 @@ func (s *side) wrapError(err error) error {
 	return fmt.Errorf("%s: %w", s.address, err)
 }
 
-// enqueue queues a command and calls then with its reply. It ignores the errors caused by a concurrent change of
-// the key: the value stays incomplete, so it differs and is read again.
+// enqueue queues the command in args and calls onReply with its reply. Error replies caused by a concurrent change
+// of the key, such as WRONGTYPE, are ignored. The value being read then stays incomplete, so it compares as
+// different and is read again later.
 func (s *side) enqueue(onReply func(client.Reply), args ...any) {
 	s.Queue(func(r client.Reply) error {
 		switch {
@@ -84,8 +86,8 @@ func (s *side) selectDB(ctx context.Context, db int) error {
 	return s.wrapError(err)
 }
 
-// scan calls each for every page of keys that match the pattern. passed estimates how many keys the server examined
-// for the page.
+// scan runs SCAN with the pattern match, and calls onPage for every page of keys. The callback's second argument
+// estimates how many keys the server examined for that page.
 func (s *side) scan(ctx context.Context, match string, onPage func(keys []string, passed int) error) error {
 	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
 		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", pageSize, "MATCH", cmp.Or(match, "*"))

@@ -48,8 +48,8 @@ func (v *value) expiresWithin(d time.Duration) bool {
 	return v.kind == none || !v.deadline.IsZero() && time.Until(v.deadline) <= d
 }
 
-// read queues the commands for the key's type and expiration time. Their replies queue the commands for its
-// content.
+// read starts fetching v from its server. It queues the commands that get the key's type and expiration time, and
+// their reply handlers queue the commands that get the content.
 func (v *value) read() {
 	v.enqueue(v.readContent, "TYPE", v.key)
 	command := "PTTL"
@@ -95,8 +95,8 @@ func (v *value) list(from int) {
 	}, "LRANGE", v.key, from, from+pageSize-1)
 }
 
-// elements scans a collection from cursor with HSCAN, SSCAN or ZSCAN, and passes each page to take. The digest
-// ignores elements that the scan repeats.
+// elements reads the collection at v.key with HSCAN, SSCAN or ZSCAN, starting at cursor, and passes each page to
+// onPage. An element that the scan returns twice counts only once in the value's digest.
 func (v *value) elements(command, cursor string, onPage func([]string)) {
 	if cursor == "0" {
 		v.content.seen = map[[16]byte]bool{}
@@ -115,8 +115,8 @@ func (v *value) members(args []string) {
 	}
 }
 
-// scores adds pairs of member and score to the digest. It parses the scores, because server versions format them
-// differently.
+// scores adds sorted set members and their scores, which alternate in args, to the digest by which v is compared.
+// It parses the scores, because server versions format them differently.
 func (v *value) scores(args []string) {
 	for ; len(args) > 1; args = args[2:] {
 		score, _ := strconv.ParseFloat(args[1], 64)
@@ -164,8 +164,9 @@ func (v *value) stream() {
 	}, "XINFO", "GROUPS", v.key)
 }
 
-// byID pages through items that begin with a stream ID, starting after from, and calls take for each. Pages overlap
-// by one item, because Redis 6.0 has no exclusive ranges.
+// byID pages through the results of a range command, such as XRANGE, whose items begin with a stream ID. It calls
+// onItem for each item after startID. The callback command builds the request for one page. Pages overlap by one
+// item, because Redis 6.0 has no exclusive ranges.
 func (v *value) byID(startID string, onItem func(client.Reply), command func(startID string) []any) {
 	v.enqueue(func(r client.Reply) {
 		for _, item := range r.Items {

@@ -9,8 +9,9 @@ import (
 	"github.com/residedb/reside/internal/cli/file"
 )
 
-// Rewrite atomically sets the directives in changed in the file at path. It preserves all other lines, the file's
-// mode and owner, and included files. nameOf returns the name under which a line appears in changed.
+// Rewrite atomically updates the configuration file at path with the directives in the map changed. It preserves
+// all other lines, the file's mode and owner, and included files. The callback nameOf returns the map key that
+// corresponds to a line of the file.
 func Rewrite(path string, changed map[string]string, nameOf func(Line) string) error {
 	lines, err := readLines(path, nil)
 	if err != nil || len(changed) == 0 {

@@ -34,7 +34,8 @@ func (c *Console) Print(result fmt.Stringer) (err error) {
 	return err
 }
 
-// PrintRaw is like Print, but writes the text of a result unchanged to a file or a pipe.
+// PrintRaw writes result to Out without escaping control characters if Out is a file or a pipe. For a terminal, or
+// in JSON mode, it is the same as Print.
 func (c *Console) PrintRaw(result fmt.Stringer) error {
 	if c.JSON || IsTerminal(c.Out) {
 		return c.Print(result)

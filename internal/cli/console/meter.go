@@ -31,7 +31,7 @@ func (c *Console) Meter(label string, total int64) *Meter {
 // Add advances the progress by n.
 func (m *Meter) Add(n int) { m.change(func() { m.done += int64(n) }) }
 
-// Set sets the progress to done.
+// Set sets the progress to the given number of bytes or keys.
 func (m *Meter) Set(done int64) { m.change(func() { m.done = done }) }
 
 func (m *Meter) change(count func()) {

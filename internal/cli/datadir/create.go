@@ -29,9 +29,9 @@ func Lock(dir string) (io.Closer, error) {
 	return lock, err
 }
 
-// Create creates a store in dir, which must not have one, and calls fill to populate it. The store is built in a
-// temporary subdirectory, and its files are moved into place when they are complete. A concurrent Open or a retry
-// after a failure therefore never finds a partial store.
+// Create creates a store in dir, which must not already contain a store, and calls fill to populate it. The store
+// is built in a temporary subdirectory, and its files are moved into place when they are complete. A concurrent
+// Open or a retry after a failure therefore never finds a partial store.
 func Create(ctx context.Context, dir string, o store.Options, fill func(*store.Store) error) error {
 	_, missing := os.Stat(dir)
 	tmp := filepath.Join(dir, ".restore")

@@ -18,8 +18,8 @@ import (
 // Now returns a recovery point that is later than every transaction of a store.
 func Now() store.Point { return store.Point{Time: time.UnixMilli(math.MaxInt64)} }
 
-// Load returns an in-memory store with the state of the files at the given point, and with as many databases as
-// that needs. archives may supply older log segments.
+// Load returns an in-memory store with the data that v's files held at the given recovery point. The store has as
+// many databases as that data needs. archives may supply older log segments.
 func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*store.Store, error) {
 	name, about, later, err := v.base(at)
 	if err != nil {
@@ -43,8 +43,9 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 	return s, err
 }
 
-// base returns the name and header of the newest snapshot that is not later than at, or an empty name if there is
-// none. later is the position of the next snapshot, or 0 if there is none.
+// base finds the snapshot from which recovery to the given point starts: the newest one that is not after that
+// point. It returns the snapshot's name and header, or an empty name if there is none. The result later is the
+// position of the first snapshot after the point, or 0 if there is none.
 func (v *View) base(at store.Point) (name string, about persist.Snapshot, later int64, err error) {
 	for _, name := range slices.Backward(v.Names(Snapshots)) {
 		r, err := snapshot.NewReader(v.Reader(name), snapshot.Options{Name: name})

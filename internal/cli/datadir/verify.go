@@ -38,7 +38,7 @@ type Segment struct {
 	Problem string `json:"problem,omitzero"`
 }
 
-// Verify checks the snapshots and log segments in the view, like store.Verify.
+// Verify checks the integrity of the snapshots and log segments in v, as store.Verify does for a directory.
 func (v *View) Verify(ctx context.Context) (r Report, err error) {
 	defer v.Metered("checking")()
 	r = Report{Snapshots: []Snapshot{}, Segments: []Segment{}}

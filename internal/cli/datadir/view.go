@@ -63,7 +63,8 @@ type View struct {
 // past the copy.
 const maxRecopies = 4
 
-// Open returns a view of the store in dir that includes everything written to its files before the call.
+// Open opens the files of the store in dir for reading. The returned View includes everything that was written to
+// them before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	copies := map[string][]byte{}
 	for try := 0; ctx.Err() == nil; try++ {
@@ -93,8 +94,8 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	return nil, ctx.Err()
 }
 
-// pin opens the named file and adds it to the view. The memory-mapped log tail is overwritten in place, so pin
-// copies it to memory and caches it in copies.
+// pin opens the named file in dir and adds it to v. A running store overwrites its memory-mapped buffer of recent
+// log records in place, so pin reads that file into memory and caches the contents in the map copies.
 func (v *View) pin(dir, name string, copies map[string][]byte) error {
 	f, err := os.Open(filepath.Join(dir, name))
 	if err != nil {
@@ -127,7 +128,7 @@ func (v *View) Close() {
 	}
 }
 
-// Metered shows a progress bar for reads from the view until end is called.
+// Metered shows a progress bar for reads from v's files. The returned function removes the bar.
 func (v *View) Metered(label string) (end func()) {
 	v.meter = v.console.Meter(label, v.size)
 	return v.meter.End

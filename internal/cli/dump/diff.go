@@ -48,8 +48,8 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 	return cmp.Or(err, answer)
 }
 
-// differs describes how key differs between the stores in and other. It returns "" if the key is equal or does not
-// exist in the first store.
+// differs describes how key differs between the stores first and second. It returns "" if the key is the same in
+// both or does not exist in the first.
 func differs(ctx context.Context, db int, first, second *store.Store, key string) (why string, err error) {
 	a, ok, err := readRecord(ctx, db, first, key)
 	if !ok {

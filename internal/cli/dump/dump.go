@@ -36,7 +36,8 @@ func (o *Options) Check() error {
 	return nil
 }
 
-// Convert reads the data in from and writes it to the file to, in the format that As or the file name selects.
+// Convert reads the data in inFile and writes it to outFile, in the format selected by o.As or by the name of
+// outFile.
 func (o *Options) Convert(ctx context.Context, inFile, outFile string) error {
 	return o.save(ctx, outFile, func() (*store.Store, error) {
 		s, err := o.Load(ctx, inFile)
@@ -47,7 +48,7 @@ func (o *Options) Convert(ctx context.Context, inFile, outFile string) error {
 	})
 }
 
-// save writes the selected keys of the store that load returns to the file to. It prints a result only in JSON
+// save calls load to get a store, and writes the keys that o selects to outFile. It prints a result only in JSON
 // mode.
 func (o *Options) save(ctx context.Context, outFile string, load func() (*store.Store, error)) error {
 	write, err := o.outputFormat(outFile)

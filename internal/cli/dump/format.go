@@ -16,8 +16,8 @@ import (
 // A format writes a store to w in one file format.
 type format func(ctx context.Context, s *store.Store, w io.Writer) error
 
-// outputFormat returns the format selected by As or by the extension of name. A name without an extension, or with
-// a numeric one such as a date, selects a backup.
+// outputFormat returns the output format selected by o.As or by the extension of name. A name without an extension,
+// or with a numeric one such as a date, selects the backup format.
 func (o *Options) outputFormat(name string) (format, error) {
 	kind := o.As
 	if kind == "" {
@@ -51,7 +51,7 @@ func (o *Options) backup(ctx context.Context, s *store.Store, w io.Writer) error
 	return err
 }
 
-// drop deletes the keys of s that Match and Type do not select.
+// drop deletes the keys of s that the filters o.Match and o.Type do not select.
 func (o *Options) drop(ctx context.Context, s *store.Store) error {
 	if o.Match == "" && o.Type == "" {
 		return nil

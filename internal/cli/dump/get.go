@@ -10,8 +10,7 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Get prints the value of key in database db of the file from. It prints a string unchanged and other types as
-// JSON.
+// Get prints the value of key in database db of inFile. It prints a string unchanged and other types as JSON.
 func (o *Options) Get(ctx context.Context, inFile string, db int, key string) error {
 	s, err := o.Load(ctx, inFile)
 	if err != nil {
@@ -38,7 +37,7 @@ func (l record) String() string {
 	return string(l.Value)
 }
 
-// Keys prints the selected keys in database db of the file from, in sorted order.
+// Keys prints the keys that o selects in database db of inFile, in sorted order.
 func (o *Options) Keys(ctx context.Context, inFile string, db int) error {
 	s, err := o.Load(ctx, inFile)
 	if err != nil {

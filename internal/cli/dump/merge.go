@@ -22,8 +22,8 @@ const (
 	Last  Rule = "last"
 )
 
-// Merge combines the keys and function libraries of the files in from into the file to. It prints each conflict and
-// resolves it by rule.
+// Merge combines the keys and function libraries of inFiles into outFile. It prints each conflict and resolves it
+// according to rule.
 func (o *Options) Merge(ctx context.Context, inFiles []string, outFile string, rule Rule) error {
 	if !slices.Contains([]Rule{Fail, First, Last}, rule) {
 		return console.Usagef("--on-conflict must be fail, first or last, not %q", rule)
@@ -77,8 +77,8 @@ func (m *merger) add(ctx context.Context, name string) error {
 	return m.mergeStore(ctx, s, name)
 }
 
-// mergeStore merges the keys of from, which was loaded from the file name. It sorts them, so that conflicts are
-// printed in key order.
+// mergeStore adds the keys of src, which was loaded from the named file, to the merged store. It sorts the keys, so
+// that conflicts are printed in key order.
 func (m *merger) mergeStore(ctx context.Context, src *store.Store, name string) error {
 	meter := m.Meter("merging", file.Keys(src))
 	defer meter.End()
@@ -96,8 +96,8 @@ func (m *merger) mergeStore(ctx context.Context, src *store.Store, name string) 
 	return nil
 }
 
-// mergeKey copies key from the store in to the result. If the key already exists with another value, it prints the
-// conflict and applies the rule.
+// mergeKey copies key from src to the merged store. If the key already exists there with a different value,
+// mergeKey prints the conflict and resolves it by the merger's conflict rule.
 func (m *merger) mergeKey(ctx context.Context, name string, db int, src *store.Store, key string) error {
 	to := m.all.Select(db)
 	why, err := differs(ctx, db, to, src, key)
@@ -125,8 +125,8 @@ func copyKey(ctx context.Context, from, to *store.Store, key string) error {
 	return to.RestoreKey(ctx, key, payload, o)
 }
 
-// collectLibraries records the function libraries of s and prints conflicts. It does nothing if Match or Type is
-// set.
+// collectLibraries remembers the function libraries of s for the merged store, and prints those that conflict with
+// an earlier file's. It does nothing if the key filter Match or Type is set.
 func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name string) error {
 	if m.Match+m.Type != "" {
 		return nil
@@ -148,8 +148,8 @@ func (m *merger) collectLibraries(ctx context.Context, s *store.Store, name stri
 	})
 }
 
-// finish loads the collected function libraries into the result. It fails if there were conflicts and the rule is
-// Fail.
+// finish loads the collected function libraries into the merged store. It returns an error if the merge had
+// conflicts and the conflict rule is Fail.
 func (m *merger) finish(ctx context.Context) error {
 	if m.conflicts > 0 && m.rule == Fail {
 		return console.AnswerError(fmt.Sprintf("%d conflicts, nothing written; resolve them with --on-conflict first or last", m.conflicts))

@@ -50,7 +50,8 @@ func (o *Options) readLines(ctx context.Context, s *store.Store, text io.Reader)
 	}
 }
 
-// put creates the key of record l in s. If the key is expired or empty, it counts that in left instead.
+// put creates in s the key that the JSON record l describes. If the key is expired or empty, put counts it in
+// skipped instead.
 func (o *Options) put(ctx context.Context, s *store.Store, l record, skipped *skipCounts) error {
 	if l.DB < 0 || l.DB >= file.NumDatabases(s) {
 		return fmt.Errorf("%w: the input uses database %d, but the store has only %d", store.ErrDB, l.DB, file.NumDatabases(s))
@@ -146,8 +147,8 @@ func putFields(ctx context.Context, h types.Hash[text, text], value json.RawMess
 	return nil
 }
 
-// putField sets a hash field that expires at due, or never if due is zero. It skips and counts a field that has
-// already expired.
+// putField sets a hash field that expires at expiresAt, or never if expiresAt is zero. It skips and counts a field
+// that has already expired.
 func putField(ctx context.Context, h types.Hash[text, text], name, value text, expiresAt time.Time, left *skipCounts) error {
 	if !expiresAt.IsZero() && expiresAt.Before(time.Now()) {
 		left.fields++

@@ -41,7 +41,7 @@ func (o *Options) noteSkipped(report rdb.Report) {
 	}
 }
 
-// noteCount prints a warning that n items described by what were skipped. It does nothing if n is 0.
+// noteCount prints a warning that n items of the given description were skipped. It does nothing if n is 0.
 func (o *Options) noteCount(n int64, description string) {
 	if n > 0 {
 		o.Notef("left out: %d %s", n, description)

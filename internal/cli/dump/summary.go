@@ -56,8 +56,8 @@ var ttlClasses = []struct {
 	{"a week", 7 * 24 * time.Hour}, {"30 days", 30 * 24 * time.Hour}, {"longer", 1<<63 - 1},
 }
 
-// classOf returns the name of the bucket for a key with the remaining TTL left. ends is false if the key has no
-// TTL.
+// classOf returns the name of the summary's TTL bucket for a key with the remaining time ttl. hasTTL is false if
+// the key never expires.
 func classOf(ttl time.Duration, hasTTL bool) string {
 	for _, l := range ttlClasses {
 		if hasTTL == (l.most > 0) && ttl <= l.most {

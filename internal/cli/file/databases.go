@@ -15,9 +15,10 @@ const MaxDatabases = 1 << 14
 // DefaultDatabases is the default number of databases of a store.
 const DefaultDatabases = 16
 
-// OpenSized calls open with the default number of databases and, if that fails, with about as many as the keys
-// need. It avoids opening too many, because a backup of the store can be restored only with at least as many
-// databases. open may be called several times; OpenSized returns the store from the last call.
+// OpenSized opens a store whose number of databases is not known in advance. It calls open with the default number
+// and, if that fails, with about as many as the keys need. It avoids opening too many, because a backup of the
+// store can be restored only with at least as many databases. open may be called several times; OpenSized returns
+// the store from the last call.
 func OpenSized(ctx context.Context, open func(databases int) (*store.Store, error)) (*store.Store, error) {
 	s, err := open(DefaultDatabases)
 	if err == nil || ctx.Err() != nil {

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Text is like StripBOM, but also validates the text. Other encodings cannot be detected, so invalid UTF-8 makes
-// Read fail with an *EncodingError.
+// Text returns a reader of the input as UTF-8 text. The reader removes a byte-order mark and converts UTF-16. Other
+// encodings cannot be detected, so invalid UTF-8 makes Read fail with an *EncodingError.
 func (i *Input) Text() io.Reader { return transform.NewReader(i.StripBOM(), &utf8Checker{line: 1}) }
 
 // StripBOM returns a reader that removes a byte-order mark from the input and converts UTF-16 to UTF-8.
@@ -36,7 +36,8 @@ type EncodingError struct {
 	Word []byte // the word that contains the invalid bytes
 }
 
-// Error shows how the word reads in some common encodings, so that the user can recognize the right one.
+// Error reports the line and the word that is not valid UTF-8. It shows how that word reads in some common
+// encodings, so that the user can recognize the file's encoding.
 func (e *EncodingError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "line %d: %q is not UTF-8", e.Line, e.Word)

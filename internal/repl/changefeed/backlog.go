@@ -51,7 +51,7 @@ func (b *block) hasRoom(n int) bool {
 	return len(b.records) < cap(b.records) && len(b.bytes)+n <= cap(b.bytes)
 }
 
-// begin empties the backlog. The next record added will have position+1.
+// begin empties the backlog, and makes position+1 the position of the next record added.
 func (l *backlog) begin(position int64) { *l = backlog{next: position + 1} }
 
 // first returns the position of the oldest record, or of the next record if the backlog is empty.
@@ -77,9 +77,9 @@ func (l *backlog) add(r engine.Record) {
 	l.next++
 }
 
-// trim drops the oldest blocks as long as more than keep bytes remain. It retains blocks that the slowest sender,
-// at position read, still needs, unless more than limit bytes would remain. The newest block does not count toward
-// limit, so that one large new record does not make a follower too slow.
+// trim frees the backlog's oldest blocks of records as long as more than minBytes remain. It retains blocks that
+// the slowest sender, which is at position slowest, still needs, unless more than maxBytes would remain. The newest
+// block does not count toward maxBytes, so that one large new record does not get a follower dropped as too slow.
 func (l *backlog) trim(slowest, minBytes, maxBytes int64) {
 	for len(l.blocks) > 1 {
 		b, newest := l.blocks[0], l.blocks[len(l.blocks)-1]
@@ -101,8 +101,8 @@ type view struct {
 	records []recordHeader
 }
 
-// at returns the records from position through upTo, or through the end of their block if that comes first. The
-// record at position must exist.
+// at returns the records from position through upTo. It returns fewer if the range crosses the end of one of the
+// backlog's memory blocks. The record at position must exist.
 func (l *backlog) at(position, upTo int64) view {
 	i := sort.Search(len(l.blocks), func(i int) bool { return l.blocks[i].first > position }) - 1
 	b := l.blocks[i]

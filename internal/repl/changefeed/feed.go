@@ -47,7 +47,8 @@ func New(e *engine.Engine, history string, limits replicate.Backlog) *Feed {
 	return &Feed{eng: e, limits: limits, history: history}
 }
 
-// enter registers a user of the feed, and starts collecting records if necessary. The user must call leave.
+// enter increments the feed's reference count, and makes the feed start collecting the engine's records if it is
+// not doing so yet. After a success the caller must call leave.
 func (f *Feed) enter(ctx context.Context) error {
 	tx, err := f.eng.BeginCtx(ctx, nil, true, false)
 	if err != nil {
@@ -66,8 +67,8 @@ func (f *Feed) enter(ctx context.Context) error {
 	return nil
 }
 
-// leave unregisters a user of the feed. After the last user has left, the backlog is freed once Backlog.Keep has
-// elapsed.
+// leave decrements the feed's reference count. If the count reaches zero, the backlog is freed once Backlog.Keep
+// has elapsed.
 func (f *Feed) leave() {
 	f.usersMu.Lock()
 	defer f.usersMu.Unlock()
@@ -87,7 +88,7 @@ func (f *Feed) leave() {
 	})
 }
 
-// stopIfUnused stops collecting records and frees the backlog, unless the feed has a user.
+// stopIfUnused stops collecting records and frees the backlog if the feed's reference count is zero.
 func (f *Feed) stopIfUnused() {
 	tx := f.eng.Begin(nil, true, false)
 	defer tx.End()
@@ -111,8 +112,8 @@ func (f *Feed) isOn() bool {
 	return f.on
 }
 
-// connect makes the engine send its records to f, or stop sending them if to is nil, and empties the backlog. tx
-// must lock the whole store.
+// connect subscribes f to the engine's records or, if its second argument is nil, unsubscribes it. It empties the
+// backlog in both cases. tx must lock the whole store.
 func (f *Feed) connect(tx *engine.Tx, to *Feed) {
 	position := int64(0)
 	if to == nil {
@@ -210,8 +211,8 @@ func (f *Feed) Rename(name string, position int64) {
 	}
 }
 
-// SwitchHistory moves the feed to the unrelated history name, and makes all streams restart with a snapshot. The
-// whole store must be locked.
+// SwitchHistory sets the feed's history ID to name, for data that does not continue the earlier records. All
+// streams restart with a snapshot. The whole store must be locked.
 func (f *Feed) SwitchHistory(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

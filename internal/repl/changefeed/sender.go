@@ -94,8 +94,8 @@ func (f *Feed) untilClosed(cancel context.CancelCauseFunc) (stop func()) {
 	return func() { close(over) }
 }
 
-// add registers s, so that the backlog retains records for it. s reads from position next, and its follower has all
-// records up to position has. f.mu must be held.
+// add registers the sender s, so that the backlog retains records for it. next is the position of the first record
+// that s will read, and acked is the position up to which its follower has all records. f.mu must be held.
 func (f *Feed) add(s *sender, next, acked int64) {
 	s.next, s.history = next, f.history
 	f.senders = append(f.senders, s)
@@ -112,7 +112,8 @@ func (f *Feed) remove(s *sender) {
 	}
 }
 
-// abort ends the stream with the error why. The feed's mu must be held, and engine locks may be.
+// abort ends the sender's stream with the given error. The feed's mu must be held. It is safe to call while holding
+// engine locks.
 func (s *sender) abort(why error) {
 	if !s.aborted {
 		s.aborted = true
@@ -152,8 +153,8 @@ func (s *sender) run(ctx context.Context) error {
 	return err
 }
 
-// call runs the follower call f with a timeout. If ctx is done and f does not return, call abandons it and returns
-// left = true. The memory passed to f must then not be reused.
+// call runs f, a call to the follower, with a timeout. If ctx is done and f does not return, call stops waiting for
+// it and sets abandoned. The memory passed to f must then not be reused.
 func (s *sender) call(ctx context.Context, f func() error) (abandoned bool, err error) {
 	s.busy.Add(1)
 	return ctxcall.Go(func() error {
@@ -169,8 +170,8 @@ func (s *sender) withTimeout(f func() error) error {
 	return f()
 }
 
-// resume reports whether the backlog has all records after the follower's state. If so, it registers the sender at
-// the first of them.
+// resume reports whether a follower in the given state can continue without a snapshot, because the backlog has all
+// the records that it lacks. If so, it registers the sender to read from the first of those records.
 func (s *sender) resume(at replicate.State) bool {
 	f := s.feed
 	f.mu.Lock()
@@ -183,7 +184,8 @@ func (s *sender) resume(at replicate.State) bool {
 	return true
 }
 
-// begin registers the sender at the position of a snapshot that is beginning, and returns the history ID.
+// begin is called when the snapshot for a follower starts. It registers s to send the records that follow the
+// snapshot, and returns the feed's history ID.
 func (s *sender) begin(tx *engine.Tx) (history string) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()

@@ -24,13 +24,13 @@ type Sink struct {
 	position int64
 }
 
-// NewSink returns a sink for e. If known is true, the data in e belongs to the history of f, so a stream can resume
-// from it.
+// NewSink returns a Sink, which applies a primary's snapshots and records to the follower engine e. known is true
+// if the data in e belongs to the history ID of f, so that a stream can resume without a snapshot.
 func NewSink(e *engine.Engine, m *durable.Manager, f *Feed, known bool) *Sink {
 	return &Sink{eng: e, manager: m, feed: f, apply: engine.NewApplier(e), sem: make(chan struct{}, 1), known: known, position: e.Position()}
 }
 
-// acquire locks the sink. It blocks until the lock is free or ctx is done.
+// acquire takes the lock of s. It blocks until the lock is free or ctx is done.
 func (s *Sink) acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -58,8 +58,9 @@ func (s *Sink) state() replicate.State {
 // returns replicate.ErrNotFollower if the store is not a follower.
 func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
 
-// Detach is like Promote, but the store remains a replica. It is used when the store starts to follow a server over
-// PSYNC, where it assigns its own positions to the changes.
+// Detach stops streams from changing the store and gives it a new history ID, as Promote does, but the store
+// remains a replica. It is used when the store starts to follow a server over PSYNC, because the store then assigns
+// its own positions to the changes.
 func (s *Sink) Detach(ctx context.Context) error { return s.detach(ctx, false) }
 
 func (s *Sink) detach(ctx context.Context, promote bool) error {
@@ -100,7 +101,7 @@ func EnsureLocalHistory(ctx context.Context, e *engine.Engine, m *durable.Manage
 	return durable.Adopt(ctx, e, m, nil, to, func(*engine.Tx) {})
 }
 
-// Follower returns a replicate.Follower that writes to the sink. It serves one stream at a time.
+// Follower returns a replicate.Follower that applies a stream to the engine of s. It serves one stream at a time.
 func (s *Sink) Follower() replicate.Follower { return &sinkFollower{sink: s} }
 
 // sinkFollower adapts a Sink to replicate.Follower.
@@ -124,7 +125,8 @@ func (i *sinkFollower) State(ctx context.Context) (at replicate.State, err error
 	return s.state(), nil
 }
 
-// acquire locks the sink. It fails if the store is closed or promoted, or if the stream has been superseded.
+// acquire takes the lock of the follower's Sink. It fails if the store is closed or promoted, or if a newer stream
+// has superseded this one.
 func (i *sinkFollower) acquire(ctx context.Context) error {
 	if err := i.sink.acquire(ctx); err != nil {
 		return err
@@ -148,7 +150,7 @@ func (i *sinkFollower) allowed() error {
 	return nil
 }
 
-// Continue resumes the stream at the follower's position, and adopts the history ID in at.
+// Continue resumes the stream at the follower's position, and adopts the history ID at.History.
 func (i *sinkFollower) Continue(ctx context.Context, at replicate.State) error {
 	if err := i.acquire(ctx); err != nil {
 		return err

@@ -115,8 +115,8 @@ func (r *snapshotLoader) Abort() error {
 	return nil
 }
 
-// replaceData replaces the follower's data with that of other, and moves the follower to the given history and
-// position.
+// replaceData replaces the follower's data with that of the temporary engine temp, and moves the follower to the
+// given history ID and position.
 func (s *Sink) replaceData(ctx context.Context, temp *engine.Engine, to durable.Target) error {
 	return durable.Adopt(ctx, s.eng, s.manager, temp, to, func(tx *engine.Tx) {
 		tx.Replaced()

@@ -99,8 +99,9 @@ func (w *Writer) streamDeliver(ef *effect.Effect) error {
 	return nil
 }
 
-// streamGive encodes a group read, which makes entries pending and advances the group. Before Redis 7.0 no command
-// sets the group's counter, so the replica repeats the read: a newer server then counts the entries itself.
+// streamGive writes the commands that replicate an XREADGROUP, which makes entries pending and advances the
+// consumer group. Before Redis 7.0 no command sets the group's entries-read counter. For such a target version it
+// therefore also writes an XREADGROUP, so that a replica that does have the counter updates it itself.
 func (w *Writer) streamGive(ef *effect.Effect) error {
 	n := ef.Ints
 	if len(n) < 4 || len(n)%2 != 0 {
@@ -152,8 +153,8 @@ type claims struct {
 	ids []stream.ID
 }
 
-// deliver queues an XCLAIM that makes the entry id pending. Consecutive entries with the same delivery share one
-// command. The caller must call flushClaims after the last entry.
+// deliver queues an XCLAIM that makes the stream entry id pending. Consecutive entries with equal d (key, group,
+// consumer, delivery time and count) share one command. The caller must call flushClaims after the last entry.
 func (w *Writer) deliver(d delivery, id stream.ID) {
 	o := &w.pendingClaims
 	if len(o.ids) == maxArgs || len(o.ids) > 0 && !o.same(&d) {

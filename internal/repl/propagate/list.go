@@ -7,7 +7,7 @@ func (w *Writer) listPush(ef *effect.Effect) error {
 	return nil
 }
 
-// endOf returns front if the effect applies to the head of the list, and back otherwise.
+// endOf returns the string front if the effect applies to the head of the list, and the string back otherwise.
 func endOf(ef *effect.Effect, front, back string) string {
 	if ef.Ints[0] == 0 {
 		return front
@@ -48,7 +48,8 @@ func (w *Writer) listSet(ef *effect.Effect) error {
 	return nil
 }
 
-// indexArgs writes the key, the integer and the element of a list effect as command arguments.
+// indexArgs writes the key, the integer operand and the element of the list effect ef as arguments of the current
+// command.
 func (w *Writer) indexArgs(ef *effect.Effect) {
 	w.arg(ef.Key)
 	w.number(ef.Ints[0])

@@ -99,8 +99,9 @@ func (r *rebuild) block(b []byte) (err error) {
 	return err
 }
 
-// addPlaceholders adds a placeholder entry for each deleted but pending ID that is less than before. The entry with
-// the ID before exists, so it needs no placeholder.
+// addPlaceholders writes a temporary stream entry for each ID below nextID that was deleted but is still pending in
+// a consumer group, so that XCLAIM can make it pending again. nextID itself belongs to a real entry and needs no
+// placeholder.
 func (r *rebuild) addPlaceholders(nextID stream.ID) error {
 	for len(r.deleted) > 0 && !nextID.Before(r.deleted[0]) {
 		id := r.deleted[0]
@@ -121,8 +122,8 @@ func (r *rebuild) addPlaceholder(id stream.ID) error {
 	return r.w.add(r.key, id, [][]byte{nil, nil})
 }
 
-// endEntries adds the placeholders that follow the last real entry. For an empty stream it adds one, because XADD
-// is needed to create the key.
+// endEntries finishes writing a stream's entries. It adds temporary placeholder entries for the deleted but pending
+// IDs after the last real entry. An empty stream also gets a placeholder, because XADD is needed to create the key.
 func (r *rebuild) endEntries() error {
 	for _, id := range r.deleted {
 		if err := r.addPlaceholder(id); err != nil {
@@ -135,8 +136,9 @@ func (r *rebuild) endEntries() error {
 	return nil
 }
 
-// end deletes the placeholder entries and sets the stream's metadata. It sets each group's entries-read counter
-// last, because that must not exceed the number of entries added.
+// end finishes recreating a stream on the replica: it deletes the temporary placeholder entries and sets the
+// stream's metadata. It sets each group's entries-read counter last, because that counter must not exceed the
+// stream's entries-added counter.
 func (r *rebuild) end() error {
 	w := r.w
 	w.flushClaims()

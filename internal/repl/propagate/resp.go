@@ -2,7 +2,7 @@ package propagate
 
 import "strconv"
 
-// command begins a RESP command with the given words. The caller must write more further arguments.
+// command begins a RESP command with the given words. The caller must then write numArgs further arguments.
 func (w *Writer) command(numArgs int, words ...string) {
 	w.buf = appendHead(w.buf, '*', len(words)+numArgs)
 	for _, s := range words {

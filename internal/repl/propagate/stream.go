@@ -38,7 +38,8 @@ func (w *Writer) add(key []byte, id stream.ID, pairs [][]byte) error {
 
 func (w *Writer) streamDelete(ef *effect.Effect) error { return w.byID(ef, "XDEL") }
 
-// byID writes the named command with the effect's key and blobs, followed by the stream IDs in its integers.
+// byID writes a command such as XDEL or XACK: name, then ef.Key and ef.Blobs, then the stream IDs that ef.Ints
+// holds as pairs of integers.
 func (w *Writer) byID(ef *effect.Effect, name string) error {
 	if len(ef.Ints)%2 != 0 {
 		return malformed(ef)
@@ -80,10 +81,10 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 	return w.state(ef.Key, stream.State{Last: idOf(ef.Ints), MaxDeleted: idOf(ef.Ints[2:]), Added: uint64(ef.Ints[4])})
 }
 
-// state writes XSETID to set a stream's metadata. Before Redis 7.0 that is only the last ID.
+// state writes XSETID to set a stream's metadata. Before Redis 7.0, XSETID sets only the last ID.
 //
-// The highest deleted ID may be greater than the last ID. No single command can set both then. Redis 7.0 accepts
-// two consecutive commands, and later versions reject them.
+// If the highest deleted ID is greater than the last ID, no single XSETID can set both. state then writes two
+// commands, which Redis 7.0 accepts. Later versions reject them, so state returns an error for those.
 func (w *Writer) state(key []byte, s stream.State) error {
 	behind, last := s.Last.Before(s.MaxDeleted), s.Last
 	if behind && w.Version > Redis70 {

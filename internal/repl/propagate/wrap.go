@@ -6,8 +6,9 @@ import (
 	"github.com/residedb/reside/internal/wire"
 )
 
-// wrap encloses the command produced by write in the argument of a PING, which Redis ignores and a Reside replica
-// executes. Redis 6.0 would log an error for the command itself, or abort the transaction.
+// wrap calls write to produce a command, and then turns that command into the argument of a PING. Redis ignores the
+// argument, and a Reside replica executes it. This hides a newer command from Redis 6.0, which would log an error
+// or abort the transaction.
 func (w *Writer) wrap(write func()) {
 	w.beginMulti()
 	start := len(w.buf)
@@ -18,8 +19,8 @@ func (w *Writer) wrap(write func()) {
 	w.arg(inner)
 }
 
-// Unwrap returns the command that a [Writer] has wrapped in a PING, and reports whether there is one. Such a command
-// sets counters of a stream that Redis 6.0 does not have.
+// Unwrap returns the command that a [Writer] has hidden in the argument of a PING, and reports whether argv holds
+// one. Such a command sets stream counters, which Redis 6.0 does not support.
 func Unwrap(argv [][]byte) ([][]byte, bool) {
 	if len(argv) != 2 || string(argv[0]) != "PING" || !bytes.HasPrefix(argv[1], []byte("*")) {
 		return nil, false

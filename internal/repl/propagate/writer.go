@@ -100,7 +100,8 @@ func malformed(ef *effect.Effect) error {
 	return fmt.Errorf("%w: %s effect has invalid arguments (%d integers, %d byte strings)", effect.ErrMalformed, ef.Op, len(ef.Ints), len(ef.Blobs))
 }
 
-// missingHint returns the error for an effect, recorded by an earlier release, that no plain command can express.
+// missingHint returns the error for an effect that cannot be translated to Redis commands, because the earlier
+// release that recorded it left out the necessary data.
 func missingHint(ef *effect.Effect) error {
 	return fmt.Errorf("%w: %s effect was recorded by an earlier release, without the data needed to replicate it", ErrVersion, ef.Op)
 }
@@ -142,7 +143,8 @@ func (w *Writer) beginMulti() {
 	}
 }
 
-// omits reports whether commands that require version v are omitted because of LeaveOut.
+// omits reports whether commands that need Redis version v are to be dropped, because w.LeaveOut is set and the
+// target version is older than v.
 func (w *Writer) omits(v Version) bool { return w.LeaveOut && w.Version < v }
 
 // require returns ErrVersion, naming command, if the target version is older than v.
@@ -164,8 +166,8 @@ const (
 	maxBytes = 64 << 20
 )
 
-// inBatches splits parts into batches that each fit in one command, and calls write for every batch. An element
-// consists of each consecutive parts, and is never split.
+// inBatches splits the arguments in parts into batches that each fit in one command, and calls write for every
+// batch. One collection element takes perElement consecutive arguments, which always stay in the same batch.
 func (w *Writer) inBatches(parts [][]byte, perElement int, write func(parts [][]byte)) {
 	for len(parts) > 0 {
 		n := len(parts)
@@ -180,8 +182,8 @@ func (w *Writer) inBatches(parts [][]byte, perElement int, write func(parts [][]
 	}
 }
 
-// batchLen returns how many leading parts fit in one command. An element consists of each parts, and the result
-// covers at least one whole element.
+// batchLen returns how many of the leading arguments in parts fit in one command. One collection element takes
+// perElement arguments, and the result covers at least one whole element.
 func batchLen(parts [][]byte, perElement int) int {
 	bytes := 0
 	for i, b := range parts {
@@ -192,8 +194,8 @@ func batchLen(parts [][]byte, perElement int) int {
 	return len(parts)
 }
 
-// each writes the command "name key elements...", split into several commands if it is too large. parts is the
-// number of arguments per element.
+// each writes the command "name key elements...", split into several commands if it is too large. perElement is the
+// number of arguments that make up one element.
 func (w *Writer) each(name string, key []byte, elements [][]byte, perElement int) {
 	w.inBatches(elements, perElement, func(piece [][]byte) { w.keyCommand(name, key, piece...) })
 }

@@ -34,8 +34,8 @@ func (c *follower) follow(s *session) error {
 	}
 }
 
-// acknowledge sends REPLCONF ACK with the store's offset. A partial replica reports offset 0, so that WAIT does not
-// count it.
+// acknowledge sends REPLCONF ACK with the store's offset. A replica of only some of the keys reports offset 0, so
+// that WAIT does not count it.
 func (c *follower) acknowledge(s *session) error {
 	if !c.link.Part.Whole() {
 		return s.send("REPLCONF", "ACK", "0")

@@ -10,9 +10,9 @@ import (
 	"github.com/residedb/reside/internal/repl"
 )
 
-// filterCommand restricts the command argv to the keys in part. It returns the command to run, or nil if argv does
-// not affect the part. If the result depends on keys outside the part, it returns engine.ErrKeyNotReplicated and
-// the affected key.
+// filterCommand restricts the command argv to part, the subset of keys that is replicated. It returns the command
+// to run, or nil if argv affects no replicated key. If the command's result depends on keys that are not
+// replicated, it returns engine.ErrKeyNotReplicated and the affected key.
 func filterCommand(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]byte, key []byte, err error) {
 	switch {
 	case part.Whole(), isCommand(argv, "select"), isCommand(argv, "cluster"):
@@ -67,12 +67,14 @@ func number(word []byte) int {
 	return int(n)
 }
 
-// byPattern reports whether argv is a SORT with a BY or GET pattern, which may read keys that part excludes.
+// byPattern reports whether argv is a SORT with a BY or GET pattern, which may read keys outside part, the
+// replicated subset.
 func byPattern(part *repl.Part, name string, argv [][]byte) bool {
 	return name == "sort" && len(part.Patterns) > 0 && slices.ContainsFunc(argv[2:], func(w []byte) bool { return bytes.ContainsRune(w, '*') })
 }
 
-// filterMixed implements filterCommand for a command that has keys both inside and outside the replicated part.
+// filterMixed implements filterCommand for a command that has both replicated and non-replicated keys. The callback
+// inside reports whether a key is replicated.
 func filterMixed(name string, argv [][]byte, keys []engine.Key, inside func(engine.Key) bool) (own [][]byte, key []byte, err error) {
 	to := keys[len(keys)-1]
 	switch name {

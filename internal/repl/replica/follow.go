@@ -224,8 +224,8 @@ func (s *session) end(err error) error {
 	return context.Cause(s.ctx)
 }
 
-// everySecond starts a goroutine that calls f once a second, and whenever now is signaled, until ctx is done. An
-// error from f ends the session.
+// everySecond starts a goroutine that calls f once a second, and also whenever the channel now receives a value,
+// until ctx is done. An error from f ends the session.
 func (s *session) everySecond(ctx context.Context, now <-chan struct{}, f func() error) {
 	s.tasks.Go(func() {
 		t := time.NewTicker(time.Second)

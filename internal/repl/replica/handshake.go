@@ -29,12 +29,12 @@ func (c *follower) setSocket(socket repl.Socket) {
 	c.link.Update(func(s *repl.LinkState) { s.Socket = socket })
 }
 
-// announceVersion sends REPLCONF version. Redis rejects that option, so it is a command of its own and an error
-// reply is ignored.
+// announceVersion sends REPLCONF version to the primary, for the benefit of Valkey. Redis rejects that option, so
+// it is sent as a separate command and an error reply is ignored.
 //
-// Valkey's CLUSTER SETSLOT waits for an acknowledgement from every replica that has announced a version, and a partial
-// copy never sends one. So a partial copy announces a version only after a full sync has failed, and reconnects without
-// it when it has caught up.
+// Valkey's CLUSTER SETSLOT waits for an acknowledgement from every replica that has announced a version, and a
+// replica of only some of the keys never sends one. Such a replica therefore announces a version only after a full
+// sync has failed, and reconnects without announcing it once it has caught up.
 func (c *follower) announceVersion(s *session) error {
 	partial := !c.link.Part.Whole()
 	if partial && !c.loadFailed {

@@ -75,8 +75,9 @@ func (c *follower) sync(s *session, set Settings) error {
 	return err
 }
 
-// parseSync parses the reply to a PSYNC that was sent with the ID and offset in at. full reports whether a full
-// sync follows. If the primary sends no ancestry, only its ID and offset are known.
+// parseSync parses the reply to a PSYNC that was sent with at.ID and at.Offset. full reports whether a full sync
+// follows. If the reply lacks Reside's list of former replication IDs, primary holds only the current ID and
+// offset.
 func parseSync(reply string, at effect.ReplInfo) (primary repl.Ancestry, full bool, err error) {
 	words, rest := strings.Split(reply, " "), []string(nil)
 	switch full = words[0] == "+FULLRESYNC" && len(words) >= 3; {

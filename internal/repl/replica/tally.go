@@ -17,14 +17,16 @@ type tally struct {
 // maxNameLen limits the length of a counted name.
 const maxNameLen = 32
 
-// begin is called before a transaction is applied. Time spent waiting for the connection is not counted.
+// begin starts timing a transaction from the primary, for the command statistics. Time spent waiting for the
+// connection is not counted.
 func (t *tally) begin(in *stream) {
 	if t.reads != in.reads || t.mark.IsZero() {
 		t.reads, t.mark = in.reads, time.Now()
 	}
 }
 
-// end counts the commands of a transaction that was applied. They share its time equally.
+// end adds the commands of the transaction just applied to the command statistics. The elapsed time is divided
+// equally among them.
 func (t *tally) end(in *stream) {
 	spent := time.Since(t.mark)
 	t.mark = t.mark.Add(spent)
