@@ -60,7 +60,8 @@ func (m *MemoryLog) find(history string, after int64, found *Recovery) ([]Record
 	return m.records[min(after-m.base, int64(len(m.records))):], nil
 }
 
-// Begin implements [Log]. It discards the existing records unless history and position continue them.
+// Begin implements [Log]. It discards the existing records unless the given history ID and position continue from
+// them.
 func (m *MemoryLog) Begin(history string, position int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// Map implements Mapper. It writes the zeros instead of leaving a hole, so that their disk space is allocated.
+// Map implements Mapper. It extends the file by writing zeros instead of leaving a sparse hole, so that the disk
+// space for the mapping is allocated.
 func (d osFS) Map(name string, from, size int) (memory []byte, done io.Closer, err error) {
 	if err := checkName("map", name); err != nil {
 		return nil, nil, err
@@ -32,7 +33,7 @@ func (d osFS) Map(name string, from, size int) (memory []byte, done io.Closer, e
 	return nil, nil, pathError("map", name, err)
 }
 
-// mapEnd appends size zero bytes to f, whose size must equal from, and maps them into memory.
+// mapEnd appends size zero bytes to f and maps them into memory. The parameter from must be the current size of f.
 func mapEnd(f *os.File, from, size int) (memory []byte, err error) {
 	info, err := f.Stat()
 	if err != nil {

@@ -75,8 +75,8 @@ func (d osFS) Open(name string) (File, error) {
 	return openToRead(d.path(name), err)
 }
 
-// openToRead opens path read-only, such as a backup on a read-only mount. reason is the error from opening it for
-// writing, which writes to the file return.
+// openToRead opens path read-only, for example a backup on a read-only mount. reason is the error that prevented
+// opening it for writing. Writes to the returned file fail with that error.
 func openToRead(path string, reason error) (File, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// copyPermissions gives file the mode of replaced and, if the process is allowed to, its owner and group, so that
-// the same users can read it.
+// copyPermissions gives file the mode of the file at the path replaced, so that the same users can read it. It also
+// copies the owner and group if the process is allowed to.
 func copyPermissions(file, replaced string) {
 	old, err := os.Stat(replaced)
 	if err != nil || !old.Mode().IsRegular() {

@@ -82,8 +82,8 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 	return err
 }
 
-// createTemp creates the temporary file that will replace name. If name exists, the file starts out private,
-// because name may be.
+// createTemp creates the temporary file that will replace the named file. If that file exists, its contents may be
+// private, so the temporary file is at first accessible only to its owner.
 func createTemp(dir, name string, managed, isNew bool) (*os.File, error) {
 	if !managed {
 		return os.CreateTemp(dir, name+".*.tmp")

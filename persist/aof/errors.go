@@ -39,8 +39,8 @@ type Skipped struct {
 // maxNameLen is the length of the longest string that NameOf accepts as a command name.
 const maxNameLen = 64
 
-// NameOf returns the command name word in upper case, for display. It returns "?" if word does not look like a
-// command name, since it might then be a stored value.
+// NameOf returns word, the first word of a command, in upper case for display. It returns "?" if word does not look
+// like a command name, since it might then be a stored value.
 func NameOf(word []byte) string {
 	if len(word) == 0 || len(word) > maxNameLen {
 		return "?"

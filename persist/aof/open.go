@@ -37,8 +37,8 @@ func Open(path string, o Options) (*Reader, error) {
 	return openIn(from, name, o)
 }
 
-// openIn opens the AOF file or manifest called name in the directory from. If name is empty, it searches the
-// directory for a manifest.
+// openIn opens the named AOF file or manifest in the given directory. If name is empty, it searches the directory
+// for a manifest.
 func openIn(from vfs.FS, name string, o Options) (*Reader, error) {
 	isManifest := name == ""
 	var err error

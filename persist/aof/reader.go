@@ -183,8 +183,8 @@ func (r *Reader) step() (done bool, err error) {
 	}
 }
 
-// unfinished describes the incomplete tail that the read error err indicates, or returns "" if it indicates none.
-// multi is true if a MULTI is open.
+// unfinished describes how the file was cut short if the read error err indicates an incomplete last command or
+// transaction, and returns "" otherwise. multi is true if a MULTI is open.
 func unfinished(err error, multi bool) (what string) {
 	switch {
 	case errors.Is(err, errTorn):
@@ -279,8 +279,9 @@ func (r *Reader) stop(at int64) error {
 	return io.EOF
 }
 
-// torn handles an incomplete tail, described by what. It records the tail in the report and returns io.EOF, or
-// returns a corruption error if Options.Strict is set or this is not the last file.
+// torn handles a file that ends in an incomplete command or transaction, as given in description. If Options.Strict
+// is set or this is not the last file, it returns a corruption error. Otherwise it records the incomplete tail in
+// the report and returns io.EOF.
 func (r *Reader) torn(description string) error {
 	at := r.validEnd
 	switch {
@@ -302,7 +303,8 @@ func (r *Reader) corrupt(at int64, reason string) error {
 	return &persist.CorruptionError{File: r.name(), Offset: at, Reason: reason}
 }
 
-// wrapError adds the current file name and offset to err. A malformed error becomes a *persist.CorruptionError.
+// wrapError adds the current file name and offset to err. A syntax error (the type malformed) becomes a
+// *persist.CorruptionError.
 func (r *Reader) wrapError(err error) error {
 	var m malformed
 	if errors.As(err, &m) {

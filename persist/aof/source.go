@@ -78,8 +78,9 @@ func (s *source) number(mark byte, limit int64) (int64, error) {
 	return parseNumber(b, mark, limit, err)
 }
 
-// parseNumber parses the line b, which must be the prefix byte mark and a decimal number no greater than limit. If
-// torn is not nil, b is truncated, and parseNumber returns torn if b could be the start of a valid line.
+// parseNumber parses the line b, which must consist of the byte mark followed by a decimal number no greater than
+// limit. For a line that was cut short, the caller passes the read error as torn. parseNumber then returns that
+// error if b could be the start of a valid line.
 func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err error) {
 	if len(b) == 0 || b[0] != mark {
 		return 0, malformed("expected a line that starts with " + string(mark))
@@ -102,8 +103,8 @@ func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err err
 	return n, torn
 }
 
-// word reads one RESP bulk string, appends it to the buffer to and returns the extended buffer. The buffer grows
-// only as data arrives.
+// word reads one RESP bulk string, appends it to dst and returns the extended buffer. The buffer grows only as data
+// arrives.
 func (s *source) word(dst []byte) ([]byte, error) {
 	n, err := s.number('$', maxWord)
 	if n > effect.MaxString {

@@ -34,8 +34,8 @@ func (a *archiver) init(l *Log) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 }
 
-// loadMarkers records which segments are already archived, based on the .archived marker files among the names in
-// all. The caller must hold log.mu.
+// loadMarkers records which segments are already archived, based on the .archived marker files in the given
+// directory listing. The caller must hold log.mu.
 func (a *archiver) loadMarkers(all []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == archivedSuffix {
@@ -126,7 +126,7 @@ func (a *archiver) recordResult(s segment, err error) {
 	_ = a.log.removeReleased() // on failure, Trim retries
 }
 
-// wait sleeps for the duration pause. It returns false if the log is closed first.
+// wait sleeps for the given duration. It returns false if the log is closed first.
 func (a *archiver) wait(pause time.Duration) bool {
 	over := make(chan struct{})
 	stop := a.log.o.AfterFunc(pause, func() { close(over) })

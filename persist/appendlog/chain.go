@@ -13,8 +13,9 @@ type link struct {
 	limit int64
 }
 
-// chainOf returns the segments that hold the records of history after position after, each limited to the position
-// at which the next one starts. Segments are selected by file name; their headers are checked when they are read.
+// chainOf returns the log segments to read for the records that have the given history ID and follow the given
+// position. Each segment's limit is the position at which the next one starts. Segments are selected by file name;
+// their headers are checked when they are read.
 func chainOf(names []fileName, history string, after int64) (chain []link, err error) {
 	kept := liveSegments(names, history)
 	if len(kept) == 0 {

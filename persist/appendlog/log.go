@@ -89,8 +89,8 @@ func (l *Log) list() error {
 	return nil
 }
 
-// sweep removes the unfinished segment files among the names in all. It ignores errors, since the directory may be
-// read-only.
+// sweep removes the unfinished segment files in the given directory listing. It ignores errors, since the directory
+// may be read-only.
 func (l *Log) sweep(all []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == tempSuffix && !isTailBuffer(n, suffix) {
@@ -108,9 +108,9 @@ func sizeOf(from files, name string) (int64, error) {
 	return size, errors.Join(err, f.Close())
 }
 
-// Begin implements persist.Log by starting a new segment after position at. It syncs the previous segment, the new
-// one and the directory. It returns ErrInvalid if history is not 32 lower-case hexadecimal digits, or if the log is
-// known to have records of that history after at.
+// Begin implements persist.Log by starting a new segment for the records after the given position. It syncs the
+// previous segment, the new one and the directory. It returns ErrInvalid if history is not 32 lower-case
+// hexadecimal digits, or if the log is known to have later records with that history ID.
 func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
 		return fmt.Errorf("%w: cannot begin at position %d of history %q", ErrInvalid, at, history)
@@ -151,7 +151,7 @@ func (l *Log) seal() error {
 	return err
 }
 
-// abandon closes the active segment, without syncing it, after the I/O error why.
+// abandon closes the active segment, without syncing it, after the given I/O error.
 func (l *Log) abandon(why error) {
 	l.begun = false
 	_ = l.active.close(why) // records not yet synced are never considered durable
@@ -163,8 +163,9 @@ func (l *Log) release() {
 	l.active = nil
 }
 
-// begin creates a segment for the records after p and makes it active. contiguous is true if it directly continues
-// the previous segment, in which case the tail buffer is retained rather than replaced.
+// begin creates a segment for the records after p and makes it active. contiguous is true if the segment directly
+// continues the previous one. In that case the tail buffer, the memory-mapped file of recent records, is retained
+// rather than replaced.
 func (l *Log) begin(p position, contiguous bool) error {
 	h := header{history: p.history, position: p.at, durable: p.at, number: l.nextNumber(p.at)}
 	fill := func(*writer) error { return nil }
@@ -194,7 +195,7 @@ func (l *Log) begin(p position, contiguous bool) error {
 	return nil
 }
 
-// nextNumber allocates an unused segment number that is greater than the position at.
+// nextNumber allocates an unused segment number that is greater than the given log position.
 func (l *Log) nextNumber(at int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -325,13 +326,14 @@ func (l *Log) Trim(upTo int64) error {
 	return l.removeReleased()
 }
 
-// isObsolete reports whether some segment after the i'th starts at or before position. The caller must hold l.mu.
+// isObsolete reports whether the i'th segment is not needed for the records after position, because a later segment
+// starts at or before that position. The caller must hold l.mu.
 func (l *Log) isObsolete(i int, position int64) bool {
 	return slices.ContainsFunc(l.segments[i+1:], func(s segment) bool { return s.position <= position })
 }
 
-// removeReleased deletes trimmed segments, oldest first, and stops at the first that is not yet archived. The
-// caller must hold l.mu.
+// removeReleased deletes the segments that Trim has marked for deletion, oldest first, and stops at the first that
+// is not yet archived. The caller must hold l.mu.
 func (l *Log) removeReleased() error {
 	for len(l.segments) > 0 && l.segments[0].released && l.archive.has(l.segments[0].fileName) {
 		if err := l.remove(0); err != nil {
@@ -347,8 +349,8 @@ func (l *Log) removeReleased() error {
 func (l *Log) Size() int64 { return l.size.Load() }
 
 // Close closes the log without syncing it, and waits for the archiver to stop. If all records were synced, it
-// writes a durability marker, so that corruption of any record can be distinguished from a torn tail. Later calls
-// to other methods return fs.ErrClosed.
+// appends a marker that says so, which lets recovery distinguish a corrupt record from an incomplete last write.
+// Later calls to other methods return fs.ErrClosed.
 func (l *Log) Close() error {
 	if l.closed {
 		return nil

@@ -60,7 +60,7 @@ func isHistory(s string) bool {
 	return err == nil && len(s) == historyDigits && hex.EncodeToString(b) == s
 }
 
-// segments returns the segment names in the directory listing all, sorted by number.
+// segments returns the segment names in the given directory listing, sorted by number.
 func segments(all []string) (names []fileName) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && suffix == "" {
@@ -73,7 +73,7 @@ func segments(all []string) (names []fileName) {
 	return names
 }
 
-// maxFileNumber returns the highest segment number in the directory listing all, including auxiliary files.
+// maxFileNumber returns the highest segment number in the given directory listing, including auxiliary files.
 func maxFileNumber(all []string) (number int64) {
 	for _, s := range all {
 		if n, _, ok := parseName(s); ok {
@@ -83,8 +83,8 @@ func maxFileNumber(all []string) (number int64) {
 	return number
 }
 
-// liveSegments returns the segments of history that are not superseded, in order. A segment is superseded if a
-// later one starts at the same or an earlier position.
+// liveSegments returns, in order, the segments that have the given history ID and are not superseded. A segment is
+// superseded if a later one starts at the same or an earlier position.
 func liveSegments(names []fileName, history string) (kept []fileName) {
 	least := int64(math.MaxInt64)
 	for _, n := range slices.Backward(names) {

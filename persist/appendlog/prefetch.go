@@ -29,7 +29,7 @@ const prefetchBlocks = 4
 // errQuit signals that the consumer has stopped reading.
 var errQuit = errors.New("appendlog: read-ahead was canceled")
 
-// readChain calls apply for each record in the segments of chain whose position is greater than after, and returns
+// readChain calls apply for each record after the given position in the log segments listed in chain, and returns
 // where reading stopped. A record is valid only during the call. readChain stops early if apply fails or ctx is
 // done.
 func readChain(ctx context.Context, from files, chain []link, after int64, apply func(persist.Record) error) (readResult, error) {
@@ -83,8 +83,8 @@ func (a *prefetcher) run() {
 	}
 }
 
-// link reads the i'th segment of the chain. A segment with a corrupt header yields no records, and the corruption
-// is reported in e.
+// link reads the i'th of the log segments being prefetched. A segment with a corrupt header yields no records, and
+// the corruption is reported in e.
 func (a *prefetcher) link(i int) (e readResult, err error) {
 	r, err := openReader(a.from, a.chain[i].fileName)
 	if errors.As(err, &e.corruption) {

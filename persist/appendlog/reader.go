@@ -119,7 +119,7 @@ func (r *reader) fetchLarge(b *block, size int) error {
 	return nil
 }
 
-// sumAt reports whether the record of the given size at offset has a valid checksum. It uses memory as a read
+// sumAt reports whether the record of the given size at offset has a valid checksum. It uses scratch as a read
 // buffer.
 func (r *reader) sumAt(offset, size int64, scratch []byte) (bool, error) {
 	var sum uint64
@@ -160,8 +160,8 @@ func (r *reader) parse(b []byte) int {
 	return int(n)
 }
 
-// take decodes the n-byte record at b.bytes[at:] and adds it to b.records, unless it is a durability marker or is
-// to be skipped. It sets r.why if the record is invalid.
+// take decodes the n-byte record at b.bytes[at:] and adds it to b.records. It omits records at or before position
+// r.skip, and markers that only state that earlier records were synced. It sets r.why if the record is invalid.
 func (r *reader) take(b *block, at, n int) {
 	rec := persist.Record{Position: -1}
 	if r.why = r.next(b.bytes[at:at+n:at+n], &rec); r.why != "" {
@@ -180,13 +180,14 @@ func (r *reader) take(b *block, at, n int) {
 	r.offset += int64(n)
 }
 
-// bad records why as the reason that the next record is invalid, and returns 0.
+// bad stores in r.why the given reason that the next record is invalid, and returns 0.
 func (r *reader) bad(why string) int {
 	r.why = why
 	return 0
 }
 
-// corrupt returns a corruption error at the current offset. Its reason combines r.why with why.
+// corrupt returns a corruption error with the given reason at the current offset. If r.why already says why the
+// next record is invalid, the error includes that too.
 func (r *reader) corrupt(why string) *persist.CorruptionError {
 	if r.why != "" {
 		why = fmt.Sprintf("%s, and %s", r.why, why)

@@ -63,7 +63,7 @@ func check(length uint32, salt uint64) uint16 {
 }
 
 // parseLength returns the total size of a record, given its first headSize bytes in b. ok is false if the length
-// field is invalid or the size exceeds left, the number of bytes remaining in the file.
+// field is invalid or the size exceeds remaining, the number of bytes left in the file.
 func parseLength(b []byte, salt uint64, remaining int64) (n int64, ok bool) {
 	length := binary.LittleEndian.Uint32(b[8:])
 	n = headSize + int64(length)

@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// drop repairs the log by removing everything from the corruption in end onward, saving the affected files as
+// drop repairs the log by removing everything from end.corruption onward, and saves the affected files as
 // *.damaged. Later segments are removed first, so that a crash during repair never leaves a log that looks intact
 // but has a gap.
 func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionError, err error) {
@@ -35,8 +35,8 @@ func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionE
 	return dropped, l.listAgain()
 }
 
-// dropAll renames every segment to *.damaged. It is used when the record that should follow position after is
-// missing.
+// dropAll renames every segment to *.damaged. It is used when the log lacks the first record that replay needs, the
+// one after the given position.
 func (l *Log) dropAll(after int64) (dropped []*persist.CorruptionError, err error) {
 	for _, s := range l.segments {
 		d := &persist.CorruptionError{File: s.String(), Reason: fmt.Sprintf("record %d is missing before this segment", after+1)}

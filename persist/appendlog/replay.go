@@ -56,7 +56,8 @@ func (l *Log) Replay(ctx context.Context, history string, after int64, apply fun
 	return found, nil
 }
 
-// replayChain returns the segments that Replay must read to get the records of history after the given position.
+// replayChain returns the segments that Replay must read to get the records that have the given history ID and
+// follow the given position.
 func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	if len(l.segments) == 0 {
 		return nil, nil
@@ -72,8 +73,9 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	return chainOf(names, last.history, after)
 }
 
-// fixEnd prepares the end of the log for appending. It truncates a torn tail and, if Options.Repair is set, drops
-// corrupt data, recording either in found. Without Repair, it returns the corruption as an error.
+// fixEnd prepares the end of the log for appending. It truncates an incomplete last write and, if Options.Repair is
+// set, drops corrupt data. It records what it removed in *found. Without Repair, it returns the corruption as an
+// error.
 func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err error) {
 	switch {
 	case end.corruption != nil && !l.o.Repair:
@@ -109,8 +111,8 @@ func (l *Log) listAgain() error {
 	return l.list()
 }
 
-// recordReplay saves the position that Replay reached, and the records that Begin must rewrite because they may not
-// be durable.
+// recordReplay saves the position that Replay reached. It also notes which replayed records may not be durable, so
+// that Begin can write them again in the new segment.
 func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery, kept []tailEntry) {
 	l.known = position{found.History, found.Position}
 	l.tail = nil
@@ -129,7 +131,7 @@ type tail struct {
 	kept     []tailEntry // the final records, recovered from the tail buffer
 }
 
-// copy writes the possibly non-durable records of t to the new segment w.
+// copy writes the replayed records that may never have reached the disk, which t describes, to the new segment w.
 func (t *tail) copy(w *writer) error {
 	var chain []link
 	if last := t.position.at - int64(len(t.kept)); last > t.durable {

@@ -25,7 +25,7 @@ type Range struct {
 // errBeyond stops replay at the end of the requested range.
 var errBeyond = errors.New("appendlog: record is past the end of the requested range")
 
-// ReplayRange calls apply for each record in the range want, in order. A record is valid only during the call.
+// ReplayRange calls apply for each record in the given range, in order. A record is valid only during the call.
 // Segments are read from one or more file systems, such as an archive and the log's directory, which may overlap.
 // No file is modified.
 //
@@ -84,7 +84,8 @@ func (want Range) missing(found persist.Recovery) error {
 	return nil
 }
 
-// chainIn returns the segments in from that hold the range want, with the last one limited to want.UpTo.
+// chainIn returns the log segments, among the given files, that hold the requested range of records. The last
+// segment is limited to want.UpTo.
 func chainIn(from files, want Range) (chain []link, err error) {
 	all, err := from.names()
 	if err != nil {

@@ -46,8 +46,8 @@ func (w *writer) sync() error {
 	return nil
 }
 
-// close closes the file, after waiting for any running sync. Syncs that have not started yet return why, which must
-// be nil only if all records are durable.
+// close closes the file, after waiting for any running sync. Syncs that have not started yet will return the given
+// error, which may be nil only if all records are durable.
 func (w *writer) close(why error) error {
 	w.syncState.sem <- struct{}{}
 	defer func() { <-w.syncState.sem }()

@@ -41,7 +41,8 @@ type tailBuffer struct {
 	sum                    uint64 // checksum of the last entry
 }
 
-// newTailBuffer creates and maps a tail buffer file in d for the segment whose header is beside.
+// newTailBuffer creates and maps a tail buffer in d, for the segment with header segHeader. A tail buffer is a
+// memory-mapped file in which records survive a process crash until they are appended to the log.
 func newTailBuffer(d vfs.Mapper, segHeader header) (*tailBuffer, error) {
 	m := &tailBuffer{fs: d, name: tailBufferName(segHeader.history), salt: randomSalt()}
 	memory, err := m.extend(tailHeaderSize + minBlocks*tailBlockSize)
@@ -141,8 +142,8 @@ func (m *tailBuffer) nextBlock(size int) bool {
 	return true
 }
 
-// rotate marks the filled blocks as being appended to the log, and frees the blocks marked by the previous call,
-// whose records must be in the log by now.
+// rotate recycles the tail buffer's memory before a batch is appended to the log. It marks the filled blocks as
+// belonging to that batch, and frees the blocks of the previous batch, whose records must be in the log by now.
 func (m *tailBuffer) rotate() {
 	m.free = append(append(m.free, m.more...), m.flushing...)
 	m.more = nil
@@ -169,17 +170,18 @@ func (m *tailBuffer) setSegment(i int, h header) {
 // last record. It makes no allocation and no system call. O(bytes).
 func (l *Log) Keep(r persist.Record) bool { return l.tailBuf != nil && l.tailBuf.put(&r) }
 
-// Turn tells the log that the next Append will contain all records passed to Keep so far, and that the records
-// before the previous Turn have been appended, so their space in the tail buffer can be reused.
+// Turn lets the log reuse space in the memory-mapped buffer that Keep fills. By calling it, the caller promises
+// that the next Append will contain all records passed to Keep so far, and that the records kept before the
+// previous Turn have been appended.
 func (l *Log) Turn() {
 	if l.tailBuf != nil {
 		l.tailBuf.rotate()
 	}
 }
 
-// renewTailBuffer replaces all tail buffers with a new one for the segment whose header is beside. That segment
-// does not continue from any buffered record, so the old buffers hold only records that are in the log or obsolete.
-// If no buffer can be created, Keep reports false.
+// renewTailBuffer deletes all tail buffers, the memory-mapped files of recent records, and creates a new one for
+// the segment with header segHeader. The old buffers are not needed: that segment does not continue from them, so
+// their records are in the log or obsolete. If no buffer can be created, later calls to Keep report false.
 func (l *Log) renewTailBuffer(segHeader header) {
 	l.closeTailBuffer()
 	for _, name := range l.tailBufFiles {

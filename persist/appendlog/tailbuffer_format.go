@@ -66,7 +66,7 @@ func parseTailHeader(b []byte) (h tailHeader, ok bool, err error) {
 }
 
 // putTailEntry encodes r as a tail buffer entry into b, which must have exactly the entry's size, and returns the
-// entry's checksum. before is the checksum of the previous entry, or 0 if unknown.
+// entry's checksum. prevSum is the checksum of the previous entry, or 0 if unknown.
 func putTailEntry(b []byte, r *persist.Record, prevSum, salt uint64) (sum uint64) {
 	binary.LittleEndian.PutUint64(b, prevSum)
 	binary.LittleEndian.PutUint32(b[16:], uint32(len(r.Effects)))

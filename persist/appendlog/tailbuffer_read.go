@@ -8,14 +8,14 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// tailBufferName returns the file name of the tail buffer for history. It is the temporary name of segment number
-// 0, which no real segment uses. Releases that predate tail buffers delete such a file on open. That is intended,
-// because they continue the log without the buffered records.
+// tailBufferName returns the name of the memory-mapped file of recent records for the given history ID. The name is
+// that of a temporary file for segment number 0, which no real segment uses. Releases that predate this file
+// therefore delete it on open. That is intended, because they continue the log without the buffered records.
 func tailBufferName(history string) string { return fileName{history: history}.String() + tempSuffix }
 
 func isTailBuffer(n fileName, suffix string) bool { return n.number == 0 && suffix == tempSuffix }
 
-// tailBufferNames returns the names in the directory listing all that belong to tail buffers.
+// tailBufferNames returns the names of the tail buffer files in the given directory listing.
 func tailBufferNames(all []string) (names []string) {
 	for _, s := range all {
 		if n, suffix, ok := parseName(s); ok && isTailBuffer(n, suffix) {
@@ -28,8 +28,8 @@ func tailBufferNames(all []string) (names []string) {
 // maxTailBufferSize is the maximum number of bytes read from a tail buffer file.
 const maxTailBufferSize = tailHeaderSize + maxBlocks*tailBlockSize
 
-// readTailBuffer returns the header and contents of the tail buffer file for history. ok is false if the file is
-// missing or invalid.
+// readTailBuffer returns the header and contents of the tail buffer file for the given history ID. ok is false if
+// the file is missing or invalid.
 func readTailBuffer(from files, history string) (h tailHeader, b []byte, ok bool, err error) {
 	f, err := from.open(tailBufferName(history))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,9 +66,9 @@ func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
 	}
 }
 
-// recoverTailEntries returns the tail buffer entries that continue the log without a gap. last is the log's final
-// segment and end is where its records end. All other entries are already in the log or are debris from a power
-// failure.
+// recoverTailEntries returns the records in the memory-mapped tail buffer that continue the log without a gap.
+// lastSegment is the log's final segment, and the parameter end says where its records end. All other entries of
+// the buffer are already in the log or are debris from a power failure.
 func recoverTailEntries(from files, lastSegment fileName, end readResult) (kept []tailEntry, err error) {
 	h, b, ok, err := readTailBuffer(from, lastSegment.history)
 	if err != nil || !ok || !slices.Contains(h.segments[:], end.salt) {
@@ -94,14 +94,14 @@ func recoverTailEntries(from files, lastSegment fileName, end readResult) (kept 
 	return kept, nil
 }
 
-// follows reports whether the entry n may follow the entry whose checksum is before. A zero checksum means unknown
-// and matches anything.
+// follows reports whether the tail buffer entry n may follow the entry whose checksum is prevSum. A zero checksum
+// means unknown and matches anything.
 func follows(n tailEntry, prevSum uint64) bool {
 	return n.before == prevSum || n.before == 0 || prevSum == 0
 }
 
 // sumOfLast returns the checksum that the last record of the named segment would have as a tail buffer entry, or 0
-// if the segment has no records.
+// if the segment has no records. Recovery uses it to check that the buffer's entries continue that segment.
 func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint64, err error) {
 	if e.tip.offset == 0 {
 		return 0, nil
@@ -117,8 +117,8 @@ func (e *readResult) sumOfLast(from files, name fileName, salt uint64) (sum uint
 	return putTailEntry(make([]byte, tailEntryHeaderSize+len(effects)), &persist.Record{Position: e.last, Clock: e.clock, Effects: effects}, 0, salt), nil
 }
 
-// replayTailBuffer recovers the tail buffer entries that continue the segment last, and calls take for each one
-// whose position is greater than after. It returns all the recovered entries.
+// replayTailBuffer recovers the records in the memory-mapped tail buffer that continue lastSegment, and calls
+// onRecord for each one after the given position. It returns all the recovered entries.
 func replayTailBuffer(from files, lastSegment fileName, end readResult, after int64, onRecord func(persist.Record) error) ([]tailEntry, error) {
 	kept, err := recoverTailEntries(from, lastSegment, end)
 	if err != nil {

@@ -6,9 +6,9 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// checkTornTail classifies the data at which r stopped in the last segment. It returns a corruption error if the
-// header or a later record shows that the missing record was durable, and nil if the rest is a torn tail that may
-// be truncated.
+// checkTornTail decides whether the invalid data at which r stopped in the last segment is corruption or only an
+// incomplete last write. It returns a corruption error if the segment header or a later record shows that the
+// unreadable record had been synced. Otherwise it returns nil, and the rest of the file may be truncated.
 func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
 		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d were durable", r.head.durable)), nil
@@ -32,8 +32,10 @@ type search struct {
 	budget int64 // bytes that may still be checksummed
 }
 
-// findDurabilityProof scans the bytes after the last intact record for a record that was written when the missing
-// one was already durable. It returns the offset of that evidence and a description; why is "" if there is none.
+// findDurabilityProof looks for evidence that an unreadable record had been synced, and so is corrupt rather than
+// incompletely written. It scans the rest of the file for a record that was written after that sync, and returns
+// its offset and a description. why is "" if there is no such record.
+//
 // The scan visits each byte once and checksums at most 16 times as many bytes. Only data crafted to resemble
 // records exceeds that budget, and it is treated as corruption.
 func (r *reader) findDurabilityProof() (at int64, why string, err error) {

@@ -28,10 +28,10 @@ type Report struct {
 	Damage *persist.CorruptionError
 }
 
-// Verify checks every segment in from, without modifying anything, and returns a report for each. The error is the
-// one that Replay would return without Repair, given a snapshot of history at position after; nil means that the
-// store can be opened. If a store has the log open, the last segment may appear torn because it is being written.
-// O(bytes).
+// Verify checks every log segment in the given file system, without modifying anything, and returns a report for
+// each. The error is the one that Replay would return without Repair, for a snapshot with the given history ID and
+// position; nil means that the store can be opened. If a store has the log open, the last segment may appear torn
+// because it is being written. O(bytes).
 func Verify(ctx context.Context, from fs.FS, history string, after int64) ([]Report, error) {
 	return verify(ctx, multiFS{from}, history, after)
 }
@@ -71,7 +71,7 @@ func verify(ctx context.Context, from files, history string, after int64) (repor
 	return reports, problem
 }
 
-// requiredChain returns the segments among names that Replay would read for history and the position after.
+// requiredChain returns the segments among names that Replay would read for the given history ID and position.
 func requiredChain(names []fileName, history string, after int64) ([]link, error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -92,8 +92,8 @@ func limitOf(names []fileName, i int) int64 {
 	return math.MaxInt64
 }
 
-// examineTailBuffer returns a report on the tail buffer records that continue the segment last, or a zero Report if
-// there are none. It calls each, if not nil, for every such record.
+// examineTailBuffer returns a report on the records in the memory-mapped tail buffer that continue lastSegment, or
+// a zero Report if there are none. It calls onEntry, if not nil, for every such record.
 func examineTailBuffer(from files, lastSegment fileName, end readResult, onEntry func(Entry) error) (report Report, err error) {
 	kept, err := recoverTailEntries(from, lastSegment, end)
 	if err != nil || len(kept) == 0 {
@@ -114,7 +114,7 @@ func examineTailBuffer(from files, lastSegment fileName, end readResult, onEntry
 	return report, err
 }
 
-// dumpTailBuffer implements Dump for the tail buffer of history.
+// dumpTailBuffer implements Dump for the tail buffer file with the given history ID.
 func dumpTailBuffer(ctx context.Context, from files, history string, each func(Entry) error) (report Report, err error) {
 	all, err := from.names()
 	if err != nil {
@@ -139,8 +139,8 @@ type Entry struct {
 	persist.Record
 }
 
-// Dump calls each for every intact record in the named segment, and stops if each returns an error. An Entry is
-// valid only during the call. The report describes any torn tail or corruption after the records. O(bytes).
+// Dump calls onEntry for every intact record in the named segment, and stops if onEntry returns an error. An Entry
+// is valid only during the call. The report describes any torn tail or corruption after the records. O(bytes).
 func Dump(ctx context.Context, from fs.FS, name string, onEntry func(Entry) error) (Report, error) {
 	n, suffix, ok := parseName(name)
 	switch {
@@ -153,8 +153,8 @@ func Dump(ctx context.Context, from fs.FS, name string, onEntry func(Entry) erro
 	return report, err
 }
 
-// examine reads the segment l and returns a report on it. It calls each, if not nil, for every record. last is true
-// if l may have a torn tail.
+// examine reads the segment l and returns a report on it. It calls onEntry, if not nil, for every record. last is
+// true if l is the final segment, which may end in an incomplete write.
 func examine(ctx context.Context, from files, l link, last bool, onEntry func(Entry) error) (report Report, e readResult, err error) {
 	report.Name, report.History, report.Position, report.Last = l.String(), l.history, l.position, l.position
 	r, err := openReader(from, l.fileName)
@@ -177,7 +177,7 @@ func examine(ctx context.Context, from files, l link, last bool, onEntry func(En
 	return report, e, errors.Join(err, r.close())
 }
 
-// read adds all records of r to the report and calls each, if not nil, for every record.
+// read adds all records of r to the report and calls onEntry, if not nil, for every record.
 func (report *Report) read(ctx context.Context, r *reader, onEntry func(Entry) error) error {
 	var b block
 	for more := true; more; {

@@ -55,8 +55,8 @@ func (w *writer) flush() error {
 	return err
 }
 
-// end closes the segment when the log is closed. If all records are durable, it first writes a durability marker,
-// which lets recovery distinguish corruption from a torn tail. The marker is best effort.
+// end closes the segment when the log is closed. If all records are durable, it first appends a marker that says
+// so, which lets recovery distinguish corruption from an incomplete last write. Writing the marker is best effort.
 func (w *writer) end() error {
 	if w.updateDurable(); w.durable < w.last {
 		return w.close(fs.ErrClosed)
@@ -68,9 +68,9 @@ func (w *writer) end() error {
 	return w.close(nil)
 }
 
-// makeSegment durably creates a segment with header h and the records written by fill, using memory as the write
-// buffer. The segment number must not be reused even on error: if the directory sync failed, the file may reappear
-// after a power failure.
+// makeSegment durably creates a segment with header h and the records that the callback fill writes. The slice
+// memory serves as the write buffer. The segment number must not be reused even on error: if the directory sync
+// failed, the file may reappear after a power failure.
 func makeSegment(d vfs.FS, h header, memory []byte, fill func(*writer) error) (w *writer, err error) {
 	temp, name := h.name().String()+tempSuffix, h.name().String()
 	f, err := d.Create(temp)

@@ -72,7 +72,8 @@ type logFixture struct {
 
 func (p *logFixture) last() int64 { return p.behind + int64(len(p.records)) }
 
-// make adds the next record, with about size bytes of effects, to the model and returns it.
+// make creates the next record, with about size bytes of effects, adds it to the records that the log is expected
+// to hold, and returns it.
 func (p *logFixture) make(size int) persist.Record {
 	at := p.last() + 1
 	b := fmt.Appendf(nil, "%d of %s: ", at, p.history)
@@ -116,8 +117,8 @@ func (p *logFixture) lend(l persist.Log, records []persist.Record) error {
 	return nil
 }
 
-// use simulates one process that has a snapshot at position after: it opens the log, replays it, calls Begin, runs
-// do and closes the log.
+// use simulates one process that has a snapshot at the given position: it opens the log, replays it, calls Begin,
+// passes the log to the callback do, and closes the log.
 func (p *logFixture) use(after int64, do func(persist.Log) error) error {
 	l := p.open()
 	err := p.replay(l, after)
@@ -130,7 +131,8 @@ func (p *logFixture) use(after int64, do func(persist.Log) error) error {
 	return errors.Join(err, l.Close())
 }
 
-// begin calls l.Begin, and clears the model if history and position do not continue the existing records.
+// begin calls l.Begin. If the given history ID and position do not continue the existing records, it also clears
+// the fixture's list of expected records.
 func (p *logFixture) begin(l persist.Log, history string, position int64) error {
 	if err := l.Begin(history, position); err != nil {
 		return fmt.Errorf("Begin at %d: %w", position, err)
@@ -141,7 +143,7 @@ func (p *logFixture) begin(l persist.Log, history string, position int64) error 
 	return nil
 }
 
-// verify reopens the log and checks that replay from several positions matches the model.
+// verify reopens the log and checks that replay from several positions yields the expected records.
 func (p *logFixture) verify() error {
 	for _, after := range []int64{p.trimmed, (p.trimmed + p.last()) / 2, p.last(), p.last() + 5} {
 		l := p.open()
@@ -152,7 +154,8 @@ func (p *logFixture) verify() error {
 	return nil
 }
 
-// replay calls l.Replay from position after and compares the records and the result with the model.
+// replay calls l.Replay from the given position, and compares the records and the result with those that the
+// fixture expects.
 func (p *logFixture) replay(l persist.Log, after int64) error {
 	want := p.records[min(max(after-p.behind, 0), int64(len(p.records))):]
 	n := 0

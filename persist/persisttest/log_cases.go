@@ -212,7 +212,8 @@ func trimmed(p *logFixture) error {
 	return errors.Join(err, p.verify())
 }
 
-// randomCalls checks the log against the model after random sequences of Append, Sync, Begin and Trim.
+// randomCalls checks that the log holds the expected records after random sequences of Append, Sync, Begin and
+// Trim.
 func randomCalls(p *logFixture) error {
 	for seed := range uint64(10) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -276,8 +277,8 @@ func beginAfterGap(p *logFixture) error {
 	return errors.Join(err, l.Close())
 }
 
-// histories checks that the log can switch to another history at any position, after which replay of the old
-// history fails.
+// histories checks that the log can switch to another history ID at any position, after which replay with the old
+// ID fails.
 func histories(p *logFixture) error {
 	at := p.last() / 2
 	err := p.use(p.last(), func(l persist.Log) error {

@@ -199,8 +199,8 @@ func longValues(n int) map[int64]longValue {
 	}
 }
 
-// streamOf returns the n encoded pieces of a test stream that has single-entry blocks, one group with two
-// consumers, and pending entries.
+// streamOf returns a test Redis stream serialized as n pieces, the units in which effects carry a stream. It has
+// single-entry blocks, one group with two consumers, and pending entries.
 func streamOf(n int) (pieces [][]byte) {
 	s := stream.New()
 	g := s.SetGroup([]byte("group"), stream.ID{Ms: 7}, 7)

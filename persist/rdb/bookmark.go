@@ -27,8 +27,9 @@ func (e *encoder) bookmark(ef *effect.Effect) error {
 	return nil
 }
 
-// bookmark emits a Bookmark effect for the replication ID and offset in the aux fields, if Reside wrote the file. A
-// store does not resume the replication stream of a Redis server whose file it opens.
+// bookmark passes the replication ID and offset in the file's aux fields on to the store, as a Bookmark effect. It
+// does so only if Reside wrote the file, because a store that opens a Redis server's file must not resume that
+// server's replication stream.
 func (r *Reader) bookmark() {
 	said := r.report.Aux
 	db, badDB := strconv.ParseUint(said[auxStreamDB], 10, 31)

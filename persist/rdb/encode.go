@@ -47,8 +47,8 @@ type valueEncoding struct {
 	uncounted bool // no element count is written
 }
 
-// chooseEncoding returns the RDB encoding for the key's value, given the flags of its Build effect in form and its
-// first elements.
+// chooseEncoding returns the RDB encoding for the value of the key being written. form holds the flags of the Build
+// effect that creates the key, and the slice first holds the key's initial elements.
 func (k *keyState) chooseEncoding(form int64, first [][]byte) valueEncoding {
 	if k.typ.chooseEncoding == nil {
 		return valueEncoding{t: k.typ.writes}
@@ -109,8 +109,8 @@ func (e *encoder) effect(ef *effect.Effect) error {
 	return fmt.Errorf("%w: effect %s does not create a key", ErrInvalid, ef.Op)
 }
 
-// library encodes a function library, unless Options.Keep is set or version 9, which has no functions, was
-// requested.
+// library encodes the function library with the given source. It omits the library if the key filter Options.Keep
+// is set, or if RDB version 9, which has no functions, was requested.
 func (e *encoder) library(source []byte) {
 	if e.o.Keep == nil && e.o.Version != firstVersion {
 		e.buf = append(e.buf, opFunction2)

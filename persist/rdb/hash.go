@@ -42,8 +42,8 @@ func plainField(v *value) {
 	v.field(v.first, v.in.str(), 0)
 }
 
-// timedField reads a hash field that is preceded by its expiration time, stored as the offset from the hash's
-// minimum plus one, or 0 for none.
+// timedField reads a hash field that is preceded by its expiration time. The time is stored as 0 for no TTL, and
+// otherwise as 1 plus its distance from the earliest expiration time in the hash.
 func timedField(v *value) {
 	at, due := v.in.offset(), int64(0)
 	if n := v.in.count(); n != 0 {
@@ -109,7 +109,8 @@ func packedTimedField(v *value, at int64, words *[3][]byte) {
 	v.field(words[0], words[1], int64(due))
 }
 
-// field emits a hash field to the sink. due is its expiration time, or 0 for none.
+// field passes a decoded hash field f and its value to v's destination. due is the field's expiration time, or 0
+// for none.
 func (v *value) field(f, value []byte, due int64) {
 	v.parts[0], v.parts[1], v.parts[2] = f, value, nil
 	if due != 0 {
@@ -119,8 +120,9 @@ func (v *value) field(f, value []byte, due int64) {
 	v.put(v.parts[:3]...)
 }
 
-// hashEncoding chooses the RDB encoding of a hash according to whether its fields have TTLs. It sets k.minExpiry to
-// the earliest expiration time, or leaves it as a lower bound if first holds only part of the hash.
+// hashEncoding chooses the RDB encoding of a hash according to whether its fields have TTLs. If the slice first
+// holds all the fields, it sets k.minExpiry to their earliest expiration time. If later fields may have TTLs, it
+// leaves k.minExpiry unchanged, as a lower bound.
 func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	whole := int64(len(first)/3) == k.left
 	if k.timed = !whole && form != 0; !k.timed {

@@ -39,8 +39,8 @@ type input struct {
 	unpacked []byte        // last decompressed string
 }
 
-// newBytesInput returns an input that reads from b. name is used in errors. Slices returned by its take method
-// alias b and remain valid.
+// newBytesInput returns an input that reads from b. name is used in errors. Slices returned by input.take alias b
+// and remain valid.
 func newBytesInput(b []byte, name string) input {
 	return input{buf: b, end: len(b), name: name, maxString: effect.MaxString}
 }
@@ -160,8 +160,8 @@ func (in *input) take(n uint64) []byte {
 	return b
 }
 
-// tooLong records ErrTooLong for a string of n bytes that occupies taken bytes in the file. It skips those bytes,
-// and if they are missing, the error adds that the length may be corrupt.
+// tooLong records ErrTooLong for a string of n bytes that occupies storedSize bytes in the file. It skips the
+// stored bytes. If the file ends before they do, the error adds that the length may be corrupt.
 func (in *input) tooLong(n, storedSize uint64) {
 	if in.err != nil {
 		return

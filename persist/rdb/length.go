@@ -72,8 +72,8 @@ func (in *input) str() []byte {
 	return in.codedString(n, at)
 }
 
-// codedString reads the body of an integer or LZF string whose prefix gave the encoding how. at is the offset of
-// the string, for errors.
+// codedString reads the body of an integer-encoded or LZF-compressed string. The parameter how is the encoding
+// given by the string's prefix, and the parameter at is the string's offset, for errors.
 func (in *input) codedString(how uint64, at int64) []byte {
 	switch how {
 	case codedInt8:

@@ -72,8 +72,8 @@ type lzfTable struct {
 	base int32
 }
 
-// begin reserves table positions for a string of n bytes and returns the first. It clears the table if the
-// positions would overflow.
+// begin prepares the compressor's hash table for a new string of n bytes. It reserves n positions, which no earlier
+// string has used, and returns the first. It clears the table if the positions would overflow.
 func (t *lzfTable) begin(n int) (base int) {
 	if int64(t.base)+int64(n) >= math.MaxInt32 {
 		*t = lzfTable{}

@@ -24,7 +24,8 @@ func (t *intFormatter) format(n int64) []byte {
 	return strconv.AppendInt(t.bufs[t.next][:0], n, 10)
 }
 
-// walkIntset is the walk for an intset, a sorted array of integers:
+// walkIntset calls emit for each element of the intset b, and returns a description of any corruption, or "". An
+// intset is a sorted array of integers:
 //
 //	| element size 4 B | count 4 B | ... |
 func walkIntset(b []byte, emit func([]byte)) string {
@@ -49,8 +50,8 @@ func walkIntset(b []byte, emit func([]byte)) string {
 	return ""
 }
 
-// walkZipmap is the walk for a zipmap, the small-hash encoding of Redis 2.4. It emits fields and values
-// alternately:
+// walkZipmap calls emit alternately for the fields and values of the zipmap b, and returns a description of any
+// corruption, or "". A zipmap is the small-hash encoding of Redis 2.4:
 //
 //	| count 1 B | length | field | length | unused 1 B | value | unused ... | 255 |
 func walkZipmap(b []byte, emit func([]byte)) string {
@@ -106,7 +107,8 @@ func zipmapString(b []byte, isValue bool) (s, rest []byte, ok bool) {
 	return b[:n], b[n+unused:], true
 }
 
-// walkZiplist is the walk for a ziplist, the packed encoding of Redis up to 6.2:
+// walkZiplist calls emit for each element of the ziplist b, and returns a description of any corruption, or "". A
+// ziplist is the packed encoding of Redis up to 6.2:
 //
 //	| total size 4 B | offset of last element 4 B | count 2 B | element ... | 255 |
 //

@@ -231,7 +231,8 @@ func (r *Reader) readOpcode(op byte) {
 	}
 }
 
-// library reads a function library and adds it to part 0. The library is discarded if Options.Keep is set.
+// library reads a function library and adds it to the chunk being built for snapshot part 0. The library is
+// discarded if the key filter Options.Keep is set.
 func (r *Reader) library() {
 	source := r.in.str()
 	if r.in.err != nil || r.o.Keep != nil {
@@ -250,9 +251,9 @@ func (r *Reader) library() {
 	_ = p.Library([]byte(name), source) // its Emit never fails
 }
 
-// unsupported handles unsupported data, described by what, and reports whether the caller should skip it. If
-// Options.Skip and canSkip are both true, it lists the data in the report; otherwise it records an
-// *UnsupportedError.
+// unsupported handles data that the Reader does not support, as given in description, and reports whether the
+// caller should skip it. If Options.Skip and canSkip are both true, it lists the data in the report; otherwise it
+// records an *UnsupportedError.
 func (r *Reader) unsupported(description string, canSkip bool) bool {
 	s := Skipped{description, r.db, string(r.key), r.at}
 	if !r.o.Skip || !canSkip {
@@ -299,8 +300,9 @@ func (r *Reader) unsupportedValue(t valueType, at int64) {
 	}
 }
 
-// sink returns the destination for the current key, which has the given kind and expiration time due. That is the
-// key's snapshot part, or discard if the key has expired or Options.Keep excludes it.
+// sink returns the destination for the decoded value of the current key, whose type is kind and whose expiration
+// time is due. Normally that is the snapshot part that the key belongs to. If the key has expired or Options.Keep
+// excludes it, the destination discards the value.
 func (r *Reader) sink(kind, due int64) sink {
 	switch {
 	case due != 0 && due < r.o.Now:
@@ -317,8 +319,9 @@ func (r *Reader) sink(kind, due int64) sink {
 	return p
 }
 
-// part returns the snapshot part for the current key. Keys are assigned to parts in the same way as to engine
-// stripes, because a chunk loads fastest if all its keys are in one stripe.
+// part returns the snapshot part, one of the independent sequences of chunks, that receives the current key. Keys
+// are assigned to parts in the same way as to engine stripes, because a chunk loads fastest if all its keys are in
+// one stripe.
 func (r *Reader) part() *part {
 	i := 0
 	if n := len(r.parts); n > 1 {
@@ -352,8 +355,8 @@ func (r *Reader) takeBuffer() []byte {
 	return buf
 }
 
-// endKey updates the report after a value has been read, and flushes the part's chunk if the key spanned several
-// chunks.
+// endKey updates the report after a value has been read. If the key spanned several snapshot chunks, it also ends
+// the current chunk.
 func (r *Reader) endKey() {
 	switch {
 	case r.in.err != nil || r.value.to == discard{}:

@@ -71,7 +71,8 @@ func (l streamLayout) step(v *value) {
 	}
 }
 
-// block reads one stream block, checks that it is intact and follows the previous block, and emits it.
+// block reads one listpack of Redis stream entries, checks that it is intact and follows the previous one, and
+// passes it to v's destination.
 func (v *value) block() {
 	at, s := v.in.offset(), &v.stream
 	s.piece = append(append(s.piece[:0], stream.BlockPiece), v.in.str()...)
@@ -124,7 +125,8 @@ func (l streamLayout) state(v *value) {
 	v.piece(stream.StatePiece, last, nil, deleted.Ms, deleted.Seq, added, s.length, s.first.Ms, s.first.Seq, uint64(s.groups))
 }
 
-// piece encodes a stream piece of the given kind and emits it to the sink.
+// piece serializes one component of a Redis stream, such as a group or a consumer, and passes it to v's
+// destination. kind says which component it is.
 func (v *value) piece(kind byte, id stream.ID, name []byte, numbers ...uint64) {
 	p := stream.Piece{Kind: kind, ID: id, Rest: name, Numbers: numbers}
 	v.stream.piece = p.Append(v.stream.piece[:0])
@@ -178,8 +180,9 @@ func (in *input) millis() uint64 {
 	return 0
 }
 
-// consumer reads a stream consumer and marks its pending entries in all as owned by the index number. It returns a
-// function that emits the consumer to the sink.
+// consumer reads one consumer of a stream group. In the slice all, the group's pending entries, it sets the owner
+// of the consumer's entries to number, the consumer's index. It returns a function that passes the consumer to v's
+// destination.
 func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put func()) {
 	name, seen := slices.Clone(v.in.str()), v.in.millis()
 	active := seen

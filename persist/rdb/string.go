@@ -46,8 +46,8 @@ func (e *encoder) piece(parts [][]byte) error {
 	return nil
 }
 
-// sizeOf returns the amount that the element parts contributes to effect.KeyInfo.Len: its length in bytes for a
-// piece of a string, and 1 otherwise.
+// sizeOf returns how much one element, given as parts, adds to its key's length (effect.KeyInfo.Len). That is the
+// number of bytes for a fragment of a string value, and 1 for an element of a collection.
 func sizeOf(kind int64, parts [][]byte) int64 {
 	if kind == effect.String {
 		return int64(len(parts[0]))

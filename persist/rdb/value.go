@@ -51,8 +51,8 @@ const (
 	stepBytes    = 64 << 10
 )
 
-// begin starts reading a value from in with the decoder how. The key, described by made, and its elements are sent
-// to the sink to.
+// begin starts reading a value from the input with the given decoder. The key, which info describes, and its
+// elements are sent to dst.
 func (v *value) begin(in *input, decoder *reading, info effect.KeyInfo, dst sink) {
 	v.in, v.layout, v.made, v.to, v.left, v.empty = in, decoder.layout, info, dst, 0, false
 	v.made.Kind, v.made.Form = decoder.kind, 0
@@ -67,13 +67,15 @@ func (v *value) step() (more bool) {
 	return v.left > 0 && v.in.err == nil
 }
 
-// key announces the key to the sink. n is its number of elements, its length if it is a string, or effect.Open.
+// key tells v's destination that a new key begins. n is the key's number of elements, its length in bytes if it is
+// a string, or effect.Open if the number is not known yet.
 func (v *value) key(n int64) {
 	v.made.Len = n
 	v.to.Key(v.made)
 }
 
-// put emits one element, made up of parts, to the sink. It does nothing after a read error.
+// put passes one decoded element, such as a hash field and its value, to v's destination. It does nothing after a
+// read error.
 func (v *value) put(parts ...[]byte) {
 	if v.in.err == nil {
 		if err := v.to.Element(parts...); err != nil {
@@ -82,7 +84,7 @@ func (v *value) put(parts ...[]byte) {
 	}
 }
 
-// one emits b to the sink as a single-part element.
+// one passes b to v's destination as an element that consists of a single string.
 func (v *value) one(b []byte) {
 	v.parts[0] = b
 	v.put(v.parts[:1]...)
@@ -143,7 +145,8 @@ func (p packed) begin(v *value) {
 
 func (p packed) step(*value) {}
 
-// unpack emits the elements of the packed string b to v's sink. at is the offset of b, for errors.
+// unpack decodes b, a small collection packed into one string, and passes its elements to v's destination. The
+// parameter at is the file offset of b, for errors.
 func (p packed) unpack(v *value, at int64, b []byte) {
 	var got [3][]byte
 	n := 0

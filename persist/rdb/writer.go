@@ -33,8 +33,8 @@ type Writer struct {
 	inside map[int]*keyState // partially written keys, by part
 }
 
-// NewWriter returns a Writer for an RDB file with the metadata about. The Writer neither closes nor syncs the
-// destination. NewWriter returns ErrInvalid if Options.Version is not supported.
+// NewWriter returns a Writer for an RDB file with the given snapshot metadata. The Writer neither closes nor syncs
+// the destination. NewWriter returns ErrInvalid if Options.Version is not supported.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
 	w := &Writer{out: snapio.NewSink(to), o: o, about: about, version: o.Version, inside: map[int]*keyState{}}
 	switch {
@@ -52,8 +52,8 @@ func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error)
 	return w, w.put(-1, e.buf, false, 0)
 }
 
-// put appends the encoded bytes b of a snapshot part to the file. keys is the number of keys that start in b. If
-// inside is true, b ends in the middle of a key, and other parts wait until that key is complete.
+// put appends b, encoded data of the given snapshot part, to the file. keys is the number of keys that start in b.
+// If midKey is true, b ends in the middle of a key, and writes for other parts block until that key is complete.
 func (w *Writer) put(part int, b []byte, midKey bool, keys int64) error {
 	sum := crcUpdate(0, b)
 	return w.out.Put(snapio.Piece{Body: b, Part: part, More: midKey, Count: func() {

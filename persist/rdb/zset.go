@@ -18,7 +18,8 @@ var zsetType = dataType{
 	writes: typeZSet2, element: (*encoder).member,
 }
 
-// scored returns the layout of a sorted set in which each member is followed by a score that read decodes.
+// scored returns a decoder for a sorted set in which each member is followed by its score. The callback read
+// decodes one score.
 func scored(read func(*input) (score float64, ok bool)) layout {
 	return counted(func(v *value) {
 		v.first = append(v.first[:0], v.in.str()...)
@@ -68,7 +69,7 @@ func packedMember(v *value, at int64, words *[3][]byte) {
 	v.member(words[0], score)
 }
 
-// member emits the sorted set member m and its score to the sink.
+// member passes the decoded sorted set member m and its score to v's destination.
 func (v *value) member(m []byte, score float64) {
 	binary.BigEndian.PutUint64(v.number[:], math.Float64bits(score))
 	v.parts[0], v.parts[1] = m, v.number[:]

@@ -67,8 +67,8 @@ func (p *packer) release(buf *[]byte) {
 	}
 }
 
-// unpack decompresses the S2 block b, reusing into if it is large enough. ok is false if b is malformed or does not
-// decompress to exactly raw bytes.
+// unpack decompresses the S2 block b, reusing dst if it is large enough. ok is false if b is malformed or does not
+// decompress to exactly rawSize bytes.
 func unpack(b []byte, rawSize int, dst []byte) (out []byte, ok bool) {
 	if n, err := s2.DecodedLen(b); err != nil || n != rawSize {
 		return nil, false

@@ -182,9 +182,10 @@ func (d *Directory) publish(temp string, position int64) error {
 	return nil
 }
 
-// nameFor returns a name for a snapshot at position that sorts after all others. After a failed commit it reuses
-// the failed number if the higher position alone ensures that order. A later process does not know which numbers
-// failed, and a power failure may bring their files back.
+// nameFor returns a file name for a new snapshot at position that sorts after all other snapshot names. Normally
+// the name has a new sequence number. After a failed commit it reuses that commit's number, provided that the
+// higher position alone makes the name sort last. The order matters because a power failure may bring the failed
+// file back, and a later process does not know which commits failed.
 func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	number := d.next(older)
 	if _, failed := d.refused[d.last.String()]; failed && position > d.last.position {
@@ -193,8 +194,8 @@ func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	return fileName{number: number, position: position}
 }
 
-// prune deletes the oldest snapshots in older so that, with the new one, Options.Keep remain. A failed deletion is
-// retried after the next snapshot.
+// prune deletes the oldest of the given snapshots until Options.Keep remain, counting the one just committed. A
+// failed deletion is retried after the next snapshot.
 func (d *Directory) prune(older []fileName) {
 	keep := max(d.o.Keep, 1) - 1
 	for _, n := range older[:max(len(older)-keep, 0)] {

@@ -45,7 +45,7 @@ func parseName(s string) (n fileName, ok bool) {
 	return n, n.String() == s && n.number >= 0 && n.position >= 0
 }
 
-// parseNames parses the snapshot file names in all, ignoring other names.
+// parseNames parses the snapshot file names in the given directory listing, ignoring other names.
 func parseNames(all []string) (names []fileName) {
 	for _, s := range all {
 		if n, ok := parseName(s); ok {

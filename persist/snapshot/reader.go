@@ -118,7 +118,7 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// frame reads the next frame and returns its chunk, reusing into if possible. It returns io.EOF after a valid
+// frame reads the next frame and returns its chunk, reusing dst if possible. It returns io.EOF after a valid
 // trailer.
 func (r *Reader) frame(dst []byte) (c persist.Chunk, err error) {
 	start, before := r.at, r.sum.Sum64()
@@ -147,8 +147,9 @@ func (r *Reader) chunk(h head, start int64, into []byte) (c persist.Chunk, err e
 	return persist.Chunk{Part: int(h.part), Keys: int(h.keys), Effects: b}, nil
 }
 
-// end reads the trailer frame with header h at offset start, and checks it against the counts and the file checksum
-// sum. It returns io.EOF if the snapshot is intact.
+// end reads the snapshot's trailer, whose frame has header h and begins at offset start. It checks the trailer
+// against the amount of data read and against sum, the checksum of the file so far. It returns io.EOF if the
+// snapshot is intact.
 func (r *Reader) end(h head, start int64, sum uint64) error {
 	if h.coding != plain || h.raw != trailerSize {
 		return r.corrupt(start, "trailer has the wrong size")
@@ -201,7 +202,7 @@ func (r *Reader) head() (head, error) {
 	return h, nil
 }
 
-// payload reads the payload of the frame with header h and decompresses it if necessary, reusing into if possible.
+// payload reads the payload of the frame with header h and decompresses it if necessary, reusing dst if possible.
 func (r *Reader) payload(h head, dst []byte) (b []byte, err error) {
 	start := r.at
 	if h.coding == plain {
@@ -218,7 +219,7 @@ func (r *Reader) payload(h head, dst []byte) (b []byte, err error) {
 }
 
 // stored reads the payload of the frame with header h, without decompressing it, and verifies its checksum. It
-// reuses into, and grows the buffer only as data arrives.
+// reuses dst, and grows the buffer only as data arrives.
 func (r *Reader) stored(h head, dst []byte) ([]byte, error) {
 	start, n := r.at, int(h.stored)
 	b := slices.Grow(dst[:0], min(n, maxPrealloc))

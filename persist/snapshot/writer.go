@@ -24,7 +24,7 @@ type Writer struct {
 	sum   *xxhash.Digest // checksum of the prefix and frame headers; guarded by the sink's lock
 }
 
-// NewWriter returns a Writer for a snapshot with the metadata about. Output is buffered, so NewWriter itself writes
+// NewWriter returns a Writer for a snapshot with the given metadata. Output is buffered, so NewWriter itself writes
 // nothing. The Writer neither closes nor syncs the destination.
 func NewWriter(to io.Writer, about persist.Snapshot, o Options) (*Writer, error) {
 	b, err := encodeHeader(about, o.Creator)

@@ -73,7 +73,8 @@ func (o *Options) checkDemotion() error {
 	return nil
 }
 
-// announce returns the settings of a connection, with the address of the store's first server that listens on a port.
+// announce returns the settings for a connection to the primary. They include the address that the replica
+// announces, which is that of the store's first server that listens on a port.
 func announce(r *repl.Node, access replica.Access) replica.Settings {
 	for _, h := range r.Hosts() {
 		if host, port := h.Announced(); port != 0 {

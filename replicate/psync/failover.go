@@ -71,7 +71,8 @@ func (o FailoverOptions) check() error {
 	return nil
 }
 
-// accepts reports whether a replica is a candidate.
+// accepts reports whether the replica r may become the new primary: it is online, has announced a port, and matches
+// o.To if that is set.
 func (o FailoverOptions) accepts(r repl.ReplicaStatus) bool {
 	return r.State == repl.Online && r.Port != 0 && (o.To == "" || o.To == r.Address)
 }

@@ -77,10 +77,12 @@ func Follow(ctx context.Context, s *store.Store, o Options) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// Confirm accepts a store's data as correct, whatever its replicas have. A store that returns store.ErrBehind serves
-// reads and writes again, and its replicas lose the data that it lacks. The guard stays off until the store is closed.
-// A store with a directory remembers that it has given that data up.
-// On a replica, Confirm also allows the next full sync if the data that it replaces cannot be backed up.
+// Confirm accepts a store's data as correct, even if its replicas have writes that it has lost. A store that
+// returns store.ErrBehind for that reason serves reads and writes again, and its replicas lose those writes. The
+// check for lost writes stays off until the store is closed. A store with a directory remembers across restarts
+// that it has given those writes up.
+//
+// On a replica, Confirm also allows the next full sync even if the data that it replaces cannot be backed up.
 //
 // Redis: REPLCONF GUARD CLEAR, which only Reside has
 func Confirm(s *store.Store) { bridge.Replication(s).Confirm() }

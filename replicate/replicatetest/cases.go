@@ -47,7 +47,7 @@ func nothing(s *trial) error {
 	return err
 }
 
-// wantError returns an error unless err, the result of the method named what, matches one of wanted.
+// wantError returns an error unless err, the result of the named method, matches one of the wanted errors.
 func wantError(method string, err error, wanted ...error) error {
 	for _, w := range wanted {
 		if errors.Is(err, w) {
@@ -95,7 +95,7 @@ func noKeys(s *trial) error {
 	return s.checkState(s.empty.at(s.empty.last()), s.empty)
 }
 
-// upTo sends the follower the snapshot of l and its records up to position.
+// upTo sends the follower the snapshot of the recorded workload l, and then l's records up to position.
 func (s *trial) upTo(l *history, position int64) error {
 	if err := s.snapshot(l); err != nil {
 		return err
@@ -160,8 +160,8 @@ func replacedByEarlier(s *trial) error {
 // midway returns the position halfway through the records of l.
 func (l *history) midway() int64 { return l.about.Position + int64(len(l.records))/2 }
 
-// beginOtherSnapshot advances the follower halfway through one history, and then writes a snapshot of another
-// history without committing it.
+// beginOtherSnapshot advances the follower halfway through one recorded workload, and then writes the snapshot of
+// another workload without committing it.
 func (s *trial) beginOtherSnapshot() (persist.SnapshotWriter, error) {
 	if err := s.upTo(s.one, s.one.midway()); err != nil {
 		return nil, err
@@ -169,8 +169,8 @@ func (s *trial) beginOtherSnapshot() (persist.SnapshotWriter, error) {
 	return s.begin(s.other)
 }
 
-// checkUnchanged returns an error unless the follower is still halfway through the first history and can resume
-// from there.
+// checkUnchanged returns an error unless the follower is still halfway through the first recorded workload and can
+// resume from there.
 func (s *trial) checkUnchanged() error {
 	mid := s.one.midway()
 	if err := s.checkState(s.one.at(mid), s.one); err != nil {
@@ -218,8 +218,8 @@ func abandoned(s *trial) error {
 	return s.checkUnchanged()
 }
 
-// checkRejected advances the follower halfway through a history, and checks that it rejects the out-of-sequence
-// records with ErrGap and stays unchanged.
+// checkRejected advances the follower halfway through a recorded workload. It then checks that the follower rejects
+// the given out-of-sequence records with ErrGap and stays unchanged.
 func (s *trial) checkRejected(records []persist.Record) error {
 	if err := s.upTo(s.one, s.one.midway()); err != nil {
 		return err

@@ -52,8 +52,8 @@ func newFixtures(ctx context.Context) (m *fixtures, err error) {
 	return m, nil
 }
 
-// newHistory runs a random workload on a new store. It records a snapshot once before steps have run, and then the
-// records of after more steps.
+// newHistory runs a random workload on a new store and records it. It runs stepsBefore operations, captures a
+// snapshot, and then captures the records of stepsAfter further operations.
 func newHistory(ctx context.Context, seed uint64, stepsBefore, stepsAfter int) (*history, error) {
 	s := store.New(store.Options{Seed: 1})
 	p := program{rand.New(rand.NewPCG(seed, 21)), s}
@@ -159,7 +159,8 @@ func (t *recorder) record(ctx context.Context, s *store.Store, f func() error) e
 	return err
 }
 
-// wait blocks until the recorder has reached position, or the stream has ended with an error on told.
+// wait blocks until the recorder has reached position, or until the replication stream has ended and sent its error
+// on streamErr.
 func (t *recorder) wait(position int64, streamErr chan error) error {
 	for {
 		t.mu.Lock()

@@ -90,7 +90,8 @@ type trial struct {
 	*fixtures
 }
 
-// checkState returns an error unless the follower reports the state want, and its data matches l at that position.
+// checkState returns an error unless the follower reports the given state, and its data matches the recorded
+// workload l at that state's position.
 func (s *trial) checkState(want replicate.State, l *history) error {
 	got, err := s.State(s.ctx)
 	if err != nil {
@@ -109,7 +110,7 @@ func (s *trial) checkState(want replicate.State, l *history) error {
 	return nil
 }
 
-// at returns the state of a follower that has l up to position.
+// at returns the state of a follower that has applied the recorded workload l up to position.
 func (l *history) at(position int64) replicate.State {
 	return replicate.State{History: l.about.History, Position: position}
 }
@@ -166,8 +167,8 @@ func scribble(b []byte) {
 	}
 }
 
-// append sends the records of l with positions in (after, upTo] to the follower, batch records per call. It
-// overwrites each buffer after the call.
+// append sends the records of l with positions in (after, upTo] to the follower. The parameter batch is the number
+// of records per call. It overwrites each buffer after the call.
 func (s *trial) append(l *history, after, upTo int64, batch int64) error {
 	for after < upTo {
 		n := min(batch, upTo-after)
@@ -193,7 +194,7 @@ func (s *trial) appendOnce(records []persist.Record) error {
 	return err
 }
 
-// resume starts a stream that continues from the state at, without a snapshot.
+// resume starts a stream that continues from the given follower state, without a snapshot.
 func (s *trial) resume(at replicate.State) error {
 	if _, err := s.State(s.ctx); err != nil {
 		return fmt.Errorf("State: %w", err)

@@ -51,8 +51,8 @@ func NewSink(to io.Writer) *Sink {
 	return s
 }
 
-// Put appends p to the stream, blocking while the buffer is full or another part has reserved the stream. It
-// returns the Sink's first error, if any.
+// Put appends p to the output stream. It blocks while the buffer is full, or while a different snapshot part has
+// reserved the stream to keep its data contiguous. It returns the Sink's first error, if any.
 func (s *Sink) Put(p Piece) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,8 +106,8 @@ func (s *Sink) flush() {
 	}
 }
 
-// drain swaps the buffers and writes the full one, followed by more. The caller must hold s.mu, and no other Write
-// may be in progress.
+// drain swaps the two buffers and writes the full one to the underlying writer, followed by the given extra bytes.
+// The caller must hold s.mu, and no other Write may be in progress.
 func (s *Sink) drain(more []byte) {
 	full := s.buf
 	if s.spare == nil {
@@ -160,7 +160,8 @@ func (s *Sink) fail(err error) {
 	}
 }
 
-// Stop is like Fail but also waits for any Write in progress to return.
+// Stop records err, unless an error is already recorded, so that no further Write starts. It then waits for any
+// Write in progress to return.
 func (s *Sink) Stop(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
