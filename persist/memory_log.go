@@ -52,7 +52,7 @@ func (m *MemoryLog) find(history string, after int64, found *Recovery) ([]Record
 	case m.history == "":
 		return nil, nil
 	case history != "" && history != m.history:
-		return nil, fmt.Errorf("%w: log has history %s, but the snapshot has %s", ErrHistory, m.history, history)
+		return nil, fmt.Errorf("%w: the log's history ID is %s, but the snapshot's is %s, so the log does not continue the snapshot", ErrHistory, m.history, history)
 	case after < m.base:
 		return nil, fmt.Errorf("%w: log starts after position %d, but replay must start after %d", ErrGap, m.base, after)
 	}

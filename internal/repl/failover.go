@@ -30,7 +30,7 @@ func (n *Node) SetFailover(s FailoverState) {
 	n.failover = s
 }
 
-var errMoved = errors.New("repl: failover: more writes were replicated after the target replica had caught up")
+var errMoved = errors.New("repl: cannot fail over yet: new writes arrived after the target replica had caught up")
 
 // StepDown waits until the replica at address, or any replica if address is "", has acknowledged the whole stream.
 // It then atomically makes the store a replica of that server, and returns a link that lasts until linkCtx is done.

@@ -75,7 +75,7 @@ func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 	return nil
 }
 
-var errInTx = errors.New("cannot promote inside a transaction: the store is fed by Store.Replicate")
+var errInTx = errors.New("cannot promote a follower of Store.Replicate inside a transaction")
 
 // Promoted implements engine.Relay. It ends the link to the primary, generates a new replication ID, and
 // disconnects the replicas so that they learn it.

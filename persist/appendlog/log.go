@@ -113,13 +113,13 @@ func sizeOf(from files, name string) (int64, error) {
 // hexadecimal digits, or if the log is known to have later records with that history ID.
 func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
-		return fmt.Errorf("%w: cannot begin at position %d of history %q", ErrInvalid, at, history)
+		return fmt.Errorf("%w: cannot begin a log segment at position %d with history ID %q", ErrInvalid, at, history)
 	}
 	if err := errors.Join(l.list(), l.checkSyncError()); err != nil {
 		return err
 	}
 	if l.known.history == history && at < l.known.at {
-		return fmt.Errorf("%w: cannot begin after position %d: log already has records up to %d", ErrInvalid, at, l.known.at)
+		return fmt.Errorf("%w: cannot begin a segment after position %d: log already has records up to %d", ErrInvalid, at, l.known.at)
 	}
 	if w := l.active; w != nil && w.head.history == history && w.last == at && w.head.position == at {
 		l.begun = true // the active segment already starts there

@@ -15,7 +15,7 @@ import (
 // but has a gap.
 func (l *Log) drop(chain []link, end readResult) (dropped []*persist.CorruptionError, err error) {
 	for i := len(chain) - 1; i > end.at; i-- {
-		d := &persist.CorruptionError{File: chain[i].String(), Reason: "segment follows a corrupt segment"}
+		d := &persist.CorruptionError{File: chain[i].String(), Reason: "segment cannot be replayed because an earlier segment is corrupt"}
 		if err := l.quarantine(chain[i].fileName, d); err != nil {
 			return nil, err
 		}

@@ -64,7 +64,7 @@ func (l *Log) replayChain(history string, after int64) ([]link, error) {
 	}
 	last := l.segments[len(l.segments)-1]
 	if history != "" && last.history != history {
-		return nil, fmt.Errorf("%w: log has history %s, but the snapshot has %s", persist.ErrHistory, last.history, history)
+		return nil, fmt.Errorf("%w: the log's history ID is %s, but the snapshot's is %s, so the log does not continue the snapshot", persist.ErrHistory, last.history, history)
 	}
 	names := make([]fileName, len(l.segments))
 	for i, s := range l.segments {

@@ -101,7 +101,7 @@ func chainIn(from files, want Range) (chain []link, err error) {
 		return nil, nil
 	}
 	if len(names) > 0 && len(liveSegments(names, want.History)) == 0 {
-		return nil, fmt.Errorf("%w: no segment has history %s", persist.ErrHistory, want.History)
+		return nil, fmt.Errorf("%w: no log segment has the requested history ID %s", persist.ErrHistory, want.History)
 	}
 	chain, err = chainOf(names, want.History, want.After)
 	if err != nil || want.UpTo == 0 {
@@ -120,7 +120,7 @@ func chainIn(from files, want Range) (chain []link, err error) {
 func onlyHistory(names []fileName) (history string, err error) {
 	for _, n := range names {
 		if history != "" && n.history != history {
-			return "", fmt.Errorf("%w: segments have histories %s and %s: set Range.History", persist.ErrHistory, history, n.history)
+			return "", fmt.Errorf("%w: the log segments have different history IDs, %s and %s: set Range.History to choose one", persist.ErrHistory, history, n.history)
 		}
 		history = n.history
 	}

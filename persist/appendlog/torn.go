@@ -11,7 +11,7 @@ import (
 // unreadable record had been synced. Otherwise it returns nil, and the rest of the file may be truncated.
 func (r *reader) checkTornTail() (*persist.CorruptionError, error) {
 	if r.last < r.head.durable {
-		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d were durable", r.head.durable)), nil
+		return r.corrupt(fmt.Sprintf("the segment header shows that records up to %d had been synced, so this is not an interrupted write", r.head.durable)), nil
 	}
 	if r.why == "" {
 		return nil, nil

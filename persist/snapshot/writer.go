@@ -88,7 +88,7 @@ func (w *Writer) Close() error {
 	}
 	n := w.tally.counts()
 	if n.Keys != w.about.Keys {
-		return w.out.Fail(fmt.Errorf("%w: %d of %d", ErrIncomplete, n.Keys, w.about.Keys))
+		return w.out.Fail(fmt.Errorf("%w: wrote %d, but the header declares %d", ErrIncomplete, n.Keys, w.about.Keys))
 	}
 	payload := trailer{n.Chunks, n.Keys, n.Effects, w.sum.Sum64()}.encode()
 	h := headOf(kindTrailer, payload).encode()

@@ -61,7 +61,7 @@ func Demote(ctx context.Context, s *store.Store, o Options) error {
 // checkDemotion rejects options with which a demoted primary could never connect, or could never be promoted again.
 func (o *Options) checkDemotion() error {
 	if len(o.Databases) > 0 || len(o.Patterns) > 0 {
-		return errors.New("psync: demote: cannot become a partial copy, which can never be promoted again; call Follow on a separate store")
+		return errors.New("psync: demote: Options.Databases and Options.Patterns must be empty, because a replica of only some keys can never be promoted again; call Follow on a separate store")
 	}
 	if o.Address == "" || o.Dial != nil {
 		return nil

@@ -49,4 +49,4 @@ func (c *follower) announceVersion(s *session) error {
 }
 
 // errCaughtUp ends a temporary session.
-var errCaughtUp = asynclog.Errorf("psync: reconnecting after the full sync of a partial copy")
+var errCaughtUp = asynclog.Errorf("psync: closing the connection to reconnect: this replica of a subset of the keys has finished its full sync")
