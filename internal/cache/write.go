@@ -12,7 +12,7 @@ import (
 )
 
 // errNaN is returned for a key that contains a NaN, because no lookup could ever find it.
-var errNaN = errors.New("reside: cache key contains a NaN")
+var errNaN = errors.New("reside: invalid cache key: it contains a NaN, which never equals itself")
 
 func isNaN[K comparable](key K) bool { return key != key } //nolint:gocritic // so is a NaN known
 

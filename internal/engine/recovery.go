@@ -61,7 +61,7 @@ func (r *Recovery) checkComplete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for b, n := range r.unfinished {
-		return fmt.Errorf("snapshot lacks %d elements of key %q: %w", n, b.Key(), ErrMalformed)
+		return fmt.Errorf("snapshot is incomplete: %d elements of key %q are missing: %w", n, b.Key(), ErrMalformed)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (r *Recovery) Replay(rec Record) error {
 func (r *Recovery) run(rec Record) error {
 	j, tx := &r.eng.journal, r.tx
 	if rec.Seq != j.seq+1 {
-		return fmt.Errorf("sequence number does not follow the current position %d: %w", j.seq, ErrMalformed)
+		return fmt.Errorf("log record is out of order: its sequence number must directly follow %d: %w", j.seq, ErrMalformed)
 	}
 	tx.SetNow(rec.Clock)
 	r.in.Reset(rec.Effects)

@@ -95,7 +95,7 @@ func applySwapDB(tx *Tx, k Key, ef *effect.Effect) error {
 // checkDB returns ErrDB if db is out of range, as happens with data from a store that had more databases.
 func (e *Engine) checkDB(db int64) error {
 	if db < 0 || db >= int64(e.Databases()) {
-		return fmt.Errorf("%w: the data uses database %d, but the store has only %d databases", ErrDB, db, e.Databases())
+		return fmt.Errorf("%w: a snapshot or log record refers to database %d, but the store has only %d databases", ErrDB, db, e.Databases())
 	}
 	return nil
 }

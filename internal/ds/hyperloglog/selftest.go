@@ -43,12 +43,12 @@ func compare(s, d Sketch, n int) error {
 		}
 	}
 	if !bytes.Equal(s[headerSize:], d[headerSize:]) {
-		return fmt.Errorf("hyperloglog: sparse and dense registers differ after %d elements", n)
+		return fmt.Errorf("hyperloglog: self-test failed: sparse and dense registers differ after adding %d elements", n)
 	}
 	estimate, err := d.Count()
 	const deviation = 1.04 / 128 // standard error for 128² registers
 	if off := math.Abs(float64(estimate) - float64(n)); off > max(1, 4*deviation*float64(n)) {
-		return fmt.Errorf("hyperloglog: self-test added %d elements, but the estimate is %d", n, estimate)
+		return fmt.Errorf("hyperloglog: self-test failed: added %d elements, but the estimate is %d", n, estimate)
 	}
 	return err
 }

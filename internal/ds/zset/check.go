@@ -17,14 +17,14 @@ func (t *tree) check(s searchKey, ref slab.Ref) {
 		b := r.branch()
 		for i, kid := range b.kids[:b.n] {
 			if b.cell(i) != kid.cell(0) {
-				panic(fmt.Sprintf("zset: branch has an outdated smallest entry for child %d", i))
+				panic(fmt.Sprintf("zset: corrupt tree: branch has an outdated smallest entry for child %d", i))
 			}
 		}
 		i := t.child(b, &s)
 		r, behind = b.kids[i], b.counts[i]
 	}
 	if r.size() != behind {
-		panic(fmt.Sprintf("zset: node has %d entries, but its parent counts %d", r.size(), behind))
+		panic(fmt.Sprintf("zset: corrupt tree: node has %d entries, but its parent records %d", r.size(), behind))
 	}
 	i := t.search(r, s, false)
 	if i >= int(r.n) || r.cell(i) != cellOf(s, ref) {

@@ -75,7 +75,7 @@ type Options struct {
 type Func func(ctx context.Context, s *Session) error
 
 // ErrChanged is returned when a watched key was changed.
-var ErrChanged = errors.New("reside: a watched key was changed")
+var ErrChanged = errors.New("reside: transaction aborted: a watched key was changed")
 
 // Kind returns the name of this kind of transaction in log messages.
 func (p *Options) Kind() string {
