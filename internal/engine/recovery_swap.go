@@ -57,7 +57,7 @@ func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, 
 	e.libraries.Store(src.libraries.Load())
 	e.addMemory(src.memory.Swap(0) - e.memory.Load())
 	e.copyFrequencies(src)
-	e.lastSnapshotID = max(e.lastSnapshotID, src.lastSnapshotID) // the objects carry snapshot IDs of from
+	e.lastSnapshotID = max(e.lastSnapshotID, src.lastSnapshotID) // the objects carry snapshot IDs of src
 	reloaded := position == tx.Position()
 	tx.setPosition(position)
 	if tx.notifyReplaced(); !reloaded {
