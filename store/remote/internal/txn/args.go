@@ -18,12 +18,12 @@ func stringArgs(texts ...string) Args {
 	return w
 }
 
-// cmd returns a command on a key.
+// cmd builds the argument list of a Redis command: name, key and then args.
 func cmd(name string, key []byte, args ...[]byte) Args {
 	return append(Args{[]byte(name), key}, args...)
 }
 
-// eval returns a read-only script call on one key.
+// eval builds an EVAL_RO command that runs the Lua script source with one key and args.
 func eval(source string, key []byte, args ...[]byte) Args {
 	return append(append(stringArgs("EVAL_RO", source, "1"), key), args...)
 }
@@ -46,7 +46,7 @@ func nameOf(w Args) string { return string(bytes.ToLower(w[0])) }
 
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// parseInt parses an argument that the command's decoder has validated.
+// parseInt parses a decimal command argument. It ignores errors, because the argument has already been validated.
 func parseInt(word []byte) int64 {
 	n, _ := strconv.ParseInt(string(word), 10, 64)
 	return n
@@ -63,7 +63,8 @@ func bulk(b []byte) reply.Value {
 	return reply.Value{Kind: reply.String, Text: b}
 }
 
-// single returns the reply to a request: that of its one command, or an array for several.
+// single combines the replies to a request's commands into one value: the reply itself if there is only one, and
+// otherwise an array of them.
 func single(replies []reply.Value) reply.Value {
 	if len(replies) == 1 {
 		return replies[0]

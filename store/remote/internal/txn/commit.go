@@ -76,11 +76,11 @@ return 1`
 // 8,000 values.
 const maxScriptArgs = 3002
 
-// Writes returns the commands that have the transaction's effects.
+// Writes returns the write commands that the transaction has queued for its commit.
 func (t *Tx) Writes() []Args { return t.queue }
 
-// Commit returns the commands for MULTI that validate the transaction and apply its writes.
-// [Tx.Committed] interprets the reply of EXEC.
+// Commit returns the commands that the caller must send between MULTI and EXEC to validate the transaction and
+// apply its writes. Pass the reply of EXEC to [Tx.Committed] to learn whether it succeeded.
 func (t *Tx) Commit() ([]Args, error) {
 	if len(t.guards) == 0 || len(t.queue) == 0 {
 		return append(t.Validate(), t.queue...), nil
@@ -99,7 +99,8 @@ func (t *Tx) Commit() ([]Args, error) {
 	return []Args{script}, nil
 }
 
-// Validate is [Tx.Commit] without the writes.
+// Validate returns the commands, to be sent between MULTI and EXEC, that check that the consumer groups read by the
+// transaction are unchanged. Unlike [Tx.Commit], it omits the transaction's writes.
 func (t *Tx) Validate() []Args {
 	if len(t.guards) == 0 {
 		return nil
@@ -107,7 +108,8 @@ func (t *Tx) Validate() []Args {
 	return []Args{t.guardedScript("EVAL_RO", commitLua)}
 }
 
-// Committed reports whether the reply of EXEC says that the transaction was valid.
+// Committed reports whether exec, the reply of EXEC, shows that the transaction had no conflict with another
+// client.
 func (t *Tx) Committed(exec reply.Value) bool {
 	return exec.NotNull() && (len(t.guards) == 0 || exec.At(0).N == 1)
 }
@@ -124,7 +126,8 @@ func (t *Tx) guardedScript(name, source string) Args {
 	return script
 }
 
-// split divides a command that is too long for a script into shorter ones with the same effect.
+// split divides the command w into shorter commands with the same effect if it has too many arguments for a Lua
+// script to pass to redis.call. It returns an error if such a command cannot be divided.
 func split(w Args) (pieces []Args, err error) {
 	header := 2
 	switch name := nameOf(w); {

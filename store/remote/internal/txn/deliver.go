@@ -11,7 +11,8 @@ import (
 // This file serves the calls of Group.Messages and Message.Keep on a stream that has no copy. Each delivers at most
 // one entry. The stream is watched, because the entry must still be there at the commit.
 
-// doDelivery serves XREADGROUP, XAUTOCLAIM or XCLAIM, in the forms that package command sends for handles.
+// doDelivery computes the reply to an XREADGROUP, XAUTOCLAIM or XCLAIM request without downloading the stream k. It
+// supports only the forms of these commands that the typed API sends.
 func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.Value, error) {
 	if k.kind != "stream" {
 		return reply.Value{}, engine.ErrWrongType
@@ -46,19 +47,22 @@ type delivery struct {
 	name, consumer []byte
 }
 
-// entry returns the first entry from start to end, or null.
+// entry fetches from the server the first stream entry with an ID from start to end. It returns a null reply if
+// there is none.
 func (d delivery) entry(ctx context.Context, start, end []byte) (reply.Value, error) {
 	v, err := d.t.readOne(ctx, cmd("XRANGE", d.k.origin, start, end, []byte("COUNT"), formatInt(1)))
 	return v.At(0), err
 }
 
-// read queues an XREADGROUP of one entry after the given ID, and returns an XREADGROUP reply that holds entries.
+// read queues for the commit an XREADGROUP that reads one entry after the given ID. It returns the reply that the
+// command will have, built from the entries that the caller has already fetched.
 func (d delivery) read(after []byte, entries ...reply.Value) reply.Value {
 	d.t.enqueue(d.k, append(append(stringArgs("XREADGROUP", "GROUP"), d.name, d.consumer), append(stringArgs("COUNT", "1", "STREAMS"), d.k.B, after)...))
 	return array(array(bulk(d.k.B), array(entries...)))
 }
 
-// readNew delivers the entry after the group's position.
+// readNew delivers to the consumer the first stream entry after the group's last delivered ID, as XREADGROUP with
+// ">" does.
 func (d delivery) readNew(ctx context.Context) (reply.Value, error) {
 	if d.g.position == nil {
 		found, err := d.t.observe(ctx, d.k, Args{d.name})
@@ -84,8 +88,8 @@ const lastID = "18446744073709551615-18446744073709551615"
 
 func exclusive(id []byte) []byte { return append([]byte("("), id...) }
 
-// readPending redelivers the consumer's first pending entry after the given ID. If tries is positive, it skips
-// entries that have already been delivered that many times.
+// readPending redelivers the consumer's first pending entry after the given ID. If the delivery limit tries is
+// positive, it skips entries that have already been delivered that many times.
 func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (reply.Value, error) {
 	if len(d.g.owners) > 0 || string(after) == lastID {
 		return reply.Value{}, errNeedsCopy
@@ -115,8 +119,8 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 	}
 }
 
-// claim examines up to looks pending entries from start, and claims the first that has been idle for minIdle
-// milliseconds. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry.
+// claim examines up to maxScanned pending entries, beginning at the ID start, and claims the first that has been
+// idle for minIdle milliseconds. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry.
 func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries int64) (reply.Value, error) {
 	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(looks + 1)})
 	if err != nil {
@@ -158,7 +162,8 @@ func (d delivery) extend(ctx context.Context, id []byte) (reply.Value, error) {
 	return array(bulk(id)), nil
 }
 
-// enqueueClaim queues an XCLAIM of a pending entry and returns the entry. If that was deleted, XCLAIM acknowledges it instead.
+// enqueueClaim queues for the commit an XCLAIM of the pending entry id, and returns that entry. If the entry was
+// deleted from the stream, the result is null, and the XCLAIM will only remove it from the pending list.
 func (d delivery) enqueueClaim(ctx context.Context, id []byte, options ...[]byte) (reply.Value, error) {
 	e, err := d.entry(ctx, id, id)
 	if err == nil {

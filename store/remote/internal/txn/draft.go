@@ -24,8 +24,12 @@ type call struct {
 	unlisten func()
 }
 
-// Begin implements [runner.Draft]. A script or a SORT may use any key, and must not mistake a stub for its value.
-// So the stubs are hidden from it, and End loads the keys that it has missed.
+// Begin prepares the transaction's local engine to run one call, and returns that engine. It implements
+// [runner.Draft].
+//
+// The engine holds stubs, which are placeholders for keys that were not downloaded. A script or a SORT may access
+// any key, and must not mistake a stub for the real value. Begin therefore hides the stubs from such a call, and
+// End downloads the keys that the call failed to find.
 func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 	t.call = call{prepared: t.prepared}
 	t.prepared = false
@@ -64,7 +68,9 @@ func (t *Tx) moveHidden(from, to int) error {
 	return t.err
 }
 
-// hasCopy is the local engine's [engine.KeyFilter]: it reports whether a key that the engine lacks is known to be missing.
+// hasCopy reports whether the local engine knows the full state of the named key, so that a key absent from the
+// engine really does not exist. If not, it records the key for End to download. It is the engine's
+// [engine.KeyFilter].
 func (t *Tx) hasCopy(db int, name []byte) bool {
 	if t.local.direct || t.call.prepared {
 		return true
@@ -76,7 +82,9 @@ func (t *Tx) hasCopy(db int, name []byte) bool {
 	return false
 }
 
-// End implements [runner.Draft].
+// End finishes the call that Begin started on the local engine, and queues the call's writes for the commit. If the
+// call needed keys that were not downloaded, End instead rolls it back, downloads them, and returns true to have
+// the call run again. It implements [runner.Draft].
 func (t *Tx) End(ctx context.Context, tx *engine.Tx, err error) (again bool, _ error) {
 	missing := t.call.missing
 	if len(missing) > 0 {
@@ -107,7 +115,8 @@ func (t *Tx) End(ctx context.Context, tx *engine.Tx, err error) (again bool, _ e
 	return err == nil, err
 }
 
-// record updates the keys' states after a local call, and queues commands that have its effects.
+// record processes the effects of a call that ran on the local engine. It updates the transaction's state of each
+// changed key, and queues equivalent Redis commands for the commit.
 func (t *Tx) record(ctx context.Context, effects []byte) error {
 	if len(effects) == 0 {
 		return nil
@@ -149,7 +158,8 @@ func (t *Tx) track(ctx context.Context, ef *effect.Effect) error {
 	return nil
 }
 
-// commandsOf returns commands of Redis 7.0 that have the given effects, or of Redis 7.4 where fields have TTLs.
+// commandsOf translates encoded effects into Redis commands that make the same changes. It uses only commands of
+// Redis 7.0, unless hash field TTLs require those of Redis 7.4.
 func commandsOf(effects []byte) (commands []Args, err error) {
 	text, err := (&propagate.Writer{Version: propagate.Redis70}).Append(nil, effects)
 	if errors.Is(err, propagate.ErrVersion) {

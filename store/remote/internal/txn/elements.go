@@ -21,7 +21,8 @@ func newElements(length int64) elements {
 	return elements{placeholder: []byte(rand.Text()), known: map[string]bool{}, unfetched: length}
 }
 
-// unknown returns the distinct names whose state the stub lacks.
+// unknown returns, without duplicates, the hash fields or set members in names that have not been fetched from the
+// server yet.
 func (e *elements) unknown(names Args) (unknown Args) {
 	seen := map[string]bool{}
 	for _, name := range names {
@@ -32,8 +33,9 @@ func (e *elements) unknown(names Args) (unknown Args) {
 	return unknown
 }
 
-// learn records that the element name was fetched, and runs the commands in add to put it in the stub. add is empty
-// if the element does not exist.
+// learn records that the field or member name has been fetched from the server. It runs addCommands to insert the
+// element into the stub, the local partial copy of the collection. addCommands is empty if the element does not
+// exist.
 func (e *elements) learn(t *Tx, name []byte, add ...Args) error {
 	if e.known[string(name)] = true; len(add) == 0 {
 		return nil
@@ -43,13 +45,16 @@ func (e *elements) learn(t *Tx, name []byte, add ...Args) error {
 	return err
 }
 
-// length returns the number of the key's elements. The command is HLEN, SCARD or ZCARD.
+// length returns the number of elements in the collection k, including those not fetched from the server. command
+// must be HLEN, SCARD or ZCARD, to match the type of k.
 func (e *elements) length(t *Tx, k *key, command string) (int64, error) {
 	v, err := t.local.exec(cmd(command, k.B))
 	return e.unfetched + v.N - 1, err
 }
 
-// apply runs a command whose elements are known, and deletes the key if that has removed its last one.
+// apply runs the command w on the local partial copy of the collection k, and queues it for the commit if it
+// writes. The elements that w names must already have been fetched. If the collection becomes empty, apply deletes
+// the local key.
 func (e *elements) apply(t *Tx, k *key, w Args, lengthCommand string) (reply.Value, error) {
 	v, err := t.apply(k, w)
 	if err != nil || e.unfetched > 0 {
@@ -165,7 +170,8 @@ func (p *setPart) learnMember(t *Tx, k *key, member []byte, exists bool) error {
 	return p.learn(t, member)
 }
 
-// random serves SPOP or SRANDMEMBER. It returns errNeedsCopy if the transaction may have added members to the set.
+// random computes the reply to SPOP or SRANDMEMBER without downloading the set k. It returns errNeedsCopy, which
+// requests the download, if the transaction may have added members to the set.
 func (p *setPart) random(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	count := int64(1)
 	if len(w) > 2 {
@@ -211,5 +217,6 @@ func (p *setPart) sample(ctx context.Context, t *Tx, k *key, count int64) (membe
 	return members, err
 }
 
-// mayFetch reports whether count elements of the minimum size fit within the download size limit.
+// mayFetch reports whether fetching count elements could stay within Config.Limit, the download size limit,
+// assuming a minimal 32 bytes per element.
 func (t *Tx) mayFetch(count int64) bool { return count <= max(t.config.Limit/32, 1) }

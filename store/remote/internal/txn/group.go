@@ -25,17 +25,19 @@ func (g *group) assign(id, consumer []byte) {
 	delete(g.acked, string(id))
 }
 
-// delivered reports whether the transaction has delivered entries, so that XPENDING on the server is out of date.
+// delivered reports whether the transaction has delivered entries to consumers of the group. If so, the server's
+// reply to XPENDING does not reflect the transaction's state.
 func (g *group) delivered() bool { return len(g.owners)+len(g.reads) > 0 }
 
-// touched reports whether the transaction has acknowledged an entry or reset its idle time.
+// touched reports whether the transaction has delivered, claimed or acknowledged the stream entry id, or reset its
+// idle time.
 func (g *group) touched(id []byte) bool {
 	_, assigned := g.owners[string(id)]
 	return assigned || g.acked[string(id)] || g.extended[string(id)] || g.reads[string(id)] > 0
 }
 
-// pendingFor reports whether an entry is pending for a consumer, or for any consumer if that is nil.
-// stored is the server's reply to XPENDING of that ID.
+// pendingFor reports whether the stream entry id is pending for consumer, taking the transaction's changes into
+// account. A nil consumer matches any consumer. stored is the server's reply to XPENDING for id.
 func (g *group) pendingFor(id, consumer []byte, stored []reply.Value) bool {
 	owner, pending := g.owners[string(id)]
 	if !pending && len(stored) > 0 {
@@ -56,7 +58,8 @@ func (k *key) group(name []byte) *group {
 	return k.groups[string(name)]
 }
 
-// doPending serves XACK and XPENDING without watching the stream. It returns errNeedsCopy for other requests.
+// doPending computes the reply to an XACK or XPENDING request without downloading or watching the stream. It
+// returns errNeedsCopy if q is another command or cannot be handled that way.
 func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, error) {
 	if q.Info.Name != "xack" && q.Info.Name != "xpending" {
 		return reply.Value{}, errNeedsCopy
@@ -76,7 +79,8 @@ func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, er
 	}
 }
 
-// ack acknowledges the entries that are pending for a consumer, or for any consumer if that is nil.
+// ack queues an XACK for those of ids that are pending for consumer in the named group, and returns their number. A
+// nil consumer matches any consumer.
 func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (reply.Value, error) {
 	queries := make([]Args, len(ids))
 	for i, id := range ids {
@@ -98,7 +102,8 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (
 	return integer(int64(len(acked))), err
 }
 
-// pending serves the extended form of XPENDING, which lists up to count entries from first to last.
+// pending computes the reply to the extended form of XPENDING: up to count pending entries of the named group, with
+// IDs from first to last. The reply reflects the transaction's changes.
 func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64) (reply.Value, error) {
 	g := k.group(name)
 	if g.delivered() {
@@ -117,7 +122,8 @@ func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, coun
 	return array(entries[:min(int64(len(entries)), count)]...), nil
 }
 
-// doGroup serves XGROUP on a stream that exists.
+// doGroup computes the reply to the XGROUP command w on the existing stream k, and queues the command for the
+// commit.
 func (t *Tx) doGroup(ctx context.Context, k *key, w Args) (v reply.Value, err error) {
 	subcommand, name := nameOf(w[1:]), w[3]
 	g, query := k.group(name), append(Args{name}, stringArgs("-", "+", "0")...)
@@ -149,8 +155,11 @@ func (t *Tx) doGroup(ctx context.Context, k *key, w Args) (v reply.Value, err er
 	return v, nil
 }
 
-// observe runs XPENDING for each query, which is that command's arguments after the key, and guards the replies.
-// A query of only a group's name returns the group's last delivered ID. All queries are about one group.
+// observe runs XPENDING on the stream k once per query, and returns the entries of each reply. It also records a
+// digest of each reply, so that the commit fails if the reply has changed by then.
+//
+// A query holds the arguments of XPENDING after the key. As a special case, a query with only a group name returns
+// the group's last delivered ID. All queries must name the same group.
 func (t *Tx) observe(ctx context.Context, k *key, queries ...Args) (entries [][]reply.Value, err error) {
 	if k.group(queries[0][0]).altered {
 		return nil, errNeedsCopy
@@ -173,7 +182,8 @@ func (t *Tx) observe(ctx context.Context, k *key, queries ...Args) (entries [][]
 	return entries, nil
 }
 
-// guardCopies adds the guards of downloaded streams to the transaction's.
+// guardCopies makes the commit fail if the consumer groups of a downloaded stream among keys have changed on the
+// server since the download.
 func (t *Tx) guardCopies(keys ...*key) {
 	for _, k := range keys {
 		if k.guard != nil {

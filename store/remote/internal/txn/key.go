@@ -38,10 +38,12 @@ func allCopied(keys []*key) bool {
 	return !slices.ContainsFunc(keys, func(k *key) bool { return !k.copied() })
 }
 
-// replaced records that the local engine has the key's whole state, because the transaction has set or deleted it.
+// replaced records that the transaction has overwritten or deleted the key, so its value on the server is no longer
+// needed.
 func (k *key) replaced() { k.value = value{loaded: true, written: true} }
 
-// lookup returns the state of a key, which is new if the transaction has not used the key.
+// lookup returns the transaction's state for the key k, and creates that state on first use. It fails if k is in
+// another database.
 func (t *Tx) lookup(k engine.Key) (*key, error) {
 	if k.DB != t.local.db {
 		return nil, fmt.Errorf("%w: a transaction cannot use more than one database", command.ErrRemoteUnsupported)
@@ -55,7 +57,9 @@ func (t *Tx) lookup(k engine.Key) (*key, error) {
 	return state, nil
 }
 
-// load returns the states of keys. It watches and describes those that are not loaded, unless the caller overwrites them.
+// load returns the transaction's state for each named key. It watches the keys that are not loaded yet, and fetches
+// their metadata and small values. If overwrite is true, it skips both steps, because the caller is about to
+// replace the values.
 func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys []*key, err error) {
 	var fresh []*key
 	seen := map[*key]bool{}
@@ -78,8 +82,8 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 	return keys, err
 }
 
-// introduce is like roundTrip, but also adds keys to the connection's key set. Its first call reads the server's
-// time.
+// introduce registers keys with the connection as used by the transaction, sends commands in one round trip, and
+// returns their replies. The first call also sets the local clock to the server's time.
 func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Args) ([]reply.Value, error) {
 	names := make([]engine.Key, len(keys))
 	for i, k := range keys {
@@ -130,7 +134,9 @@ func descriptionOf(v reply.Value) description {
 	return description{string(v.At(0).Text), v.At(1).N, v.At(2).N, v.At(3).Text, v.At(4).Text}
 }
 
-// describe watches keys, and gives each a copy or a stub. A stream always gets a stub: its copy would need a guard.
+// describe watches keys and loads them into the local engine. A small value is downloaded. A large value is
+// represented by a stub, a placeholder with the same type and TTL. A stream always gets a stub, because a full copy
+// would oblige the commit to check all its consumer groups for changes.
 func (t *Tx) describe(ctx context.Context, keys []*key) error {
 	commands := []Args{stringArgs("WATCH")}
 	for _, k := range keys {
@@ -151,8 +157,9 @@ func (t *Tx) describe(ctx context.Context, keys []*key) error {
 	return err
 }
 
-// describeWithoutScript downloads a key from a server that refuses scripts. It returns the refusal for a stream,
-// whose groups only a script can guard, and for a key that exceeds the limit.
+// describeWithoutScript fetches the type and value of k with plain commands, after the server has rejected a script
+// with the error reply refusal. It returns that error if the value exceeds the download size limit. It does the
+// same for a stream, because only a script can detect changes to consumer groups.
 func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Value) (d description, err error) {
 	replies, err := t.roundTrip(ctx, nil, []Args{cmd("TYPE", k.B), append(stringArgs("MEMORY", "USAGE"), k.B)})
 	if err != nil {
@@ -175,7 +182,8 @@ func keyError(k *key, err error) error {
 	return fmt.Errorf("remote: load key %q: %w", k.B, err)
 }
 
-// install puts the copy or the stub of a described key into the local engine.
+// install creates k in the local engine from d, the server's description of the key. It stores the full value if d
+// has a readable one, and otherwise a stub: a placeholder with the same type and TTL.
 func (t *Tx) install(k *key, d description, deadline int64) (err error) {
 	switch k.kind = d.kind; {
 	case deadline > 0 && deadline <= t.local.eng.Now():
@@ -198,7 +206,8 @@ func (t *Tx) install(k *key, d description, deadline int64) (err error) {
 	return nil
 }
 
-// download replaces the stubs among keys with copies.
+// download fetches the full value of each key for which the local engine has only a stub (a placeholder), and
+// replaces the stub with it.
 func (t *Tx) download(ctx context.Context, keys []*key) error {
 	for _, k := range keys {
 		if k.part == nil {
@@ -245,7 +254,7 @@ func (t *Tx) replaceStub(k *key, payload []byte) error {
 	return err
 }
 
-// keyIndex returns the position of the key in a command that a part serves.
+// keyIndex returns the index of the key argument in the single-key command w.
 func keyIndex(w Args) int {
 	switch nameOf(w) {
 	case "xgroup":
@@ -256,7 +265,8 @@ func keyIndex(w Args) int {
 	return 1
 }
 
-// enqueue adds a command to the commit.
+// enqueue queues the command w, which changes k, to be sent at the commit. If k has not been downloaded, it also
+// saves w for replay after a later download.
 func (t *Tx) enqueue(k *key, w Args) {
 	w = clone(w)
 	if t.queue = append(t.queue, w); !k.copied() {
@@ -264,7 +274,7 @@ func (t *Tx) enqueue(k *key, w Args) {
 	}
 }
 
-// write queues the command w and marks the value of k as modified.
+// write queues the command w to be sent at the commit, and marks the value of k as modified.
 func (t *Tx) write(k *key, w Args) {
 	k.written = true
 	t.enqueue(k, w)

@@ -51,7 +51,8 @@ func (p *listPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, 
 	return reply.Value{}, errNeedsCopy
 }
 
-// doAt serves LINDEX or LSET.
+// doAt computes the reply to the LINDEX or LSET command w without downloading the list k. It queues an LSET for the
+// commit.
 func (p *listPart) doAt(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	i := parseInt(w[2])
 	if i < 0 {
@@ -91,7 +92,8 @@ func (p *listPart) pop(ctx context.Context, t *Tx, k *key, w Args, back bool) (r
 	return v, p.set(t, k, w, kept)
 }
 
-// set queues a command after which the list consists of the given spans.
+// set queues the write command w for the commit, and records spans, a sequence of runs of elements, as the list's
+// new contents.
 func (p *listPart) set(t *Tx, k *key, w Args, spans []span) error {
 	p.spans, p.length = spans, 0
 	for _, s := range spans {
@@ -103,7 +105,7 @@ func (p *listPart) set(t *Tx, k *key, w Args, spans []span) error {
 	return nil
 }
 
-// slice returns the spans of the indexes [from, to).
+// slice returns the spans (runs of consecutive elements) that cover the list indexes [from, to).
 func (p *listPart) slice(from, to int64) (spans []span) {
 	for _, s := range p.spans {
 		if low, high := max(from, 0), min(to, s.length); low < high {
@@ -118,7 +120,8 @@ func (p *listPart) slice(from, to int64) (spans []span) {
 	return spans
 }
 
-// read returns the elements of spans, in at most one round trip.
+// read returns the list elements in spans as an array reply. It fetches the elements that only the server has in a
+// single round trip.
 func (p *listPart) read(ctx context.Context, t *Tx, k *key, spans []span) (reply.Value, error) {
 	var commands []Args
 	for _, s := range spans {

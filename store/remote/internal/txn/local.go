@@ -41,7 +41,8 @@ func newLocal(db int, table func() *command.Table) *local {
 	return l
 }
 
-// decode validates a command's arguments.
+// decode parses and validates the command w for database db. It returns the command's metadata and a call that is
+// ready to run.
 func (l *local) decode(db int, w Args) (*command.Info, command.Keyed, error) {
 	named, nameLen := l.table().FindCalled(w)
 	if named == nil {
@@ -57,7 +58,7 @@ func (l *local) decode(db int, w Args) (*command.Info, command.Keyed, error) {
 	return named.Meta(), call, call.Decode(&l.walker, w[nameLen:], db)
 }
 
-// exec runs commands on the transaction's database without queueing them, and returns the last reply.
+// exec runs commands on the local engine only, without queueing them for the commit, and returns the last reply.
 func (l *local) exec(commands ...Args) (reply.Value, error) { return l.execIn(l.db, commands...) }
 
 func (l *local) execIn(db int, commands ...Args) (reply.Value, error) {
@@ -75,7 +76,8 @@ func (l *local) execIn(db int, commands ...Args) (reply.Value, error) {
 	return v, nil
 }
 
-// restore replaces a key with a DUMP payload. The deadline is in Unix milliseconds, or zero for none.
+// restore sets k in the local engine to the value in a DUMP payload. deadline is the expiration time in Unix
+// milliseconds, or zero for none.
 func (l *local) restore(k engine.Key, payload []byte, deadline int64) error {
 	return l.run(func(tx *engine.Tx) error {
 		return command.RestoreInTx(tx, command.RestoreArgs{Key: k, Payload: backdate(payload), TTL: deadline, AbsTTL: true, Replace: true})

@@ -16,7 +16,9 @@ type part interface {
 	do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error)
 }
 
-// newPart returns the part for a described key, and the commands that create its stub.
+// newPart prepares access to a key that is not downloaded, given the server's description d. It returns a part,
+// which handles commands by fetching only the elements that they need, and the commands that create a local
+// placeholder for the key.
 func newPart(k *key, d description) (part, []Args) {
 	switch d.kind {
 	case "hash":
@@ -37,7 +39,8 @@ func newPart(k *key, d description) (part, []Args) {
 	return &stringPart{stored: d.length, length: d.length}, []Args{cmd("SET", k.B, nil)}
 }
 
-// doPartial serves a request of which some keys have no copy.
+// doPartial computes the reply to q when some of its keys have not been downloaded, by fetching only the elements
+// that q needs. It returns errNeedsCopy if q requires the full values.
 func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (reply.Value, error) {
 	if q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim" || q.Info.Name == "xclaim" {
 		return t.doDelivery(ctx, q, keys[0])
@@ -72,7 +75,8 @@ func (t *Tx) doPartial(ctx context.Context, q *command.Request, keys []*key) (re
 	return single(replies), nil
 }
 
-// step serves one command on one loaded key.
+// step computes the reply to the single command w on k, and queues w for the commit if it writes. k must be loaded,
+// either in full or as a placeholder.
 func (t *Tx) step(ctx context.Context, k *key, w Args) (reply.Value, error) {
 	info, _, err := t.local.decode(t.local.db, w)
 	switch {
@@ -88,7 +92,7 @@ func (t *Tx) step(ctx context.Context, k *key, w Args) (reply.Value, error) {
 	return t.local.exec(w) // the stub has the wrong type, too
 }
 
-// apply runs a command on the local engine, and queues it if it has changed anything.
+// apply runs the command w on the local engine, and queues it for the commit if it has changed anything.
 func (t *Tx) apply(k *key, w Args) (reply.Value, error) {
 	v, err := t.local.exec(w)
 	if err == nil && len(t.local.effects) > 0 {
@@ -97,14 +101,16 @@ func (t *Tx) apply(k *key, w Args) (reply.Value, error) {
 	return v, err
 }
 
-// removeEmpty deletes the stub of a collection whose last element was removed, as the server will delete the key.
+// removeEmpty deletes the local placeholder of the collection k after its last element was removed. This mirrors
+// the server, which deletes empty collections.
 func (t *Tx) removeEmpty(k *key) error {
 	k.replaced()
 	_, err := t.local.exec(cmd("DEL", k.B))
 	return err
 }
 
-// moveElement serves LMOVE. It pushes before it pops, so that a list that rotates keeps its TTL.
+// moveElement emulates LMOVE from src to dst within the transaction. It pushes before it pops, so that rotating a
+// one-element list does not delete the key and lose its TTL.
 func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (reply.Value, error) {
 	at, pop, push := int64(0), "LPOP", "LPUSH"
 	if index(Args{from}, "RIGHT") == 0 {
@@ -123,7 +129,7 @@ func (t *Tx) moveElement(ctx context.Context, src, dst *key, from, to []byte) (r
 	return v, err
 }
 
-// moveMember serves SMOVE.
+// moveMember emulates SMOVE of member from src to dst within the transaction.
 func (t *Tx) moveMember(ctx context.Context, src, dst *key, member []byte) (reply.Value, error) {
 	v, err := t.step(ctx, src, cmd("SCARD", src.B))
 	if err != nil || v.N == 0 {
@@ -141,7 +147,8 @@ func (t *Tx) moveMember(ctx context.Context, src, dst *key, member []byte) (repl
 	return v, err
 }
 
-// popFirst pops up to count elements from the first of keys that has any. The name is nil if all are empty.
+// popFirst pops up to count elements from the first non-empty key, using the command named by pop, such as LPOP. It
+// returns the name of that key, or nil if all keys are empty.
 func (t *Tx) popFirst(ctx context.Context, keys []*key, pop string, count int64) (name []byte, popped []reply.Value, err error) {
 	for _, k := range keys {
 		v, err := t.step(ctx, k, cmd(pop, k.B, formatInt(count)))
@@ -152,7 +159,7 @@ func (t *Tx) popFirst(ctx context.Context, keys []*key, pop string, count int64)
 	return nil, nil, nil
 }
 
-// popOne serves BLPOP, BRPOP, BZPOPMIN or BZPOPMAX, without blocking.
+// popOne emulates BLPOP, BRPOP, BZPOPMIN or BZPOPMAX within the transaction, without blocking.
 func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, error) {
 	name, popped, err := t.popFirst(ctx, keys, pop, 1)
 	if len(popped) == 0 {
@@ -161,7 +168,7 @@ func (t *Tx) popOne(ctx context.Context, keys []*key, pop string) (reply.Value, 
 	return array(append([]reply.Value{bulk(name)}, popped...)...), err
 }
 
-// popMany serves LMPOP, ZMPOP, BLMPOP or BZMPOP, without blocking.
+// popMany emulates LMPOP, ZMPOP, BLMPOP or BZMPOP within the transaction, without blocking.
 func (t *Tx) popMany(ctx context.Context, keys []*key, w Args) (reply.Value, error) {
 	options, count := w[2+len(keys):], int64(1)
 	if strings.HasPrefix(nameOf(w), "b") {

@@ -12,8 +12,10 @@ const (
 	valkeyPayload = 80 // Valkey's own versions begin here
 )
 
-// backdate relabels the payload of a newer server with the latest version that package rdb reads. A new version only
-// adds types of values, which the reader still refuses, and the server labels all values with it.
+// backdate makes a DUMP payload from a newer server readable, by lowering its RDB version number to the latest that
+// package rdb supports. This is safe because new versions only add value types, and package rdb still rejects a
+// type that it does not know. It is needed because a server marks every payload with its own version, even for old
+// types.
 func backdate(payload []byte) []byte {
 	const footer = 10 // a version of 2 bytes, and a checksum of 8
 	if len(payload) < footer {

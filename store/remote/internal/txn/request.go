@@ -7,8 +7,8 @@ import (
 	"github.com/residedb/reside/internal/command"
 )
 
-// overwrites reports whether the result and the effect of a request are independent of its keys' state.
-// Such keys are not watched.
+// overwrites reports whether q replaces its keys regardless of their current state, as MSET and a plain SET do. The
+// transaction need not watch such keys.
 func overwrites(q *command.Request) bool {
 	switch q.Info.Name {
 	case "mset":
@@ -21,8 +21,8 @@ func overwrites(q *command.Request) bool {
 	return false
 }
 
-// sourcesOf returns the keys whose values a request depends on. For its other keys it needs only their existence, type
-// and TTL, which a stub has.
+// sourcesOf returns those of keys whose values q reads. For the remaining keys, q needs only their existence, type
+// and TTL, so they need not be downloaded.
 func sourcesOf(q *command.Request, keys []*key) []*key {
 	switch name := q.Info.Name; name {
 	case "exists", "type", "touch", "del", "unlink", "rename", "renamenx", "restore", "mset", "msetnx",
@@ -51,7 +51,8 @@ func readsGroups(q *command.Request) bool {
 	return strings.HasPrefix(q.Info.Name, "xgroup|")
 }
 
-// canForward reports whether the server's reply to a request is also the transaction's.
+// canForward reports whether q can simply be sent to the server, because it is a read whose result the
+// transaction's queued writes cannot affect.
 func canForward(q *command.Request, keys []*key) bool {
 	if !q.Info.Flags.Has(command.ReadOnly) || slices.ContainsFunc(keys, func(k *key) bool {
 		return k.written || readsGroups(q) && (len(k.replay) > 0 || k.kind == "stream")

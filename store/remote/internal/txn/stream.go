@@ -39,7 +39,8 @@ func (p *streamPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value
 	return reply.Value{}, errNeedsCopy
 }
 
-// add serves XADD, with or without MAXLEN ~. It queues the command with the explicit ID that it returns.
+// add handles the XADD command w, with or without MAXLEN ~, and returns the new entry's ID. It determines the ID
+// locally and writes it into the command that it queues for the commit, so that the server uses the same ID.
 func (p *streamPart) add(t *Tx, k *key, w Args) (reply.Value, error) {
 	at := 2
 	if index(w[2:3], "MAXLEN") == 0 {
@@ -58,7 +59,8 @@ func (p *streamPart) add(t *Tx, k *key, w Args) (reply.Value, error) {
 	return id, nil
 }
 
-// read serves XRANGE or XREVRANGE. Entries added by the transaction come after all of the server's entries.
+// read computes the reply to XRANGE or XREVRANGE by merging the server's entries with those added by the
+// transaction, which always have greater IDs.
 func (p *streamPart) read(ctx context.Context, t *Tx, k *key, w Args, reverse bool) (reply.Value, error) {
 	added, err := t.local.exec(w)
 	if err != nil {

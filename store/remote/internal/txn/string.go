@@ -56,7 +56,8 @@ func (p *stringPart) do(ctx context.Context, t *Tx, k *key, w Args) (reply.Value
 	return reply.Value{}, errNeedsCopy
 }
 
-// doBits runs a command on the few bytes at the bit offset w[at].
+// doBits runs the GETBIT, SETBIT or BITFIELD command w without downloading the whole string k. It fetches only the
+// few bytes at the command's bit offset, which is the argument w[at].
 func (p *stringPart) doBits(ctx context.Context, t *Tx, k *key, w Args, at int) (reply.Value, error) {
 	const widest = 9 // bytes that a field of 64 bits can touch
 	bit := parseInt(w[at])
@@ -91,7 +92,7 @@ func (p *stringPart) write(t *Tx, k *key, w Args, change patch) error {
 	return nil
 }
 
-// read returns the bytes [from, to).
+// read returns the bytes [from, to) of the string k: the server's bytes with the transaction's writes applied.
 func (p *stringPart) read(ctx context.Context, t *Tx, k *key, from, to int64) ([]byte, error) {
 	b := make([]byte, to-from)
 	if end := min(to, p.stored); from < end {

@@ -54,7 +54,7 @@ type Tx struct {
 	call     call
 }
 
-// New returns an attempt on database db. The caller must call [Tx.Close].
+// New returns a Tx for one attempt of an optimistic transaction on database db. The caller must call [Tx.Close].
 func New(config Config, conn Conn, db int, readOnly bool) *Tx {
 	t := &Tx{Remote: config.Server, config: config, conn: conn, local: newLocal(db, config.Commands), keys: map[string]*key{}}
 	t.session = runner.NewDraftSession(t, readOnly)
@@ -62,27 +62,30 @@ func New(config Config, conn Conn, db int, readOnly bool) *Tx {
 	return t
 }
 
-// Target returns the target through which handles join the transaction.
+// Target returns the command.Target that routes the calls of typed handles into this transaction.
 func (t *Tx) Target() *command.Target {
 	return &command.Target{Engine: t.local.eng, Tx: t.session, DB: t.local.db, Remote: t}
 }
 
-// Err returns the failure that ended the attempt, even if the transaction's function has ignored it.
+// Err returns the error that ended this attempt of the transaction, or nil. It does so even if the user's
+// transaction function ignored the error.
 func (t *Tx) Err() error { return t.err }
 
-// Close releases the local copies. Later calls of handles fail with [engine.ErrTxDone].
+// Close releases the transaction's local copies of keys. Later calls on handles bound to the transaction fail with
+// [engine.ErrTxDone].
 func (t *Tx) Close() {
 	t.session.Close()
 	t.local.eng.Close()
 }
 
-// Load watches and loads keys in one round trip, before the function uses them.
+// Load watches and prefetches keys in one round trip, before the user's transaction function accesses them.
 func (t *Tx) Load(ctx context.Context, keys []engine.Key) error {
 	_, err := t.load(ctx, keys, false)
 	return err
 }
 
-// Do serves a call of a handle. It returns [command.ErrLocal] if the call must run on the local copies.
+// Do handles the request q, made by a typed handle inside the transaction. It returns [command.ErrLocal] if the
+// caller must instead run the command on the local engine, which holds the downloaded keys.
 func (t *Tx) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
 	switch {
 	case t.err != nil:
@@ -127,7 +130,7 @@ func (t *Tx) doKeys(ctx context.Context, q *command.Request) (reply.Value, error
 	return reply.Value{}, command.ErrLocal
 }
 
-// publish queues a message and returns the number of the channel's subscribers.
+// publish queues the PUBLISH request q for the commit, and returns the channel's current number of subscribers.
 func (t *Tx) publish(ctx context.Context, q *command.Request) (reply.Value, error) {
 	n, err := command.Subscribers(ctx, &command.Target{DB: q.DB, Remote: t.Remote}, q.Keys[0])
 	if err == nil {
@@ -136,7 +139,8 @@ func (t *Tx) publish(ctx context.Context, q *command.Request) (reply.Value, erro
 	return integer(n), err
 }
 
-// forward sends a read to the server. A request of several commands needs no MULTI, since its keys are watched.
+// forward sends the read-only request q to the server and returns the reply. Even if q has several commands it
+// needs no MULTI, because WATCH detects any change between them.
 func (t *Tx) forward(ctx context.Context, q *command.Request) (reply.Value, error) {
 	commands := q.Commands
 	switch first := commands[0]; {
@@ -154,13 +158,15 @@ func (t *Tx) forward(ctx context.Context, q *command.Request) (reply.Value, erro
 	return single(replies), nil
 }
 
-// conflict ends the attempt because a key has changed.
+// conflict ends this attempt of the transaction with runner.ErrChanged, which it returns. It is called when a key
+// turns out to have changed on the server.
 func (t *Tx) conflict() error {
 	t.err = runner.ErrChanged
 	return t.err
 }
 
-// roundTrip calls [Conn.Read] and records its error, which ends the attempt.
+// roundTrip sends commands to the server with [Conn.Read] and returns the replies. An error ends this attempt of
+// the transaction, and later calls return the same error.
 func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Args) (replies []reply.Value, err error) {
 	if t.err == nil {
 		replies, t.err = t.conn.Read(ctx, keys, commands)
@@ -168,7 +174,8 @@ func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Args) 
 	return replies, t.err
 }
 
-// read sends commands about keys that are already in use. It fails if any reply is an error.
+// read sends commands to the server in one round trip and returns the replies. The transaction must already have
+// registered their keys with the connection. read fails if any reply is an error.
 func (t *Tx) read(ctx context.Context, commands ...Args) ([]reply.Value, error) {
 	if len(commands) == 0 {
 		return nil, nil
@@ -180,7 +187,8 @@ func (t *Tx) read(ctx context.Context, commands ...Args) ([]reply.Value, error) 
 	return replies, err
 }
 
-// readOne sends one command about keys that are already in use, and returns its reply. An error reply is an error.
+// readOne sends the command w to the server and returns its reply, or an error for an error reply. The transaction
+// must already have registered the command's keys with the connection.
 func (t *Tx) readOne(ctx context.Context, w Args) (reply.Value, error) {
 	replies, err := t.read(ctx, w)
 	if err != nil {

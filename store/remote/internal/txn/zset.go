@@ -125,7 +125,8 @@ func (p *zsetPart) delta(t *Tx, k *key) (d delta, err error) {
 	return d, err
 }
 
-// count returns the amount by which the delta changes the number of members that match.
+// count returns the number of members that d adds minus the number that it removes, counting only members for which
+// match returns true.
 func (d delta) count(match func(scored) bool) (n int64) {
 	for _, s := range d.added {
 		if match(s) {
@@ -173,7 +174,8 @@ func (p *zsetPart) rank(ctx context.Context, t *Tx, k *key, member []byte, rever
 	return integer(rank), err
 }
 
-// scoreRanks returns the half-open range of the ranks between two bounds of ZCOUNT.
+// scoreRanks returns the ranks [from, to) of the members with scores between low and high, which are in ZCOUNT's
+// syntax. The ranks reflect the transaction's writes.
 func (p *zsetPart) scoreRanks(ctx context.Context, t *Tx, k *key, low, high []byte) (from, to int64, err error) {
 	below, wasOpen := bytes.CutPrefix(low, []byte("("))
 	if !wasOpen {
@@ -189,14 +191,16 @@ func (p *zsetPart) scoreRanks(ctx context.Context, t *Tx, k *key, low, high []by
 	return from, max(counts[1].N+d.count(upTo(high)), from), err
 }
 
-// upTo returns a function that reports whether a score is within an upper bound of ZCOUNT.
+// upTo returns a function that reports whether a member's score is at most bound. As in ZCOUNT, a leading "(" makes
+// the bound exclusive.
 func upTo(bound []byte) func(scored) bool {
 	text, open := bytes.CutPrefix(bound, []byte("("))
 	limit, _ := strconv.ParseFloat(string(text), 64)
 	return func(s scored) bool { return s.score < limit || s.score == limit && !open }
 }
 
-// doRange serves the commands that read or remove a range of ranks or scores.
+// doRange computes the reply to ZRANGE, ZPOPMIN, ZPOPMAX, ZREMRANGEBYRANK or ZREMRANGEBYSCORE without downloading
+// the sorted set k. It queues any removal for the commit.
 func (p *zsetPart) doRange(ctx context.Context, t *Tx, k *key, w Args) (reply.Value, error) {
 	from, to, reverse, err := p.ranksOf(ctx, t, k, w)
 	if err == nil && !t.mayFetch(to-from) {
@@ -251,7 +255,8 @@ func (p *zsetPart) ranksOf(ctx context.Context, t *Tx, k *key, w Args) (from, to
 	return from, to, reverse, err
 }
 
-// limitedScoreRanks is scoreRanks for a command that may have the options REV and LIMIT.
+// limitedScoreRanks returns the ranks [from, to) that the score range in the command w selects, after applying its
+// REV and LIMIT options.
 func (p *zsetPart) limitedScoreRanks(ctx context.Context, t *Tx, k *key, w Args, reverse bool) (from, to int64, err error) {
 	low, high := w[2], w[3]
 	if reverse {
@@ -275,8 +280,9 @@ func (p *zsetPart) limitedScoreRanks(ctx context.Context, t *Tx, k *key, w Args,
 	return from + skip, from + skip + count, err
 }
 
-// window returns the members of the ranks [from, to). No rank differs from the server's by more than the number of
-// changed members, so it merges them into a range of the server's that is wider by as many at both ends.
+// window returns the members with ranks [from, to), as the transaction sees the sorted set. If the transaction has
+// changed n members, no rank has shifted by more than n. window therefore fetches the server's range, widened by n
+// at both ends, and merges the changed members into it.
 func (p *zsetPart) window(ctx context.Context, t *Tx, k *key, from, to int64) ([]scored, error) {
 	margin := int64(len(p.changed))
 	low, high := max(from-margin, 0), min(to+margin, p.stored)
@@ -299,7 +305,8 @@ func (p *zsetPart) window(ctx context.Context, t *Tx, k *key, from, to int64) ([
 	return merged[from-first : to-first], err
 }
 
-// fetchRanks fetches the server's members of the ranks [low, high), except those at either end that it already has.
+// fetchRanks fetches the members with ranks [low, high) on the server and caches them in p.ranks. It skips already
+// cached ranks at either end of the range.
 func (p *zsetPart) fetchRanks(ctx context.Context, t *Tx, k *key, low, high int64) error {
 	for low < high && p.ranks[low].member != nil {
 		low++
