@@ -22,8 +22,8 @@ func (v OldValue) Type() Type {
 	return Type(v.ent.Kind().String())
 }
 
-// parts returns copies of the components of all elements, such as member and score, in one flat list. It returns
-// nil unless the value has type t.
+// parts returns a copy of the value's contents as a flat list, such as alternating members and scores for a sorted
+// set. It returns nil unless the value has type t.
 func (v OldValue) parts(t Type) (list [][]byte) {
 	if v.Type() != t {
 		return nil

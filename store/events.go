@@ -108,7 +108,8 @@ func (o *EventOptions) filter(db int, pattern []byte) func(*engine.Event) bool {
 	}
 }
 
-// enqueue buffers the events of a transaction for which wants returns true. It runs under the engine's locks.
+// enqueue adds to the subscription's buffer those events of one transaction that the predicate wants accepts. It
+// runs under the engine's locks.
 func (e *Events) enqueue(list []engine.Event, wants func(*engine.Event) bool) {
 	e.queue.Lock()
 	defer e.queue.Unlock()

@@ -26,8 +26,9 @@ func (s *Store) Replicate(ctx context.Context, f replicate.Follower, o replicate
 // as Durability.Sync requires.
 func (s *Store) Follower() replicate.Follower { return s.sink.Follower() }
 
-// Promote turns a follower into a primary that accepts writes. The store keeps its data and position, and starts a
-// new history, which it announces to its own followers.
+// Promote turns a follower into a primary that accepts writes. The store keeps its data and its position (the
+// number of its last transaction). It takes a new history ID, the equivalent of Redis's replication ID, and
+// announces that to its own followers.
 //
 // A persistent store takes a snapshot first and waits for it. If that fails, the store remains a follower and
 // Promote may be called again. A store that is in memory only, or that follows a Redis server, needs no snapshot,

@@ -173,8 +173,8 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	return err
 }
 
-// reportProgress calls the Progress option if n, the number of commands replayed, is a multiple of 65,536. The
-// final report passes 0.
+// reportProgress calls the Progress callback if n, the number of commands replayed, is a multiple of 65,536. Pass 0
+// to force the final report.
 func (i *aofImport) reportProgress(n int) {
 	if i.o.Progress != nil && n%(1<<16) == 0 {
 		i.o.Progress(Progress{Phase: "commands", Done: i.in.Report().Bytes})

@@ -65,9 +65,11 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	return s, nil
 }
 
-// replayPast calls apply for the log records in want. A log that ends before the requested time may have been
-// disabled at that point. If a snapshot shows that there were later transactions, replayPast therefore fails unless
-// the next record exists, which proves that they came after that time.
+// replayPast calls apply for each log record in the range want.
+//
+// If the range ends at a time and the log ends earlier, transactions may be missing, because logging may have been
+// disabled. So if a snapshot shows that later transactions exist, replayPast requires the log to have the next
+// record, which proves that they came after the requested time. Otherwise it fails.
 func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (persist.Recovery, error) {
 	saved := snapshotsIn(logs) // before the log, because the store may be running
 	found, err := appendlog.ReplayRange(ctx, want, apply, logs...)

@@ -63,10 +63,11 @@ func (f format) withWidth(size int) uint64 {
 	return uint64(f) | uint64(bits.Len8(uint8(size)))<<widthShift
 }
 
-// format returns the format of the handle's first codec.
+// format returns the encoding format of the handle's values, or of the field names if the handle is for a hash.
 func (h *handle) format() format { return format(h.size >> codecShift & (1<<widthShift - 1)) }
 
-// codecAt initializes c as the handle's first (i == 0) or second (i == 1) codec, and returns c.
+// codecAt initializes c as one of the handle's two codecs, and returns c. Codec 0 encodes the values of most types
+// and the field names of a hash; codec 1 encodes the values of a hash.
 func codecAt[T any](h *handle, i int, c *codec[T]) *codec[T] {
 	form := h.size >> (codecShift + 8*i)
 	c.key, c.format, c.bits = h.Key(), format(form&(1<<widthShift-1)), uint8(1<<(form>>widthShift&7)>>1)
@@ -76,8 +77,9 @@ func codecAt[T any](h *handle, i int, c *codec[T]) *codec[T] {
 	return c
 }
 
-// codecBits returns the 8-bit description of the built-in codec for T. Strings, bytes, numbers and bools use
-// Redis's text forms, types with encoding.BinaryMarshaler use that, and all others use MessagePack.
+// codecBits returns the format and number width of T's built-in codec, packed into 8 bits for storage in a handle.
+// Strings, bytes, numbers and bools use Redis's text forms, types with encoding.BinaryMarshaler use that, and all
+// others use MessagePack.
 func codecBits[T any]() uint64 {
 	if _, is := any((*T)(nil)).(*string); is {
 		return uint64(formatString)
@@ -124,7 +126,7 @@ func codecBitsOfType(t reflect.Type) uint64 {
 	return uint64(formatMsgpack)
 }
 
-// codecOf returns the built-in codec for T. Its errors name key.
+// codecOf returns the built-in codec for T. key is used only in the codec's error messages.
 func codecOf[T any](key string) (c codec[T]) {
 	h := handle{size: codecBits[T]() << codecShift}
 	codecAt(&h, 0, &c)

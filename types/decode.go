@@ -35,7 +35,8 @@ func (r *decoder[T]) take(c *codec[T], b []byte) (err error) {
 	return nil
 }
 
-// takeFirst is like take for the first of parts. It does nothing if parts is empty.
+// takeFirst decodes parts[0], or copies it for r.finish to decode after the key's lock is released. It does nothing
+// if parts is empty.
 func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
 	if len(parts) == 0 {
 		return nil
@@ -43,7 +44,9 @@ func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
 	return r.take(c, parts[0])
 }
 
-// finish decodes the copies that take made. It must be called after the lock has been released.
+// finish returns the decoded value, whether there is one, and err (the command's error) joined with any decoding
+// error. If r.take only copied the bytes, finish decodes them now, so it must be called after the key's lock has
+// been released.
 func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	if failed(err) || !r.ok {
 		var zero T
@@ -57,11 +60,12 @@ func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	return v, unread == nil, dropValue(err, unread)
 }
 
-// failed reports whether err means that the call has no result. A write on a remote store that too few replicas
-// have confirmed returns its result together with the error, because a value that it removed exists nowhere else.
+// failed reports whether err means that the call has no result. That is true of every error but one: a write on a
+// remote store that too few replicas have confirmed. Such a write still returns its result, because a value that it
+// removed would otherwise be lost.
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
-// dropValue joins a and b. If one of them is nil, it returns the other without wrapping it.
+// joinErrors joins the errors a and b. If one of them is nil, it returns the other without wrapping it.
 func dropValue(a, b error) error {
 	if a == nil {
 		return b

@@ -28,7 +28,8 @@ func withoutGaps[E any](list []E, gaps []int) []E {
 	return append(rest, list[from:]...)
 }
 
-// untilFirstGap returns the elements of list before the first index in gaps.
+// untilFirstGap returns list truncated at its first missing or undecodable element. gaps holds the sorted indexes
+// of such elements.
 func untilFirstGap[E any](list []E, gaps []int) []E {
 	if len(gaps) == 0 {
 		return list
@@ -36,7 +37,8 @@ func untilFirstGap[E any](list []E, gaps []int) []E {
 	return list[:gaps[0]]
 }
 
-// read decodes b as the value at index at. If b is nil or cannot be decoded, it records a gap in g.
+// read decodes b, one element of a list of results. If b is nil or cannot be decoded, it records the element's
+// index and any error in g.
 func (c *codec[T]) read(b []byte, at int, g *gaps) (v T) {
 	var err error
 	if b != nil {
@@ -67,8 +69,8 @@ type listDecoder[T any] struct {
 	gaps
 }
 
-// take decodes or copies the values in parts, where nil is a missing value. It records a decoding error as a gap
-// instead of returning it.
+// take decodes the values in parts, or copies them for r.finish to decode after the key's lock is released. A nil
+// part is a missing value. A decoding error is recorded in r, not returned.
 func (r *listDecoder[T]) take(c *codec[T], parts [][]byte) error {
 	r.vs = make([]T, 0, len(parts))
 	if !c.decodesUnderLock() {
@@ -90,7 +92,8 @@ func (r *listDecoder[T]) add(c *codec[T], b []byte) {
 	r.vs = append(r.vs, v)
 }
 
-// finish decodes the copies that take made. It must be called after the lock has been released.
+// finish decodes the values that were only copied while the key was locked. It must be called after the lock has
+// been released.
 func (r *listDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.vs[i] = c.read(b, i, &r.gaps)
@@ -99,7 +102,8 @@ func (r *listDecoder[T]) finish(c *codec[T]) {
 	r.buf.free()
 }
 
-// values finishes decoding and returns the decodable values, with err and the first decoding error.
+// values finishes decoding and returns the values that could be decoded. Its error joins err, the command's error,
+// with the first decoding error.
 func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 	if failed(err) {
 		return nil, err
@@ -108,8 +112,8 @@ func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 	return withoutGaps(r.vs, r.indexes), dropValue(err, r.err)
 }
 
-// maybes finishes decoding and returns all values, with err and the first decoding error. A value that is missing
-// or undecodable is not OK.
+// maybes finishes decoding and returns one Maybe per value, with OK false if the value is missing or undecodable.
+// Its error joins err, the command's error, with the first decoding error.
 func (r *listDecoder[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	if failed(err) {
 		return nil, err

@@ -14,8 +14,8 @@ func first[E any](list []E, err error) (e E, ok bool, _ error) {
 	return list[0], true, err
 }
 
-// countError returns the result of a call whose count n is outside the usable range: ErrCount, unless n is 0. A
-// count of 0 is valid but needs no work, so only the context's error is returned.
+// countError returns the error for a call that does no work because its count n is zero or out of range. It returns
+// ErrCount if n is not 0. A count of 0 is valid, so the result is then ctx.Err().
 func countError(ctx context.Context, n int64) error {
 	if n != 0 {
 		return store.ErrCount

@@ -54,7 +54,7 @@ func (a Area) withOrder(order command.GeoOrder, n int64) Area {
 	return a
 }
 
-// args validates the area and returns the GEOSEARCH arguments for it, without a center.
+// args validates the area and returns the GEOSEARCH arguments for it. The caller must still set the center.
 func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	args := command.GeoSearchArgs{Key: key, Unit: command.Meters, InBox: a.box, InCircle: !a.box, Order: a.order, HasCount: a.limited, Any: a.any, Count: a.limit}
 	if a.box {
@@ -71,7 +71,7 @@ func (a Area) args(key engine.Key) (command.GeoSearchArgs, error) {
 	return args, nil
 }
 
-// argsAround is like args, and also validates and sets the center.
+// argsAround validates the area and center, and returns the GEOSEARCH arguments for a search of key around center.
 func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, error) {
 	args, err := a.args(key)
 	if args.Center, args.FromPoint = command.Point(center), true; err == nil && !args.Center.Valid() {
@@ -164,7 +164,8 @@ func (r *locationDecoder[T]) take(c *codec[T], found []command.GeoMatch) error {
 	return nil
 }
 
-// finish decodes the copies that take made. It must be called after the lock has been released.
+// finish decodes the members that were only copied while the key was locked. It must be called after the lock has
+// been released.
 func (r *locationDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)

@@ -37,7 +37,8 @@ func (h handle) in(tx store.DB) handle {
 	return h
 }
 
-// as returns a copy of the handle with other codec descriptions, for values of another type.
+// as returns a copy of the handle for values of another type. codecs describes that type's codecs, in the form that
+// codecBits returns.
 func (h handle) as(codecs uint64) handle {
 	h.size = h.size&(1<<codecShift-1) | codecs<<codecShift
 	return h

@@ -50,8 +50,9 @@ func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]May
 	})
 }
 
-// getMany encodes the fields, calls run to execute a command on them, and decodes the values that run passes to
-// take.
+// getMany implements the methods that return the values of several hash fields. It passes the encoded fields to the
+// callback run, which must execute the command and hand the raw values to its own callback, take. getMany returns
+// those values decoded.
 func (h Hash[F, V]) getMany(ctx context.Context, fields []F, run func(parts [][]byte, take func([][]byte) error) error) ([]Maybe[V], error) {
 	if len(fields) == 0 {
 		return nil, ctx.Err()

@@ -105,8 +105,8 @@ func queryFields[F, V, R any](ctx context.Context, h Hash[F, V], row *command.De
 	})
 }
 
-// mapFieldReplies encodes the fields, calls run with the encodings, and converts each integer that it returns with
-// convert.
+// mapFieldReplies encodes the hash fields and passes them to the callback run, which returns one integer reply per
+// field. It returns the result of applying convert to each integer.
 func mapFieldReplies[F, R any](ctx context.Context, c *codec[F], fields []F, convert func(int64) R, run func(parts [][]byte) ([]int64, error)) (results []R, err error) {
 	if len(fields) == 0 {
 		return nil, ctx.Err()

@@ -11,7 +11,8 @@ type pairDecoder[F, V any] struct {
 	values listDecoder[V]
 }
 
-// take decodes or copies parts, which are alternating fields and values.
+// take decodes parts, which are alternating hash fields and values, or copies them for r.finish to decode after the
+// key's lock is released.
 func (r *pairDecoder[F, V]) take(h *Hash[F, V], parts [][]byte) error {
 	r.fields.vs, r.values.vs = make([]F, 0, len(parts)/2), make([]V, 0, len(parts)/2)
 	for i := 0; i < len(parts); i += 2 {

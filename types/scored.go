@@ -51,7 +51,8 @@ func copyStringMembers[T any](entries []command.Entry) []Scored[T] {
 	return list
 }
 
-// sharedRun returns the total size and the end index of the members, starting at from, that share one allocation.
+// sharedRun chooses the members entries[from:to] that will share one allocation: as many as fit in maxSharedBytes,
+// but at least one. It returns their total size in bytes and the end index.
 func sharedRun(entries []command.Entry, from int) (size, to int) {
 	size, to = len(entries[from].Member), from+1
 	for ; to < len(entries) && size+len(entries[to].Member) <= maxSharedBytes; to++ {
@@ -63,7 +64,8 @@ func sharedRun(entries []command.Entry, from int) (size, to int) {
 // unsafeString returns a string that aliases b, which must not be modified afterward.
 func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// finish decodes the copies that take made. It must be called after the lock has been released.
+// finish decodes the members that were only copied while the key was locked. It must be called after the lock has
+// been released.
 func (r *scoredDecoder[T]) finish(c *codec[T]) {
 	for i, b := range r.copies {
 		r.list[i].Member = c.read(b, i, &r.gaps)
@@ -72,7 +74,8 @@ func (r *scoredDecoder[T]) finish(c *codec[T]) {
 	r.buf.free()
 }
 
-// members finishes decoding and returns the decodable members, with err and the first decoding error.
+// members finishes decoding and returns the members that could be decoded. Its error joins err, the command's
+// error, with the first decoding error.
 func (r *scoredDecoder[T]) members(c *codec[T], err error) ([]Scored[T], error) {
 	if failed(err) {
 		return nil, err

@@ -2,7 +2,8 @@ package types
 
 import "github.com/residedb/reside/internal/command"
 
-// takeSpan decodes or copies a range of list elements, one contiguous run at a time.
+// takeSpan decodes the list elements in s, or copies them for r.finish to decode after the key's lock is released.
+// It processes one contiguous block of elements at a time.
 func (r *listDecoder[T]) takeSpan(c *codec[T], s command.Span) {
 	r.vs = make([]T, 0, s.Len())
 	s.Runs(func(run command.Run) {
@@ -26,8 +27,8 @@ func appendStrings[T any](vs []T, run command.Run) []T {
 	return vs
 }
 
-// copyRun copies the elements of run into one allocation. Byte slices become results directly; other formats are
-// saved for finish to decode.
+// copyRun copies run, a contiguous block of list elements, into one allocation. If T is a byte slice, the copies
+// are the results; otherwise r.finish decodes them later.
 func (r *listDecoder[T]) copyRun(c *codec[T], run command.Run) {
 	all := append([]byte{}, run.Data...)
 	for i := range run.Len() {

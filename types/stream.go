@@ -219,8 +219,8 @@ func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
 	})
 }
 
-// each returns an iterator that reads entries in batches. begin returns the ID range of the first batch, and from
-// returns the range that follows the last entry read.
+// each returns an iterator that reads stream entries in batches. The callback begin returns the ID range for the
+// first batch. The callback from receives the ID of the last entry read, and returns the range for the next batch.
 func (s Stream[T]) each(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
 	from func(EntryID) (first, last EntryID, ok bool),
 ) iter.Seq2[Entry[T], error] {

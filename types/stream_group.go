@@ -33,9 +33,10 @@ func (g Group[T]) In(tx store.DB) Group[T] {
 	return g
 }
 
-// Retry returns a copy of the handle whose consumers also claim messages that have been pending for longer than
-// after, because their consumer may have failed. A message is delivered at most tries times; zero means no limit. A
-// message that has reached the limit stays pending: [Group.Pending] lists it, and [Group.Ack] removes it.
+// Retry returns a copy of the handle whose consumers also claim messages that have been pending for longer than the
+// duration after, because their consumer may have failed. The parameter tries limits how often a message is
+// delivered; zero means no limit. A message that has reached the limit stays pending: [Group.Pending] lists it, and
+// [Group.Ack] removes it.
 func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 	g.retryAfter, g.tries = max(after, time.Millisecond), tries
 	return g

@@ -33,9 +33,9 @@ func (m Message[T]) Ack(ctx context.Context) (bool, error) {
 	return n > 0, err
 }
 
-// Keep resets the idle time of the message, so that no other consumer claims it for another period as set by
-// Group.Retry. It returns false if another consumer has already claimed the message. O(log p) for p pending
-// messages.
+// Keep resets the idle time of the message, which keeps other consumers from claiming it until the timeout given to
+// Group.Retry has passed again. It returns false if another consumer has already claimed the message. O(log p) for
+// p pending messages.
 //
 // Redis: XCLAIM
 func (m Message[T]) Keep(ctx context.Context) (bool, error) {
@@ -145,8 +145,8 @@ func (r *receiver[T]) read(ctx context.Context, after string, got *entries) erro
 	})
 }
 
-// wait waits for a new message. With Group.Retry it returns without one when the next search for abandoned messages
-// is due.
+// wait waits for a new message. If Group.Retry is in effect, it returns without a message when it is time to search
+// for messages that other consumers have abandoned.
 func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 	if r.group.retryAfter == 0 {
 		return r.read(ctx, ">", got)
@@ -165,7 +165,8 @@ func (r *receiver[T]) wait(ctx context.Context, got *entries) error {
 	return ctx.Err()
 }
 
-// claim claims one abandoned message, if it finds one, and schedules the next search when this one is complete.
+// claim continues the search of the group's pending list for a message that another consumer has abandoned, and
+// claims at most one. On reaching the end of the list, it schedules the next search.
 func (r *receiver[T]) claim(ctx context.Context, got *entries) error {
 	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, MaxScanned: claimScanLimit, MaxDeliveries: r.group.tries}
 	a.SetStart(r.claimCursor)

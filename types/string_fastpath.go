@@ -10,7 +10,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// getOther completes the optimistic read of Get for formats other than strings.
+// getOther completes the lock-free read of Get when T is not a string. It decodes value, which a writer may be
+// changing, and checks the seqlock to confirm the read. If the check fails, it repeats the read with a lock.
 func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	if f := s.format(); f == formatInt || f == formatBool { // parse in place: the resulting number is a copy
 		bits := uint8(8 * unsafe.Sizeof(v))
@@ -29,8 +30,9 @@ func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlo
 	return s.getCopied(ctx, value, at, version, seen)
 }
 
-// getCopied completes the optimistic read of Get for formats that must not be decoded from changing memory. It
-// copies the value, validates the read, and then decodes the copy.
+// getCopied completes the lock-free read of Get when value cannot be decoded in place, because a writer may be
+// changing it. It copies value, checks the seqlock to confirm that the copy is consistent, and then decodes the
+// copy.
 func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	var number [32]byte
 	var made []byte

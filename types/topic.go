@@ -156,8 +156,8 @@ type subscriber struct {
 	end   func()
 }
 
-// subscribe starts a subscription to the handle's channel or pattern. It ends when an iteration over the result's
-// each method ends, or when ctx is done.
+// subscribe starts a subscription to the handle's channel or pattern. The subscription ends when ctx is done, or
+// when the caller stops iterating over its messages with subscriber.each.
 func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
 	r := &subscriber{ctx: ctx, eng: h.tgt.Engine, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {

@@ -108,8 +108,8 @@ func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Sc
 	return added, changed, err
 }
 
-// Incr adds by to the score of a member and returns the new score. A missing member is added, starting from 0. Incr
-// returns ErrNaN if the result would be NaN. O(log n).
+// Incr increases the score of a member by the given amount and returns the new score. A missing member is added,
+// starting from 0. Incr returns ErrNaN if the result would be NaN. O(log n).
 //
 // Redis: ZINCRBY
 func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64, err error) {

@@ -57,7 +57,8 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 	return o.do(ctx, args[0], &console.Console{In: os.Stdin, Out: out, Err: progress})
 }
 
-// do runs the named subcommand, or returns errUsage if the options do not fit it.
+// do runs the named subcommand. It returns errUsage if the subcommand is unknown, or if o lacks an option that it
+// needs or has one that it forbids.
 func (o *options) do(ctx context.Context, command string, c *console.Console) error {
 	switch onlyDir := o.dir != "" && o.file == ""; {
 	case command == "take" && onlyDir && o.output != "":

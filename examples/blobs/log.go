@@ -111,7 +111,8 @@ func (l *Log) replayPart(ctx context.Context, p part, found *persist.Recovery, a
 	return nil
 }
 
-// Begin prepares the log for appending the records that follow position in history.
+// Begin prepares the log for appending the records after position. history is the ID of the sequence of
+// transactions that they belong to.
 func (l *Log) Begin(history string, position int64) error {
 	if !l.begun {
 		if err := l.list(context.Background()); err != nil {

@@ -25,7 +25,8 @@ func NewLimiter(c redis.UniversalClient, limit int, window time.Duration) *Limit
 	return &Limiter{c, limit, window}
 }
 
-// Allow records a visit and returns 0 if user is within the limit. Otherwise it returns how long to wait.
+// Allow records a visit by user and returns 0 if the user is within the rate limit. Otherwise it returns how long
+// the user must wait.
 func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, err error) {
 	key, visit := "limit:"+user, rand.Text()
 	err = atomically(ctx, l.client, func(tx *redis.Tx) error {
@@ -52,8 +53,9 @@ func (l *Limiter) Allow(ctx context.Context, user string) (wait time.Duration, e
 	return wait, err
 }
 
-// wait returns the time until the limit allows another visit. It returns 0 if visit is already in visits, which
-// happens when it was recorded but the reply was lost.
+// wait returns the time until the rate limit allows another visit, given the recent visits. It returns 0 if the
+// visit with the ID visit is already among them, which happens when an earlier attempt recorded it but lost the
+// reply.
 func (l *Limiter) wait(visits []redis.Z, visit string, now time.Time) time.Duration {
 	first := len(visits) - l.limit // the visit that must leave the window first
 	if first < 0 || slices.ContainsFunc(visits, func(z redis.Z) bool { return z.Member == visit }) {

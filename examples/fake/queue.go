@@ -67,7 +67,7 @@ func (q *Queue) Take(ctx context.Context, wait time.Duration) (job Job, ok bool,
 	return q.begin(ctx, id)
 }
 
-// begin starts the lease of the taken job id and returns the job.
+// begin starts the lease on the job id, which this worker has just taken from the ready list, and returns the job.
 func (q *Queue) begin(ctx context.Context, id string) (job Job, ok bool, err error) {
 	now, err := q.client.Time(ctx).Result()
 	if err != nil {
@@ -96,8 +96,8 @@ func (q *Queue) Done(ctx context.Context, id string) error {
 	return err
 }
 
-// makeReady moves the jobs that are due to the ready list. It also starts a lease for any taken job without one,
-// whose worker crashed or lost its connection before it could write the lease.
+// makeReady moves the jobs that are due to the ready list. It also starts a lease for any job that a worker has
+// taken but not leased, which happens if the worker crashes or disconnects between the two steps.
 func (q *Queue) makeReady(ctx context.Context) error {
 	return atomically(ctx, q.client, func(tx *redis.Tx) error {
 		now, err := tx.Time(ctx).Result()

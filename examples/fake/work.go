@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Work calls do for one job at a time until ctx is done. The context passed to do expires with the lease. If do
-// returns an error, the job is retried after its lease expires. Errors are logged and do not stop the loop.
+// Work takes jobs one at a time and passes each to the callback do, until ctx is done. The callback's context
+// expires with the job's lease. If the callback returns an error, the job is retried after its lease expires.
+// Errors are logged and do not stop the loop.
 func (q *Queue) Work(ctx context.Context, do func(ctx context.Context, body string) error) {
 	for ctx.Err() == nil {
 		if err := q.workOnce(ctx, do); err != nil && ctx.Err() == nil {

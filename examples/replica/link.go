@@ -74,7 +74,7 @@ func (l *Link) State(ctx context.Context) (replicate.State, error) {
 	return a.At, err
 }
 
-// Continue tells the remote follower that replication continues from the state at.
+// Continue tells the remote follower that replication resumes from the given state, without a full sync.
 func (l *Link) Continue(ctx context.Context, at replicate.State) error {
 	_, err := l.call(ctx, request{Call: "continue", At: at})
 	return err
@@ -142,7 +142,8 @@ func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 
 var errNoSnapshot = errors.New("no snapshot in progress")
 
-// serve applies one request to f. *w is the snapshot in progress, or nil.
+// serve applies one request to the follower f. *w holds the writer of the snapshot that is being received, or nil
+// if there is none.
 func serve(ctx context.Context, f replicate.Follower, w *persist.SnapshotWriter, r request) (at replicate.State, err error) {
 	switch r.Call {
 	case "state":

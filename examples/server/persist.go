@@ -58,7 +58,7 @@ func open(ctx context.Context, dir string, o store.Options, out io.Writer) (*sto
 	return s, nil
 }
 
-// printRecovery prints the data that a store was opened with, if there was any.
+// printRecovery prints a summary of the data that the store loaded at startup, if there was any.
 func printRecovery(out io.Writer, r store.Recovered, took time.Duration) {
 	var keys int64
 	if r.Snapshot != nil {

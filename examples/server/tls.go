@@ -13,7 +13,8 @@ type tlsFiles struct {
 	auth          string // whether clients need a certificate: yes, no or optional
 }
 
-// config loads the files. It returns nil if no certificate is configured.
+// config builds a TLS configuration from the certificate and key files. It returns nil if no certificate is
+// configured.
 func (f tlsFiles) config() (*tls.Config, error) {
 	if f.cert == "" && f.key == "" {
 		return nil, nil

@@ -73,7 +73,7 @@ func (k durableData) fillKeys(to durableDB, goroutines int) {
 	all.Wait()
 }
 
-// ms calls f and returns its duration in milliseconds.
+// ms calls f and returns how long it took, in milliseconds.
 func ms(f func()) float64 {
 	began := time.Now()
 	f()
@@ -230,7 +230,8 @@ func durableTable(r results) string {
 	return b.String()
 }
 
-// durableCell formats a peer's median result, followed in parentheses by the factor by which Reside is better.
+// durableCell formats one cell of the persistence table: the median result of peer, a competing database, followed
+// in parentheses by the factor by which Reside is better.
 func durableCell(r results, work string, n int, peer, unit string) string {
 	all, own := r.pick(unit, durableKeys(work, n, peer)...), r.pick(unit, durableKeys(work, n, reside)...)
 	if len(all) == 0 {

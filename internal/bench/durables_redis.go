@@ -74,7 +74,7 @@ func (r *redisProcess) loadTime() float64 {
 
 var loadedLine = regexp.MustCompile(`DB loaded from .*: ([0-9.]+) seconds`)
 
-// fill sets all keys.
+// fill stores all keys of the data set k in the redis-server.
 func (r *redisProcess) fill(k durableData) {
 	c, err := dialRedis(fmt.Sprint("127.0.0.1:", r.port))
 	check(err)

@@ -32,7 +32,7 @@ func emptyDir(dir, name string) string {
 	return dir
 }
 
-// measureSnapshots measures saving and loading a snapshot, and reports each result to add.
+// measureSnapshots measures saving and loading a snapshot, and passes each result to the callback add.
 func (k durableData) measureSnapshots(p durableImpl, dir string, add func(work string, v float64, unit string)) {
 	s := p.open(dir, false, "no")
 	k.fillKeys(s, 2)
@@ -97,7 +97,7 @@ func (k durableData) saveUnderLoad(r resideDB) (took, speed float64) {
 	return took, during / alone
 }
 
-// measureLog measures writing, replaying and rewriting the log, and reports each result to add.
+// measureLog measures writing, replaying and rewriting the log, and passes each result to the callback add.
 func (k durableData) measureLog(p durableImpl, dir string, add func(work string, v float64, unit string)) {
 	for _, synced := range []string{"everysec", "always", "no"} { // recovery uses the last log
 		part := k

@@ -51,8 +51,8 @@ func zipfTrace(n, keys int) trace {
 	return t
 }
 
-// withScans returns t with scans inserted. After each run of every requests, a scan requests the same number of
-// keys that are never used again.
+// withScans returns t with a scan inserted after every interval requests. Each scan requests interval new keys,
+// which are never used again.
 func (t trace) withScans(every int) trace {
 	s := trace{name: t.name + " with scans"}
 	for i, k := range t.keys {
@@ -68,13 +68,13 @@ func (t trace) withScans(every int) trace {
 	return s
 }
 
-// shifted returns t with a different set of keys in each quarter.
+// shifted returns t modified so that each quarter of the trace uses a different set of keys.
 func (t trace) shifted() trace {
 	return traceOf(t.name+", shifting", len(t.keys), func(i int) string { return t.keys[i] + "/" + strconv.Itoa(4*i/len(t.keys)) })
 }
 
-// newsTrace returns n requests that favor recent keys. A new key appears every fifth request, and a requested key
-// is on average age keys old.
+// newsTrace returns n requests that favor recently created keys. A new key appears at every fifth request. The
+// parameter age is the mean age of a requested key, measured as the number of keys created after it.
 func newsTrace(n, age int) trace {
 	r := rand.New(rand.NewPCG(1, 2))
 	return traceOf("news", n, func(i int) string { return strconv.Itoa(i/5 - int(r.ExpFloat64()*float64(age))) })
@@ -115,7 +115,7 @@ func (t trace) hitRatio(c cache) float64 {
 	return float64(had) / float64(asked)
 }
 
-// each calls ask for each key and returns the results.
+// each passes each key to the callback ask, and returns whether each was a cache hit.
 func each(keys []string, ask func(key string) (hit bool)) (hits []bool) {
 	for _, k := range keys {
 		hits = append(hits, ask(k))

@@ -2,13 +2,13 @@ package bench
 
 import "fmt"
 
-// minRatios returns the performance floors: the minimum ratio of a peer's time to Reside's, by workload, step and
-// peer. Each floor is about 80% of the CPU time ratio measured with 200,000 or a million elements, whichever was
-// lower, so a violation indicates a regression.
+// minRatios returns the performance floors: the minimum ratio of a competing library's time to Reside's, indexed by
+// workload, step and library. Each floor is about 80% of the lower of the CPU time ratios measured with 200,000 and
+// with a million elements, so a violation indicates a regression.
 //
-// For floors below 1, the documentation of packages engine (keys, readers), dict (hashes, sets), zset and list
-// explains the limit and the alternatives tried. List ranges and pops have no floor where the peer returns its
-// stored strings, because Reside copies them.
+// A floor below 1 means that Reside is slower. The documentation of packages engine (keys, readers), dict (hashes,
+// sets), zset and list explains why, and which alternatives were tried. List ranges and pops have no floor against
+// libraries that return their stored strings, because Reside copies them.
 func minRatios() map[string]map[string]map[string]float64 {
 	return map[string]map[string]map[string]float64{
 		stringWorkload().name: {
@@ -64,8 +64,8 @@ func floors(all []measurement) (broken []string) {
 	return broken
 }
 
-// below returns a message for each peer whose time for the step, relative to Reside's, is below its minimum in
-// least.
+// below checks one benchmark step against minRatio, which maps each competing library to the minimum ratio of its
+// time to Reside's. It returns a message for each ratio that is too low.
 func (m measurement) below(step int, least map[string]float64) (broken []string) {
 	for peer, times := range least {
 		if m.implIndex(peer) < 0 {

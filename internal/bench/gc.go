@@ -55,7 +55,8 @@ func collections(d data, names ...string) (all []sample) {
 	return all
 }
 
-// fillFirst opens an implementation, fills it by running its first step, and returns a function that closes it.
+// fillFirst opens the implementation e and fills it with d by running the first step of its workload. It returns a
+// function that closes the implementation.
 func fillFirst(e impl, d data) (end func()) {
 	steps, end := e.open(d)
 	for i := range d.n {

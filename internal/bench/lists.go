@@ -54,7 +54,8 @@ func oneListSteps(q queues, d data) []step {
 	}, popSteps(q, d, func(int) string { return key })...)
 }
 
-// popSteps returns steps that empty the lists, refill them, and empty them again with copying.
+// popSteps returns three benchmark steps: pop all list elements, push them again, and pop them again while copying
+// each value.
 func popSteps(q queues, d data, key func(i int) string) []step {
 	of := func(pop func(key string) (string, bool)) func(i int) {
 		return func(i int) {

@@ -14,7 +14,8 @@ type measurement struct {
 	runs     [][]result // indexed by implementation
 }
 
-// measure runs each implementation of a workload turns times, interleaving the implementations.
+// measure runs each implementation of the workload c the given number of times, alternating between the
+// implementations.
 func measure(c workload, t runConfig, turns int) measurement {
 	m := measurement{workload: c, steps: c.steps(), workers: t.workers, runs: make([][]result, len(c.impls))}
 	for range turns {
@@ -39,7 +40,7 @@ func (m measurement) samples(n int) (all []sample) {
 	return all
 }
 
-// keys returns the parts of the benchmark name for a step and peer.
+// keys returns the key=value parts of the benchmark name for the given step and the implementation named peer.
 func (m measurement) keys(step int, peer string) []keyValue {
 	return handleKeys(m.workload.name, m.steps[step], m.workers, peer)
 }

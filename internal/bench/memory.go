@@ -27,7 +27,8 @@ type memoryMeter struct {
 	open func(d data) (fill func(i int), weigh func() int64, end func())
 }
 
-// onHeap returns a meter that fills e with its first step and measures the growth of the Go heap.
+// onHeap returns a memoryMeter that fills the implementation e by running the first step of its workload, and
+// measures the growth of the Go heap.
 func onHeap(e impl) memoryMeter {
 	return memoryMeter{e.name, func(d data) (func(int), func() int64, func()) {
 		before := heap()
@@ -116,8 +117,8 @@ func (c *redisConn) end() {
 // the worst one is reported.
 const memorySamples = 8
 
-// maxBytesPerKey fills s from half of the elements of d to all of them, and returns the highest bytes per item seen
-// on the way.
+// maxBytesPerKey loads d into the implementation that s measures, and returns the highest memory use per item, in
+// bytes. It samples the memory use at intervals while loading the second half of d.
 func (w memoryWorkload) maxBytesPerKey(s memoryMeter, d data) (worst float64) {
 	fill, weigh, end := s.open(d)
 	defer end()

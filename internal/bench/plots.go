@@ -112,7 +112,7 @@ const (
 // fontFamily is the font declaration in the SVG. Arial has the same metrics and is added as a fallback.
 const fontFamily = "font-family:Liberation Sans"
 
-// draw renders the chart as SVG for the given theme.
+// draw renders the chart as SVG for the given color theme.
 func (b bars) draw(on theme) ([]byte, error) {
 	p, height, err := b.plot(on)
 	if err != nil {

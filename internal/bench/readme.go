@@ -134,7 +134,8 @@ func (p page) parts(document string) map[string]string {
 	return parts
 }
 
-// fill returns text with each of parts inserted between its begin and end markers.
+// fill inserts generated sections into the document text and returns the result. parts maps each section's name to
+// its content, which is placed between that section's begin and end markers.
 func fill(text string, parts map[string]string) (string, error) {
 	for name, part := range parts {
 		begin, end := mark(name), mark("end of "+name)

@@ -70,8 +70,8 @@ func zipf(n int) []int32 {
 	return list
 }
 
-// batchGet returns a step function that reads a batch of n random keys on every nth element, so that the time per
-// element is the time per key.
+// batchGet returns a benchmark step that reads n random keys in one batch at every nth call, and does nothing at
+// the other calls. The mean time per call is thus the time per key.
 func batchGet(m readMap, d data, n int) func(i int) {
 	order := d.order(uint64(n))
 	return func(i int) {

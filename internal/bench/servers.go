@@ -68,7 +68,8 @@ func newServerComparison(r serverRun, of []request) serverComparison {
 	return d
 }
 
-// compareServers runs each request kind against each server turns times, interleaving the servers.
+// compareServers benchmarks each kind of request against each server the given number of times, alternating between
+// the servers.
 func compareServers(r serverRun, list [servers]server, of []request, turns int) (serverComparison, error) {
 	d := newServerComparison(r, of)
 	for range turns {
@@ -136,7 +137,8 @@ func serverComparisonsOf(r results) (all []serverComparison) {
 	return all
 }
 
-// ratio returns the median over all runs of Reside's throughput divided by that of the server other.
+// ratio returns the median over all runs of Reside's throughput divided by that of another server, whose index is
+// the parameter other.
 func (d serverComparison) ratio(test string, other int) float64 {
 	var all []float64
 	for turn, speed := range d.speed[other][test] {
@@ -156,7 +158,8 @@ func (d serverComparison) serverFloor() float64 {
 // bareFloor is the fraction of the bare server's throughput that is sufficient when Reside misses serverFloor.
 const bareFloor = 0.9
 
-// slow returns a message for each test in which Reside misses both throughput floors.
+// slow returns a message for each test in which Reside's throughput is below both minimums: the one relative to
+// redis-server, and the one relative to the no-op server.
 func (d serverComparison) slow() (broken []string) {
 	for _, test := range d.tests {
 		if ratio := d.ratio(test, redisServer); ratio < d.serverFloor() && d.ratio(test, bareServer) < bareFloor {

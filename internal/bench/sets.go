@@ -151,7 +151,8 @@ func (m *mapPair) addTo(set int, member string) {
 	m.sets[set][strings.Clone(member)] = struct{}{}
 }
 
-// pick appends to found the members of from that are in other (if shared) or not in other (if not).
+// pick appends to dst those members of src that are also in other, if shared is true, or that are not in other, if
+// shared is false. It returns the extended slice.
 func (m *mapPair) pick(from, other map[string]struct{}, shared bool, found []string) []string {
 	for member := range from {
 		if _, ok := other[member]; ok == shared {

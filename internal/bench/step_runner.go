@@ -13,7 +13,7 @@ type stepRunner struct {
 	left  []int32 // elements that the current step has yet to process
 }
 
-// close releases the implementation's instance.
+// close closes the instance of the implementation that is being benchmarked.
 func (c *stepRunner) close() {
 	if c.end != nil {
 		c.end()
@@ -21,7 +21,8 @@ func (c *stepRunner) close() {
 	c.end, c.steps, c.left = nil, nil, nil
 }
 
-// open restarts at the first step with an empty instance.
+// open creates an empty instance of the implementation that is being benchmarked, and rewinds to the workload's
+// first step.
 func (c *stepRunner) open() {
 	c.close()
 	c.steps, c.end = c.impl.open(c.data)
@@ -35,7 +36,8 @@ func (c *stepRunner) startStep(step int) {
 	}
 }
 
-// seek advances to the given step, restarting if that step has no elements left.
+// seek runs the workload up to the given step. If that step has already processed all its elements, seek starts
+// over with an empty instance.
 func (c *stepRunner) seek(step int) {
 	if c.end != nil && c.at == step && len(c.left) > 0 {
 		return
@@ -60,7 +62,8 @@ func (c *stepRunner) has(step int) bool {
 	return c.steps[step].do != nil
 }
 
-// take returns up to n unprocessed elements of the step. When none are left, it restarts the workload.
+// take returns the indexes of up to n elements that the given workload step has not processed yet. When none are
+// left, it restarts the workload.
 func (c *stepRunner) take(step, n int) []int32 {
 	c.seek(step)
 	part := c.left[:min(n, len(c.left))]

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// summaries returns the small tables that open the measurements page, by part name.
+// summaries returns the summary tables at the top of the measurements page, keyed by section name.
 func (p page) summaries() map[string]string {
 	return map[string]string{
 		"summary of " + ofHandles:  handlesSummary(p[ofHandles]),

@@ -23,8 +23,8 @@ type impl struct {
 	open func(d data) (steps []step, end func())
 }
 
-// newImpl returns an impl that creates its instance with open and runs steps on it. The instance is closed
-// afterwards if it is an io.Closer.
+// newImpl returns the description of an implementation to benchmark. The callback open creates an instance, and the
+// callback steps returns the operations to time on it. The instance is closed afterwards if it is an io.Closer.
 func newImpl[M any](name string, open func() M, steps func(M, data) []step) impl {
 	return impl{name, func(d data) ([]step, func()) {
 		m := open()
@@ -110,8 +110,8 @@ func runSteps(e impl, t runConfig) (r result) {
 	return r
 }
 
-// runParallel splits the element indexes in order among the workers, starts them together, and returns the time
-// until the last one finishes.
+// runParallel calls the function do for each element index in the slice order, dividing the slice among worker
+// goroutines that start together. It returns the time until the last worker finishes.
 func (t runConfig) runParallel(order []int32, do func(i int)) time.Duration {
 	start := make(chan struct{})
 	var done sync.WaitGroup

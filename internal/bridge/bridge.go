@@ -26,8 +26,8 @@ func Persistence(s *store.Store) *durable.Manager { return store.Keeper(s) }
 // Replication returns the store's state in Redis's replication protocol.
 func Replication(s *store.Store) *repl.Node { return store.Relay(s) }
 
-// NewRemote returns a store that sends its commands to remote. The engine holds its near cache.
-// Operations on the whole store, such as Save, fail with store.ErrRemote.
+// NewRemote returns a store that sends its commands to remote, and keeps its client-side cache in the engine
+// nearCache. Operations on the whole store, such as Save, fail with store.ErrRemote.
 func NewRemote(remote command.Remote, nearCache *engine.Engine, db int) *store.Store {
 	return store.Far(remote, nearCache, db)
 }

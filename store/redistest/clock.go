@@ -86,8 +86,9 @@ func (c *Clock) time() time.Time {
 // Set.
 func (c *Clock) AfterFunc(d time.Duration, f func()) store.Timer { return c.add(d, 0, f) }
 
-// AfterWait is like AfterFunc, for timeouts that a client waits on. It also calls f if the clock has not been moved
-// for d of real time, and for at least one second.
+// AfterWait schedules f to be called after d has elapsed on the clock, and is used for the timeouts of blocked
+// clients. So that a frozen clock cannot block a client forever, f is also called once the clock has stood still
+// for max(d, 1s) of real time.
 func (c *Clock) AfterWait(d time.Duration, f func()) store.Timer {
 	return c.add(d, max(d, time.Second), f)
 }

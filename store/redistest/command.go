@@ -104,7 +104,8 @@ func (all Commands) String() string {
 	return b.String()
 }
 
-// newCommand returns a record of the call c and its verdict v, with copied arguments and redacted passwords.
+// newCommand returns the command log entry for the call c, to which the injected faults v were applied. It copies
+// the arguments and redacts passwords.
 func newCommand(c *resp.Call, v resp.Verdict) Command {
 	k := Command{ClientID: c.ClientID, ClientName: c.ClientName, Addr: c.Remote.String(), DB: c.DB, Name: c.Name, Refused: c.Refused}
 	for _, a := range c.Args {
@@ -118,7 +119,8 @@ func newCommand(c *resp.Call, v resp.Verdict) Command {
 	return k
 }
 
-// describeVerdict describes the delay and disconnection in v, for Command.Fault. It ignores v.Error.
+// describeVerdict returns the text for Command.Fault, which describes the delay and disconnection that v injects.
+// It ignores v.Error.
 func describeVerdict(v resp.Verdict) string {
 	var what []string
 	if v.Delay > 0 {

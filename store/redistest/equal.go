@@ -59,8 +59,8 @@ func differences(want, got []dumpedKey) (diff string, n int) {
 	return b.String(), n
 }
 
-// popFirstKey removes the smallest key from the sorted lists want and got, and returns it with its lines from each
-// list. The lines are nil for a list that lacks the key.
+// popFirstKey removes the smallest key from the front of the sorted lists want and got. It returns that key and its
+// dump lines in each list. The lines are nil for a list that lacks the key.
 func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
 	var order int
 	switch {
@@ -83,8 +83,8 @@ func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
 	return k, was, is
 }
 
-// diffLines returns a diff of was and is. It omits their common prefix and suffix, except for one line of leading
-// context.
+// diffLines returns a diff of wantLines and gotLines. It omits their common prefix and suffix, except for one line
+// of leading context.
 func diffLines(was, is []string) string {
 	head := 0
 	for head < min(len(was), len(is)) && was[head] == is[head] {

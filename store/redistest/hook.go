@@ -13,7 +13,8 @@ type serverHook struct {
 	next resp.Hook
 }
 
-// withHook returns o with the fake's hook installed in front of o.Hook.
+// withHook returns o with its Hook replaced by the fake's own, which injects faults and records commands, and then
+// calls the original hook.
 func (s *Server) withHook(o resp.Options) resp.Options {
 	o.Hook = &serverHook{s, o.Hook}
 	return o

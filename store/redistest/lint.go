@@ -117,7 +117,7 @@ func (l *linter) allows(key string, commands ...string) bool {
 // allows reports whether a lint exception covers the use of key by c, or the whole command if key is "".
 func (s *Server) allows(c *lintCall, key string) bool { return s.lint.allows(key, c.Name, c.by.Name) }
 
-// wrote records by, a description of a command, as the last writer of k.
+// wrote records the last command that wrote the key k. writer is a description of that command.
 func (l *linter) wrote(k dbKey, by string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

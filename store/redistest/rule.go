@@ -77,8 +77,8 @@ func (f *faults) verdict(c *resp.Call) (v resp.Verdict) {
 	return v
 }
 
-// mergeVerdicts combines v with a later verdict w. The delays add up, v's error takes precedence, and the earlier
-// Cut applies.
+// mergeVerdicts combines the effects of two injected faults, v and then w, on one command. The delays add up, v's
+// error takes precedence, and the connection is cut at the earlier of the two Cut points.
 func mergeVerdicts(v, w resp.Verdict) resp.Verdict {
 	v.Delay += w.Delay
 	if v.Error == "" {

@@ -26,8 +26,8 @@ func NodeAt(t testing.TB, addr string) *Node {
 	return &Node{c, addr, t}
 }
 
-// Ask sends the space-separated command in line, with more as further arguments, and returns the reply in script
-// notation.
+// Ask sends a command and returns the reply, formatted as in this package's test scripts. The command consists of
+// the space-separated words in line, followed by extraArgs.
 func (n *Node) Ask(line string, more ...string) string {
 	n.t.Helper()
 	return n.value(line, more).String()
@@ -42,7 +42,8 @@ func (n *Node) value(line string, more []string) Value {
 	return v
 }
 
-// Must sends a command as Ask does and returns the text of the reply. An error reply fails the test.
+// Must sends the space-separated command in line, followed by extraArgs, and returns the text of the reply. An
+// error reply fails the test.
 func (n *Node) Must(line string, more ...string) string {
 	n.t.Helper()
 	v := n.value(line, more)
@@ -74,7 +75,7 @@ func (n *Node) Number(name string) int {
 	return v
 }
 
-// Until polls cond until it returns true. On timeout it fails the test with a message that includes what.
+// Until polls cond until it returns true. On timeout it fails the test with a message that includes description.
 func (n *Node) Until(what string, cond func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(2 * replyTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
@@ -97,7 +98,7 @@ func (n *Node) Follow(addr string) {
 	n.Must("REPLICAOF", host, port)
 }
 
-// CatchUp waits until n has the same replication ID as the node with, and has reached that node's current offset.
+// CatchUp waits until n has the same replication ID as primary and has reached primary's current offset.
 func (n *Node) CatchUp(with *Node) {
 	n.t.Helper()
 	offset := with.Number("master_repl_offset")

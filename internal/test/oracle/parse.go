@@ -68,7 +68,7 @@ func Parse(path string) (*File, error) {
 	return f, nil
 }
 
-// step parses a command with the replies that follow it.
+// step parses the command on line i of the script, together with the expected replies that follow it.
 func (f *File) step(i int) (Step, error) {
 	s := Step{Line: i, Conn: "1"}
 	mark, text, _ := strings.Cut(f.Lines[i], " ")

@@ -21,7 +21,7 @@ type Proxy struct {
 	closed  bool
 }
 
-// StartProxy starts a proxy for the server at address to, and stops it when the test ends.
+// StartProxy starts a proxy for the server at the address target, and stops it when the test ends.
 func StartProxy(t testing.TB, to string) *Proxy {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -81,7 +81,8 @@ type proxyWriter struct {
 
 func (g proxyWriter) Write(b []byte) (int, error) { return g.out.Write(b[:g.admit(len(b), g.counted)]) }
 
-// admit blocks while the proxy is stalled, then returns how many of n bytes may be forwarded.
+// admit blocks while the proxy is stalled, then returns how many of the next n bytes may be forwarded. If counted
+// is true, the bytes count toward the limit set by CutAfter.
 func (p *Proxy) admit(n int, counted bool) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,8 +113,8 @@ func (p *Proxy) Cuts() (n int) {
 // Stall pauses or resumes forwarding. While the proxy is stalled, it does not even propagate a close.
 func (p *Proxy) Stall(stalled bool) { p.update(func() { p.stalled = stalled }) }
 
-// Route closes all connections and forwards new ones to the address to. If to is "", new connections are closed
-// immediately.
+// Route closes all connections and forwards new ones to the address target. If target is "", new connections are
+// closed immediately.
 func (p *Proxy) Route(to string) {
 	p.update(func() {
 		for _, c := range p.conns {

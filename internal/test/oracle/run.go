@@ -64,7 +64,8 @@ func (s *Step) want(proto int) string {
 	return s.Want2
 }
 
-// format returns v in script notation, sorted if the step ignores order.
+// format formats the reply v as it is written in test scripts. It sorts the elements if the step ignores their
+// order.
 func (s *Step) format(v Value) string {
 	if s.Unordered {
 		v = v.Sorted()

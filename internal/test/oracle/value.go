@@ -68,7 +68,7 @@ func (v Value) aggregate(r *bufio.Reader, each int) (Value, error) {
 	return v, nil
 }
 
-// String returns the reply in script notation.
+// String formats the reply as it is written in this package's test scripts.
 func (v Value) String() string {
 	switch v.Kind {
 	case '$':

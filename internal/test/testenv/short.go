@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// Short returns less under -short, and full otherwise.
+// Short returns short if the tests run with -short, and full otherwise.
 func Short[T any](full, less T) T {
 	if testing.Short() {
 		return less
@@ -20,7 +20,7 @@ func Short[T any](full, less T) T {
 	return full
 }
 
-// Long returns long if RESIDE_LONG is 1, and usual otherwise.
+// Long returns the argument long if the environment variable RESIDE_LONG is 1, and the argument usual otherwise.
 func Long[T any](long, usual T) T {
 	if os.Getenv("RESIDE_LONG") == "1" {
 		return long
@@ -28,7 +28,7 @@ func Long[T any](long, usual T) T {
 	return usual
 }
 
-// SkipShort skips a test under -short. why completes the sentence "it ...".
+// SkipShort skips the test under -short. The skip message is "not with -short: it " followed by reason.
 func SkipShort(t testing.TB, why string) {
 	t.Helper()
 	if testing.Short() {

@@ -13,7 +13,8 @@ import (
 // are wrapped in a byte that no command line contains, and unwrapped after parsing.
 const argGuard = "\x00"
 
-// guardArgs returns a copy of args that package cli passes through unchanged.
+// guardArgs returns a copy of args in which "-" and arguments with leading or trailing spaces are escaped, so that
+// package cli does not alter them. unguardArgs removes the escapes.
 func guardArgs(args []string) []string {
 	if slices.Contains(args, "--generate-shell-completion") { // here "-" is the start of a flag
 		return args
@@ -30,7 +31,8 @@ func guardArgs(args []string) []string {
 	return guarded
 }
 
-// unguardArgs undoes guardArgs for the command's string flags, and returns its arguments.
+// unguardArgs removes the escapes that guardArgs added from the string flags of c, and returns the positional
+// arguments of c without escapes.
 func unguardArgs(c *cli.Command) []string {
 	for _, f := range c.Flags {
 		if f, ok := f.(*cli.StringFlag); ok && f.Destination != nil {

@@ -14,8 +14,8 @@ func onUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
 	return fmt.Errorf("%w; see %s --help", err, c.FullName())
 }
 
-// command returns a subcommand that checks its arguments and calls do. synopsis is the name followed by the
-// arguments, which may be written [OPTIONAL] or REPEATED...
+// command returns a subcommand that checks its arguments and passes them to the callback do. synopsis is the
+// subcommand's name followed by its arguments, where "[NAME]" is optional and "NAME..." may be repeated.
 func (a *app) command(synopsis, usage string, do func(ctx context.Context, args []string) error, flags ...cli.Flag) *cli.Command {
 	name, params, _ := strings.Cut(synopsis, " ")
 	maxArgs := len(strings.Fields(params))

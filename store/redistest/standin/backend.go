@@ -37,7 +37,8 @@ type Backend struct {
 	subscribers []*Subscriber     // copy-on-write
 }
 
-// NewBackend returns an empty Backend. No command or direct call starts while gate is locked.
+// NewBackend returns an empty Backend. While the caller holds gate, no client command and no call of
+// [Backend.Direct] can start.
 func NewBackend(gate sync.Locker) *Backend {
 	c := &clock{now: engine.SystemClock{}.Now().Truncate(time.Millisecond)}
 	// With a single stripe a script never restarts, which would call a test's handlers twice.

@@ -39,8 +39,8 @@ func (c *clock) wall() time.Time {
 	return c.fixed
 }
 
-// catchUp advances the TTL clock by the wall time elapsed since the last call, if c.follows is set. It never moves
-// the TTL clock backward.
+// catchUp advances the clock that governs TTLs by the wall-clock time elapsed since the last call. It does nothing
+// unless c.follows is set, and never moves the clock backward.
 func (c *clock) catchUp() {
 	if c.follows {
 		wall := c.wall()
