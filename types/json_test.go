@@ -53,7 +53,7 @@ func TestJSONErrorsNameTheCauseAndNoValue(t *testing.T) {
 		require.NotContains(t, err.Error(), "4711")
 	}
 	position := s.Position()
-	for why, v := range map[string]any{"no NaN": math.NaN(), "chan int has no form": make(chan int)} {
+	for why, v := range map[string]any{"does not support NaN": math.NaN(), "does not support type chan int": make(chan int)} {
 		err := types.NewStringCodec(s, "k", types.JSON[any]{}).Set(ctx, v)
 		require.ErrorIs(t, err, types.ErrEncode)
 		require.ErrorContains(t, err, why)
