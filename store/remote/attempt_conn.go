@@ -47,7 +47,8 @@ func (l attemptConn) send(ctx context.Context, args [][]byte) (reply.Value, erro
 	return v, nil
 }
 
-// do is like send, but for an error reply it returns a failure along with the reply.
+// do sends one command and returns its reply. For an error reply it returns both the reply and a *failure that
+// classifies the error.
 func (l attemptConn) do(ctx context.Context, args [][]byte) (reply.Value, error) {
 	v, err := l.send(ctx, args)
 	if err == nil {
@@ -56,13 +57,15 @@ func (l attemptConn) do(ctx context.Context, args [][]byte) (reply.Value, error)
 	return v, err
 }
 
-// doStrings is like do, but takes the command's arguments as strings.
+// doStrings sends one command, given as strings, and returns its reply. For an error reply it also returns a
+// *failure.
 func (l attemptConn) doStrings(ctx context.Context, args ...string) (reply.Value, error) {
 	return l.do(ctx, stringArgs(args...))
 }
 
-// roundTrip sends commands together and returns a reply for each, error replies included: see [conn.check].
-// It fails if a reply is missing. On an exclusive connection, the end of ctx closes the connection.
+// roundTrip sends commands in one pipeline and returns a reply for each. Error replies are returned as values; use
+// [conn.check] to classify them. roundTrip fails if a reply is missing. If the connection is not shared with other
+// callers, it is closed when ctx is done.
 func (l attemptConn) roundTrip(ctx context.Context, commands ...[][]byte) ([]reply.Value, error) {
 	writes, err := l.enter(ctx)
 	if err != nil {
@@ -88,8 +91,9 @@ func (l attemptConn) roundTrip(ctx context.Context, commands ...[][]byte) ([]rep
 	return replies, nil
 }
 
-// startWatchdog closes the connection if ctx is done or the timeout passes before stop is called. After stop
-// returns, either the connection is unusable or the watchdog will never close it.
+// startWatchdog arranges for the connection to be closed if ctx is done or the timeout passes. The returned
+// function, stop, cancels that. If the watchdog has already fired, stop makes sure that the connection is closed
+// before it returns.
 func (l attemptConn) startWatchdog(ctx context.Context) (stop func()) {
 	canceled := func() { l.close(ctx.Err()) }
 	silent := func() { l.close(errTimeout) }
@@ -104,8 +108,9 @@ func (l attemptConn) startWatchdog(ctx context.Context) (stop func()) {
 	}
 }
 
-// buildAll builds commands, with ASKING where it is needed, and returns the index of each in the result.
-// One ASKING before MULTI holds until EXEC.
+// buildAll converts commands to rueidis commands. If the attempt follows an ASK redirect, it inserts ASKING before
+// each command, except inside MULTI, where one ASKING lasts until EXEC. indexes holds the position in built of each
+// original command.
 func (l attemptConn) buildAll(commands [][][]byte) (built []rueidis.Completed, indexes []int) {
 	inMulti := l.inMulti
 	for _, args := range commands {
@@ -130,9 +135,9 @@ func (c *conn) trackWatch(name []byte, v reply.Value) {
 
 var multi, exec = stringArgs("MULTI"), stringArgs("EXEC")
 
-// exec runs commands in MULTI and EXEC, and returns their replies as an array, or null if a watched key has
-// changed. If there is an error reply, it returns the first. The outcome is refused if the server discarded
-// the transaction, and executed if the error is an element of EXEC's reply.
+// exec runs commands between MULTI and EXEC, and returns their replies as an array, or null if a watched key has
+// changed. If there are error replies, it returns the first, along with a *failure that says whether the server
+// discarded the transaction or ran it.
 func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value, error) {
 	replies, err := l.roundTrip(ctx, slices.Concat([][][]byte{multi}, commands, [][][]byte{exec})...)
 	if err != nil {

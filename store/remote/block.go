@@ -78,9 +78,10 @@ func (d *dedicated) identify(ctx context.Context) error {
 	return err
 }
 
-// unblock sends CLIENT UNBLOCK for d over a shared connection. If that fails, the wait times out by itself. It
-// reports whether to try again because the server knows d but d is not blocked: its command has not arrived yet, or
-// has already been answered.
+// unblock tries to wake the blocking command on the connection d, by sending CLIENT UNBLOCK over another
+// connection. If that fails, the command times out by itself. unblock returns true, meaning that the caller should
+// try again, if the server finds the client not blocked: its command has not arrived yet, or has already been
+// answered.
 func (d *dedicated) unblock(ctx context.Context) (again bool) {
 	id, ok := strings.CutPrefix(d.identity, "id=")
 	if !ok || ctx.Err() != nil {

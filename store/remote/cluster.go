@@ -14,7 +14,8 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// nodeAddresses returns the nodes to ask for the layout: the known primaries in random order, then the others.
+// nodeAddresses returns the addresses to ask for the cluster topology, in order: the primaries in old (shuffled),
+// their replicas, and then Options.Addresses. old is the last known topology, or nil.
 func (s *servers) nodeAddresses(old *layout) []string {
 	if old == nil {
 		return appendNew(nil, s.o.Addresses...)
@@ -27,7 +28,8 @@ func (s *servers) nodeAddresses(old *layout) []string {
 	return appendNew(addrs, s.o.Addresses...)
 }
 
-// queryNode returns the layout of the cluster that a server belongs to, or that of the server alone.
+// queryNode asks the server at addr for the cluster topology. For a standalone server it returns a topology with
+// only that server.
 func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 	c, err := s.sharedConn(ctx, endpoint{addr, 0, pipelined})
 	if err != nil {
@@ -56,7 +58,8 @@ func (s *servers) queryNode(ctx context.Context, addr string) (*layout, error) {
 	return &layout{groups: []group{{primary: addr}}}, nil
 }
 
-// layoutOf parses the reply to CLUSTER SLOTS. The reply lists TLS ports if the connection uses TLS.
+// layoutOf parses the reply to CLUSTER SLOTS into a cluster topology. The reply lists TLS ports if the connection
+// uses TLS.
 func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 	address := func(node reply.Value) string {
 		return c.addressOf(string(node.At(0).Text), strconv.FormatInt(node.At(1).N, 10))
@@ -85,7 +88,7 @@ func (c *conn) layoutOf(v reply.Value) (*layout, error) {
 	return l, nil
 }
 
-// owner returns the primary of a slot, or "".
+// owner returns the address of the primary that serves slot, or "" if the slot is unassigned.
 func (l *layout) owner(slot int) string {
 	if l.slots[slot] == 0 {
 		return ""
@@ -115,7 +118,7 @@ func (v survey) nodes() []string {
 	return addrs
 }
 
-// survey fetches the current layout and the slot migrations in progress, with retries.
+// survey fetches the cluster's current topology and the slot migrations in progress, with retries.
 func (s *servers) survey(ctx context.Context) (v survey, err error) {
 	err = s.retry(ctx, policy{}, func(*failure) (err error) {
 		v, err = s.surveyOnce(ctx)
@@ -124,8 +127,8 @@ func (s *servers) survey(ctx context.Context) (v survey, err error) {
 	return v, err
 }
 
-// surveyOnce is one attempt of survey. It fetches the migrations before the layout, so that a migration that ends
-// in between shows in the layout.
+// surveyOnce fetches the slot migrations in progress and the cluster topology, without retries. It fetches the
+// migrations first, so that a migration that completes between the two queries shows in the topology.
 func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 	before, err := s.currentLayout(ctx)
 	if err != nil || !before.cluster {
@@ -146,8 +149,8 @@ func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 
 var migrating = regexp.MustCompile(`\[(\d+)->-(\w+)\]`)
 
-// migrationsFrom returns the slots that are leaving a node. Only the node itself knows them. It returns none if the
-// user may not run CLUSTER NODES.
+// migrationsFrom asks the node at addr which slots it is migrating to other nodes; no other node can report that.
+// It returns none if the ACL user may not run CLUSTER NODES.
 func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (found []migration, err error) {
 	c, err := s.sharedConn(ctx, endpoint{addr, 0, pipelined})
 	if err != nil {
@@ -165,7 +168,8 @@ func (s *servers) migrationsFrom(ctx context.Context, l *layout, addr string) (f
 	return found, nil
 }
 
-// nodeAddress returns the address of a node from the layout, or else from the text of CLUSTER NODES.
+// nodeAddress returns the address of the cluster node with the given ID. It looks first in the topology l, and then
+// in nodes, the text of a CLUSTER NODES reply.
 func (c *conn) nodeAddress(l *layout, nodes, id string) string {
 	if i := slices.IndexFunc(l.groups, func(g group) bool { return g.id == id }); i >= 0 {
 		return l.groups[i].primary

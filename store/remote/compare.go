@@ -18,8 +18,9 @@ var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan z
 // unordered maps each command whose reply has no defined order to the number of array elements per item.
 var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2}
 
-// deterministic rewrites q, which was answered with v, so that it has the same effect on the shadow: SPOP becomes
-// SREM, and XADD gets the generated ID. It also returns the expected reply. Other requests are returned unchanged.
+// deterministic rewrites the request q, to which the main store replied v, so that it has the same effect when
+// repeated on the shadow store: SPOP becomes SREM, and XADD gets the generated ID. It also returns the reply to
+// expect from the shadow store. Other requests are returned unchanged.
 func deterministic(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
 	args := slices.Clone(q.Commands[0])
 	switch name := q.Info.Name; {
@@ -61,7 +62,8 @@ func canonical(of *command.Info, v reply.Value) string {
 	return fmt.Sprintf("%c%q%d%v", v.Kind, v.Text, v.N, elements)
 }
 
-// codeOf returns the first word of an error reply. The rest differs between server versions.
+// codeOf returns the error code, the first word of the error reply v. Only the code can be compared, because the
+// remaining text differs between server versions.
 func codeOf(v reply.Value) []byte {
 	code, _, _ := bytes.Cut(v.Text, []byte(" "))
 	return code

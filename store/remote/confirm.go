@@ -21,8 +21,9 @@ import (
 
 var infoReplication = stringArgs("INFO", "replication")
 
-// confirm waits until Options.Wait replicas have everything that the primary had when the connection's last command
-// ran. keys are those of that command. The error matches ErrUnknown, and is final.
+// confirm waits until the number of replicas required by Options.Wait have caught up with the primary, as of the
+// connection's last command. keys are the keys of that command. An error from confirm matches ErrUnknown, and the
+// command must not be retried.
 func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
 	if d.servers.o.Wait == 0 {
 		return nil
@@ -37,8 +38,8 @@ func (d *dedicated) confirm(ctx context.Context, keys []engine.Key) error {
 	return nil
 }
 
-// replicated returns the number of replicas that have caught up, once it reaches Options.Wait or half of Timeout
-// has passed.
+// replicated waits for replicas to catch up with the connection's last command, and returns how many have. It stops
+// waiting when their number reaches Options.Wait, or after half of Options.Timeout.
 func (d *dedicated) replicated(ctx context.Context, keys []engine.Key) (int, error) {
 	o := &d.servers.o
 	end := time.Now().Add(o.Timeout / 2)
@@ -78,7 +79,8 @@ var (
 	replicaOffset = regexp.MustCompile(`,state=online,offset=(\d+)`)
 )
 
-// replicasAt counts the replicas in INFO that have acknowledged an offset.
+// replicasAt returns the number of replicas that have acknowledged at least the given replication offset, according
+// to the INFO reply info.
 func replicasAt(info reply.Value, want int64) (n int) {
 	for _, m := range replicaOffset.FindAllSubmatch(info.Text, -1) {
 		if has, _ := strconv.ParseInt(string(m[1]), 10, 64); has >= want {
@@ -88,8 +90,9 @@ func replicasAt(info reply.Value, want int64) (n int) {
 	return n
 }
 
-// requestAcks makes the primary ask its replicas for their offsets, which they otherwise report once a second.
-// Only a WAIT that blocks does that. It may block for 100 ms, so it gets a connection of its own.
+// requestAcks makes the primary ask its replicas for their replication offsets now; otherwise they report only once
+// a second. The only way to trigger that is a WAIT that blocks. The WAIT may take 100 ms, so it is sent on a
+// separate connection.
 func (d *dedicated) requestAcks() {
 	s, db, r := d.servers, d.db, route{addr: d.addr}
 	go s.local.Contained("requesting acknowledgements", func() {
@@ -100,8 +103,9 @@ func (d *dedicated) requestAcks() {
 	})()
 }
 
-// replicatedMarker is the fallback of replicated for an ACL user that may not run INFO. It creates and deletes a
-// key in the slot of k, so that the connection has made a change for WAIT to cover, and returns the result of WAIT.
+// replicatedMarker waits for replicas to catch up when the ACL user may not run INFO, and returns how many have.
+// WAIT covers only writes made on its own connection, so this function first sets and deletes a temporary key in
+// the slot of k. It then sends waitCommand.
 func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][]byte) (int, error) {
 	marker := string(k.B) + ":reside-wait"
 	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {

@@ -78,8 +78,8 @@ var (
 	errNotPrimary = errors.New("remote: the server that the sentinels report as primary is not a primary")
 )
 
-// connect opens a connection and logs in. invalidate receives the invalidations of CLIENT TRACKING, and nil
-// when the connection ends; it may be nil.
+// connect opens a connection and logs in. The optional callback invalidate is called with the keys in each CLIENT
+// TRACKING invalidation, and with nil when the connection ends.
 func (s *servers) connect(ctx context.Context, e endpoint, invalidate func([]rueidis.RedisMessage)) (*conn, error) {
 	limited, cancel := context.WithTimeout(ctx, s.o.Timeout)
 	defer cancel()
@@ -154,8 +154,8 @@ func (s *servers) credentials(ctx context.Context, k kind) (username, password s
 	return username, password, err
 }
 
-// options configures rueidis. It sends PING on a connection that was silent for KeepAlive, and closes the
-// connection if no reply arrives within ConnWriteTimeout.
+// options returns the rueidis options for this connection. With them, rueidis sends PING when the connection has
+// been silent for KeepAlive, and closes it if no reply arrives within ConnWriteTimeout.
 func (c *conn) options() rueidis.ClientOption {
 	timeout := c.servers.o.Timeout
 	o := rueidis.ClientOption{
@@ -219,10 +219,11 @@ func (c *conn) handshake() error {
 // closed reports whether the network connection is closed.
 func (c *conn) closed() bool { return c.lifetime.Err() != nil }
 
-// usable reports whether the connection takes commands.
+// usable reports whether new commands may be sent on the connection.
 func (c *conn) usable() bool { return !c.retired.Load() && c.cause.Load() == nil }
 
-// close closes the connection. Commands that wait for a reply fail with the first cause.
+// close closes the connection, and makes commands that are waiting for a reply fail with cause. If it is called
+// several times, the first cause is kept.
 func (c *conn) close(cause error) {
 	first := c.cause.CompareAndSwap(nil, &cause)
 	_ = c.raw.Close()
@@ -236,14 +237,16 @@ func (c *conn) close(cause error) {
 	}
 }
 
-// retire closes the connection as soon as the commands that were sent have their replies.
+// retire stops using the connection for new commands, and closes it once the commands already sent have their
+// replies.
 func (c *conn) retire() {
 	if c.retired.Store(true); c.active.Load() == 0 {
 		c.close(errRetired)
 	}
 }
 
-// enter begins a round trip, which leave ends. It returns the number of writes so far, for [conn.lost].
+// enter registers the start of a round trip on the connection; the caller must call c.leave when it ends. It
+// returns the number of socket writes so far, from which [conn.lost] can tell whether the commands were sent.
 func (c *conn) enter(ctx context.Context) (writes uint64, err error) {
 	if err := ctx.Err(); err != nil {
 		return 0, &failure{outcome: notSent, err: err}
@@ -264,8 +267,9 @@ func (c *conn) leave() {
 	}
 }
 
-// lost returns the failure of a round trip that ended without a reply. Its commands were not sent if the
-// connection is closed and nothing was written since the round trip began.
+// lost returns the *failure for a round trip that ended with err and no reply. writes is the count of socket writes
+// at the start of the round trip. If the connection is closed and that count is unchanged, the commands are marked
+// as not sent; otherwise they may have run.
 func (c *conn) lost(ctx context.Context, err error, writes uint64) error {
 	f := &failure{outcome: uncertain, err: err, transient: true}
 	if c.closed() && c.writes.Load() == writes {
@@ -306,7 +310,8 @@ func (s socket) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write yields after writing if many calls are active, so that their next commands share a system call.
+// Write writes b to the network connection. If many calls are active, it then yields the processor, so that their
+// next commands can be batched into one system call.
 func (s socket) Write(b []byte) (int, error) {
 	const many = 8
 	if s.c.closed() {
@@ -322,7 +327,8 @@ func (s socket) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Close is called by rueidis. Unless there was an earlier cause, the server was silent or has broken the protocol.
+// Close closes the connection on behalf of rueidis, which calls it after a timeout or an invalid reply. It records
+// that as the cause, unless the connection was already closed for another reason.
 func (s socket) Close() error {
 	s.c.close(errSilent)
 	return nil

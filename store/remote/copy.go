@@ -32,8 +32,9 @@ type CopyOptions struct {
 	Progress func(copied int64)
 }
 
-// Copy copies the keys of the database of src into that of dst while src is being written to, and returns nil when
-// both are equal. Each store may be remote or in-process. A key that changes is copied again in full.
+// Copy copies the keys of src's selected database to dst's selected database, while src may still be written to. It
+// returns nil once the two databases are equal. Each store may be remote or in-process. A key that changes is
+// copied again in full.
 //
 // Copy fails if a connection to the source is lost or the source's primaries change. In that case call it again
 // with Replace set.
@@ -107,8 +108,8 @@ func (c *copier) close() {
 	c.trackers = nil
 }
 
-// run copies changed keys in rounds until a round finds no change. It calls Cutover once few changes remain or
-// their number stops shrinking.
+// run copies changed keys in rounds until a round finds no change. It calls the CopyOptions.Cutover callback once,
+// when few changes remain or their number stops shrinking.
 func (c *copier) run(ctx context.Context) error {
 	for last := int64(-1); ; {
 		before := c.copied
@@ -139,7 +140,7 @@ func (c *copier) sameNodes(ctx context.Context) error {
 // copyBatch is how many keys are copied between two calls of Progress.
 const copyBatch = 1024
 
-// round copies the keys that changed since the last round. quiet reports whether no invalidation had arrived.
+// round copies the keys that changed since the last round. quiet is true if the source had reported no change.
 func (c *copier) round(ctx context.Context) (quiet bool, err error) {
 	for _, tracker := range c.trackers { // all earlier changes are reported before the reply
 		if _, err := (attemptConn{conn: tracker}).send(ctx, stringArgs("PING")); err != nil {
@@ -204,8 +205,8 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	return err
 }
 
-// markCopied counts the key as copied and returns true, unless it is a stream that is unchanged since its last
-// copy.
+// markCopied reports whether the dumped key name needs to be written to the destination, and if so counts it as
+// copied. It returns false only for a stream whose dump is the same as when it was last copied.
 func (c *copier) markCopied(name string, im keyDump, stream bool) bool {
 	var sum [32]byte
 	if stream {

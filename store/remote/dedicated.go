@@ -17,8 +17,9 @@ type dedicated struct {
 	cluster bool // the keys of a command or a transaction must be in one slot
 }
 
-// acquire returns a connection to the primary of the first key, or to the node that prev redirects to. prev is
-// the failure of the previous attempt, or nil. The error is a *failure unless it is final.
+// acquire returns a connection for the caller's exclusive use, to the primary that serves keys[0]. prev is the
+// failure of the previous attempt, or nil; if it is a redirect, the connection goes to that node instead. An error
+// that may be retried is a *failure.
 func (s *servers) acquire(ctx context.Context, db int, keys []engine.Key, prev *failure) (*dedicated, error) {
 	r, err := s.route(ctx, db, keys, prev)
 	if err != nil {

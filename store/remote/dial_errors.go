@@ -15,7 +15,8 @@ import (
 
 // This file classifies and explains the errors of connecting and logging in.
 
-// dialFailure returns the failure of a connection that could not be opened. timedOut reports whether Timeout passed.
+// dialFailure converts err, from opening the connection, to a *failure. timedOut says whether Options.Timeout had
+// passed.
 func (c *conn) dialFailure(err error, timedOut bool) *failure {
 	if text := c.rejection.Load(); text != nil {
 		return c.refusal(*text)
@@ -42,8 +43,8 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 	return unavailable(err)
 }
 
-// refusal returns the failure for an error reply to the login, or to another command that prepares a connection. A
-// rejected login is final only if the credentials are static and have never been accepted.
+// refusal converts text, an error reply to AUTH or to another connection setup command, to a *failure. A rejected
+// login is marked as retryable if the credentials come from Options.Credentials or have been accepted before.
 func (c *conn) refusal(text string) *failure {
 	user, password := "Options.Username", "Options.Password"
 	rotates := c.servers.o.Credentials != nil && !c.kind.toSentinel()
@@ -73,7 +74,8 @@ func (c *conn) refusal(text string) *failure {
 	return f
 }
 
-// cannotConnect adds the address, and a remedy unless that is empty, to an error.
+// cannotConnect wraps err in a "cannot connect" error that names the server's address. It appends the advice in
+// remedy unless that is empty.
 func (c *conn) cannotConnect(err error, remedy string) error {
 	server := c.addr
 	if c.kind.toSentinel() {

@@ -67,12 +67,13 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 	return v, err
 }
 
-// consumes reports whether a request is a step of Stream.Follow or Group.Messages.
+// consumes reports whether q is XREAD, XREADGROUP or XAUTOCLAIM, the commands that the stream iterators
+// Stream.Follow and Group.Messages send.
 func consumes(q *command.Request) bool {
 	return q.Info.Name == "xread" || q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim"
 }
 
-// attempt sends a request once.
+// attempt sends the request q to the node chosen by r and returns the reply. It does not retry.
 func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (reply.Value, error) {
 	if q.Blocking || s.o.Wait > 0 && q.Info.Flags.Has(command.Write) {
 		return s.attemptDedicated(ctx, q, r)
@@ -101,7 +102,8 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 	return attemptConn{conn: c, asking: asking}.run(ctx, q)
 }
 
-// attemptDedicated sends a request that would hold up a pipeline, and waits for replicas if it has written.
+// attemptDedicated sends q once on a connection of its own, because q blocks or must wait for replicas, and would
+// delay other commands on a shared connection. After a write it waits for the replicas that Options.Wait requires.
 func (s *servers) attemptDedicated(ctx context.Context, q *command.Request, r route) (v reply.Value, err error) {
 	if !q.Blocking {
 		select {

@@ -22,7 +22,7 @@ type SlotsError struct {
 	Tag  string   // a hash tag, with its braces, that would put the keys in one slot if each name contained it
 }
 
-// Error names the keys and suggests the hash tag.
+// Error returns a message that names the keys in different slots and suggests using a hash tag.
 func (e *SlotsError) Error() string {
 	return fmt.Sprintf("remote: the keys %q are in different slots of the cluster: give each the same hash tag, such as %s", e.Keys, e.Tag)
 }

@@ -29,8 +29,8 @@ func (s *servers) fanOut(ctx context.Context, q *command.Request) (reply.Value, 
 	return reply.Value{}, inOneSlot(q.Keys)
 }
 
-// onEveryShard sends q to every primary and merges the replies. It sums integers and concatenates arrays; any other
-// reply is that of a random shard.
+// onEveryShard sends q to every primary and merges the replies. It sums integers and concatenates arrays. For other
+// reply types it returns the reply of a random primary.
 func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all reply.Value, err error) {
 	if q.DB != 0 {
 		return all, s.noDatabase(q.DB)

@@ -16,7 +16,8 @@ type keyDump struct {
 	deadline int64  // in Unix milliseconds; 0 if the key has no TTL
 }
 
-// dumpCommands returns the DUMP and PEXPIRETIME commands for k. parseDump parses their replies.
+// dumpCommands returns the DUMP and PEXPIRETIME commands that read the value and expiration time of k. Pass their
+// replies to parseDump.
 func dumpCommands(k engine.Key) [][][]byte {
 	return [][][]byte{{[]byte("DUMP"), k.B}, {[]byte("PEXPIRETIME"), k.B}}
 }

@@ -42,7 +42,8 @@ func newNear(s *servers) *near {
 	return &near{servers: s, patterns: stringArgs(s.o.Near.Patterns...), entries: map[string]*entry{}}
 }
 
-// invalidate drops the keys that a server reports as changed, and all keys if its connection is lost.
+// invalidate removes from the client-side cache the keys in names, which a server has reported as changed. If names
+// is nil, as after a lost connection, it removes all keys.
 func (n *near) invalidate(names []rueidis.RedisMessage) {
 	keys := make([]engine.Key, len(names))
 	for i := range names {
@@ -55,14 +56,16 @@ func (s *servers) Near(k engine.Key) bool {
 	return s.near != nil && k.DB == s.o.Database && slices.ContainsFunc(s.near.patterns, func(p []byte) bool { return glob.Match(p, k.B) })
 }
 
-// knownMissing reports whether key is cached as nonexistent. Such an entry expires after MaxStale, because no
-// invalidation arrives if the key is created on another node after its slot has moved.
+// knownMissing reports whether the client-side cache records that key does not exist. Such a record expires after
+// Near.MaxStale, because no invalidation would arrive if the key's slot moved to another node and the key was
+// created there.
 func (n *near) knownMissing(db int, key []byte) bool {
 	until, ok := n.missing.Load(unsafeString(key))
 	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))
 }
 
-// Fetch loads keys into the near cache. It ignores errors: the read then goes to the server and reports its own.
+// Fetch loads keys into the near (client-side) cache. It ignores errors: a later read of an uncached key goes to
+// the server, and returns any error itself.
 func (s *servers) Fetch(ctx context.Context, keys []engine.Key) {
 	n, all := s.near, len(keys)
 	n.mu.Lock()

@@ -35,7 +35,7 @@ type failure struct {
 func (f *failure) Error() string { return f.err.Error() }
 func (f *failure) Unwrap() error { return f.err }
 
-// failureOf returns the failure of an attempt. Any other error counts as final.
+// failureOf returns the *failure in err's chain. If there is none, it wraps err in a failure that is not retryable.
 func failureOf(err error) *failure {
 	var f *failure
 	if errors.As(err, &f) {
@@ -44,12 +44,14 @@ func failureOf(err error) *failure {
 	return &failure{outcome: executed, err: err}
 }
 
-// retryable reports whether another attempt is safe and could succeed.
+// retryable reports whether retrying the failed command is safe and could succeed. isWrite says whether the command
+// changes data.
 func (f *failure) retryable(writes bool) bool {
 	return f.transient && f.outcome != executed && (f.outcome != uncertain || !writes)
 }
 
-// public returns the error to report to the package's caller. It wraps ErrUnknown if a write may have run.
+// public converts f to the error that users of the package see. The result wraps ErrUnknown if isWrite is true and
+// the command may have run.
 func (f *failure) public(writes bool) error {
 	if writes && f.outcome == uncertain {
 		return unknown(f.err)
@@ -60,7 +62,8 @@ func (f *failure) public(writes bool) error {
 // unavailable wraps err as a transient failure of an attempt that found no server to send its command to.
 func unavailable(err error) *failure { return &failure{outcome: notSent, err: err, transient: true} }
 
-// unsent returns the failure of a call whose preparation failed, so that its own command was not sent.
+// unsent converts err, from a step that precedes a command (such as connecting), to a *failure that marks the
+// command as not sent.
 func unsent(err error) *failure {
 	f := *failureOf(err)
 	f.outcome = notSent
@@ -72,8 +75,9 @@ func codeAndText(v reply.Value) (code, text string) {
 	return code, text
 }
 
-// check returns nil unless v is an error, and otherwise its failure. v must be the server's own reply to a
-// command: not a user script's result, and not an element of EXEC's reply. See [conn.executedFailure] for those.
+// check returns a *failure that classifies v if v is an error reply, and nil otherwise. v must be the server's
+// direct reply to a command. For the result of a user's script or an element of EXEC's reply, use
+// [conn.executedFailure].
 func (c *conn) check(v reply.Value) error {
 	if v.Kind != reply.Error {
 		return nil
@@ -102,7 +106,8 @@ func (c *conn) check(v reply.Value) error {
 	return f
 }
 
-// executedFailure returns the failure for an error that a command produced while it ran. Its text never causes a retry.
+// executedFailure converts the error reply v, which a command produced while running, to a *failure. The failure is
+// never retried, whatever the error's text.
 func (c *conn) executedFailure(v reply.Value) error {
 	err := command.ParseError(string(v.Text))
 	if err == store.ErrReplica {
@@ -111,7 +116,8 @@ func (c *conn) executedFailure(v reply.Value) error {
 	return &failure{outcome: executed, err: err}
 }
 
-// redirected completes a failure from the text of MOVED or ASK, which is "slot host:port".
+// redirected records in f the target of a MOVED or ASK redirect, and marks f as retryable. text is the error's
+// "slot host:port" part.
 func (c *conn) redirected(f *failure, code, text string) {
 	s := c.servers
 	_, to, _ := strings.Cut(text, " ")
@@ -126,8 +132,8 @@ func (c *conn) redirected(f *failure, code, text string) {
 	}
 }
 
-// addressOf joins the host and port of a node that the server has named. An unknown host means the server's own
-// host.
+// addressOf returns "host:port" for a cluster node named in a reply. If the reply gives no usable host, it uses the
+// host that c is connected to.
 func (c *conn) addressOf(host, port string) string {
 	own, _, _ := net.SplitHostPort(c.addr)
 	if host == "?" {
@@ -136,8 +142,8 @@ func (c *conn) addressOf(host, port string) string {
 	return net.JoinHostPort(cmp.Or(strings.Trim(host, "[]"), own), port)
 }
 
-// demoted handles a READONLY error. The address may lead to the new primary by now, so its connections are
-// replaced.
+// demoted handles a READONLY error, which means that the server is no longer a primary. It replaces the connections
+// to the server's address, which may lead to the new primary by now, and starts a topology refresh.
 func (c *conn) demoted() {
 	if c.retired.Load() {
 		return

@@ -102,7 +102,8 @@ func (p *pool) putIdle(c *conn) {
 	p.trimSurplusLater(p.idle[c.endpoint])
 }
 
-// trimSurplusLater schedules trim if an endpoint has more than maxIdle unused connections. p.mu is held.
+// trimSurplusLater schedules a call of p.trim if idle, the unused connections to one endpoint, number more than
+// maxIdle. The caller must hold p.mu.
 func (p *pool) trimSurplusLater(idle []*conn) {
 	if len(idle) <= maxIdle || p.trimDue {
 		return
@@ -116,7 +117,7 @@ func (p *pool) trimSurplusLater(idle []*conn) {
 	}))
 }
 
-// trim closes the connections that were idle for too long, and forgets the closed ones.
+// trim closes the connections that have been idle for too long, and removes closed connections from the pool.
 func (p *pool) trim() {
 	var old []*conn
 	p.mu.Lock()
@@ -140,7 +141,8 @@ func (p *pool) trim() {
 	}
 }
 
-// register records a new connection. It fails if the connection or the store is closed already.
+// register adds the new connection c to the pool's set of open connections. It fails if c or the store is already
+// closed.
 func (s *servers) register(c *conn) error {
 	s.pool.mu.Lock()
 	defer s.pool.mu.Unlock()
@@ -155,7 +157,7 @@ func (s *servers) register(c *conn) error {
 	return nil
 }
 
-// unregister forgets a connection, and reports whether it was registered.
+// unregister removes c from the pool's set of open connections, and reports whether it was in the set.
 func (s *servers) unregister(c *conn) bool {
 	s.pool.mu.Lock()
 	defer s.pool.mu.Unlock()
@@ -165,7 +167,8 @@ func (s *servers) unregister(c *conn) bool {
 	return was
 }
 
-// retire replaces all connections to an address. Commands that were sent still get their replies.
+// retire stops using the existing connections to addr, so that later commands open new ones. Commands already sent
+// still get their replies.
 func (s *servers) retire(addr string) {
 	s.pool.mu.RLock()
 	all := slices.Collect(maps.Keys(s.pool.all))
@@ -177,8 +180,8 @@ func (s *servers) retire(addr string) {
 	}
 }
 
-// close closes all connections, and refuses new ones. A round trip of a transaction, such as its commit, may finish
-// until ctx ends.
+// close closes all connections and refuses new ones. It gives a transaction's round trip in progress, such as a
+// commit, until ctx is done to finish.
 func (p *pool) close(ctx context.Context) {
 	p.mu.Lock()
 	all := p.all

@@ -93,9 +93,11 @@ type Near struct {
 	MaxStale time.Duration
 }
 
-// New returns a remote store. It connects at its first call, which also reports invalid options.
+// New returns a store that sends its commands to Redis servers. New does not connect or validate o; the first
+// operation on the store does both, and returns any error.
 //
-// The store's Close ends blocking calls, and waits at most Options.Timeout for the replies to commands already sent.
+// The store's Close ends blocking calls, and waits at most Options.Timeout for the replies to commands already
+// sent.
 func New(o Options) *store.Store {
 	s := newServers(o)
 	return bridge.NewRemote(s, s.local, max(s.o.Database, 0))

@@ -41,7 +41,7 @@ func (s *servers) replicaFor(q *command.Request, r route) string {
 	return ""
 }
 
-// avoids reports whether a server has failed within avoidFor.
+// avoids reports whether the server at addr failed recently (within avoidFor) and should be skipped.
 func (s *servers) avoids(addr string) bool {
 	s.reads.mu.RLock()
 	defer s.reads.mu.RUnlock()
@@ -61,8 +61,8 @@ func (s *servers) avoid(addr string) {
 	s.reads.avoided[addr] = now.Add(avoidFor)
 }
 
-// pin sends all reads of some keys to their primary until unpin is called. A watch needs that: a replica could
-// return a value from before the WATCH.
+// pin routes all reads of keys to their primary until the returned function is called. It is used for watched keys,
+// because a replica could return a value from before the WATCH.
 func (s *servers) pin(keys []engine.Key) (unpin func()) {
 	if !s.o.ReadFromReplicas {
 		return func() {}

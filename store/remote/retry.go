@@ -22,8 +22,9 @@ type policy struct {
 	endless bool // the call is a step of a consumer loop, and Patience does not limit it
 }
 
-// retry calls attempt until it succeeds, its failure is final, or Patience or ctx ends. attempt receives the
-// previous failure, which is nil at first. An error that is not a *failure is final.
+// retry calls the function attempt until it succeeds or fails permanently, Options.Patience has elapsed, or ctx is
+// done. Each call receives the previous call's failure, or nil the first time. An error that is not a *failure is
+// permanent.
 func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failure) error) error {
 	var b backoff
 	var prev *failure
@@ -58,7 +59,8 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 	}
 }
 
-// joinCause returns why, the reason that a call ended, joined with the error of its last attempt if that differs.
+// joinCause joins reason, which says why a call stopped retrying, with lastErr, the error of its last attempt. If
+// the two are the same, it returns only reason.
 func joinCause(why, last error) error {
 	if why == store.ErrClosed || errors.Is(last, why) {
 		return why

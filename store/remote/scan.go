@@ -17,8 +17,9 @@ const maxRestarts = 8
 
 var errScanRestarts = errors.New("remote: scan abandoned: it had to restart too often after lost connections or failovers")
 
-// scan fetches a page of SCAN, HSCAN, SSCAN or ZSCAN. A cursor is valid only in the process that produced it, and
-// a new connection may lead to another one. So the scan begins again whenever its connection changes.
+// scan fetches a page of SCAN, HSCAN, SSCAN or ZSCAN. A cursor is valid only in the server process that produced
+// it, and a new connection may reach a different process. The scan therefore restarts from the beginning whenever
+// its connection changes.
 func (l attemptConn) scan(ctx context.Context, q *command.Request) (reply.Value, error) {
 	args, at := q.Commands[0], 1+len(q.Keys)
 	restart := string(args[at]) != "0" && q.Scan.Conn != l.id
@@ -38,8 +39,9 @@ func (l attemptConn) scan(ctx context.Context, q *command.Request) (reply.Value,
 	return v, err
 }
 
-// Shards yields the primaries of a cluster. A key that moves during a scan may leave a node before the scan gets
-// there, and arrive where it has been. So nodes that have received keys meanwhile are yielded again.
+// Shards yields each primary of a cluster, for the caller to scan. During the scan, a key may migrate from a node
+// that has not been scanned yet to one that has. So that no key is missed, nodes that may have received keys
+// meanwhile are yielded again.
 func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 	return func(yield func(command.Remote, error) bool) {
 		before, err := s.survey(ctx)
@@ -68,8 +70,9 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 	}
 }
 
-// receivers returns the nodes that may have received keys which a pass over the scanned nodes has missed. A slot
-// that is still migrating is covered once its destination is scanned after its source.
+// receivers returns the nodes that must be scanned again because they may have received keys during a cluster scan.
+// It compares the slot assignments from before and after the scan of the nodes in scanned. For a slot that is still
+// migrating, it returns the destination only once, and records that in covered.
 func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
 	for slot := range cluster.Count {
 		if from, to := before.owner(slot), after.owner(slot); to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {
@@ -90,8 +93,8 @@ type shard struct {
 	addr string
 }
 
-// Do fetches a page of SCAN. If the node is lost and has been replaced, the page is null, which ends the scan of
-// this shard: Shards yields its successor.
+// Do fetches a page of SCAN from this cluster node. If the node has failed and been replaced, Do returns a null
+// page, which ends the scan of this node; servers.Shards then yields the replacement.
 func (s shard) Do(ctx context.Context, q *command.Request) (v reply.Value, err error) {
 	if q.DB != 0 {
 		return v, store.ErrDB
@@ -106,7 +109,7 @@ func (s shard) Do(ctx context.Context, q *command.Request) (v reply.Value, err e
 	return v, s.count.call(err)
 }
 
-// replaced reports whether the node holds no keys of the cluster any more.
+// replaced reports whether this node no longer holds any of the cluster's keys, as after a failover.
 func (s shard) replaced(ctx context.Context) bool {
 	v, err := s.surveyOnce(ctx)
 	return err == nil && !slices.Contains(v.nodes(), s.addr)

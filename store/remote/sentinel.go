@@ -14,7 +14,8 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// sentinelAddresses returns the sentinels to ask: the one that answered last, those that it knows, and the given ones.
+// sentinelAddresses returns the addresses of the sentinels to query, in order: the sentinel that answered most
+// recently, the other sentinels that it reported, and then Options.Addresses.
 func (s *servers) sentinelAddresses(old *layout) (addrs []string) {
 	if old != nil {
 		addrs = slices.Clone(old.sentinels)
@@ -22,7 +23,8 @@ func (s *servers) sentinelAddresses(old *layout) (addrs []string) {
 	return appendNew(addrs, s.o.Addresses...)
 }
 
-// querySentinel returns the layout of the group as a sentinel knows it.
+// querySentinel asks the sentinel at addr for the addresses of the primary named by Options.Sentinel and of its
+// replicas.
 func (s *servers) querySentinel(ctx context.Context, addr string) (*layout, error) {
 	c, err := s.sharedConn(ctx, endpoint{addr, 0, sentinel})
 	if err != nil {
@@ -60,8 +62,8 @@ func instanceAddress(v reply.Value) string {
 	return net.JoinHostPort(string(field(v, "ip").Text), string(field(v, "port").Text))
 }
 
-// followSentinels refreshes the layout whenever a sentinel announces a step of a failover, until the store is
-// closed. Without it writes would go to a replaced primary until the next periodic refresh.
+// followSentinels refreshes the topology whenever a sentinel announces progress in a failover, until the store is
+// closed. Otherwise writes would go to the old primary until the next periodic refresh.
 func (s *servers) followSentinels() {
 	for {
 		if c, err := s.connect(s.lifetime, endpoint{s.layout.Load().sentinels[0], 0, announcer}, nil); err == nil {

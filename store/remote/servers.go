@@ -73,7 +73,7 @@ func newServers(o Options) *servers {
 	return s
 }
 
-// serversOf returns the servers of a store of this package, and nil for another store.
+// serversOf returns the Redis client behind s if s was created by this package, and nil otherwise.
 func serversOf(s *store.Store) *servers {
 	srv, _ := bridge.Target(s).Remote.(*servers)
 	return srv

@@ -126,7 +126,8 @@ func (p *mirror) Watch(ctx context.Context, db int, keys []engine.Key) (command.
 	return p.watch(ctx, db, keys, p.repeatCommit(ctx))
 }
 
-// repeatCommit returns a hook that sends the writes of a committed transaction to the shadow.
+// repeatCommit returns a hook that repeats the writes of each committed transaction on the shadow store, the second
+// store given to Shadow.
 func (p *mirror) repeatCommit(ctx context.Context) commitHook {
 	return func(q *command.Request, commit func() error) (err error) {
 		unlock := p.lock(q.Keys)
@@ -146,8 +147,8 @@ func (p *mirror) reportOnce(d *Difference) {
 	}
 }
 
-// repeat sends q to the shadow and compares the result with v and err, the result from the main store. It returns
-// nil if they match.
+// repeat sends q to the shadow store (the second store given to Shadow) and compares the result with v and err, the
+// result from the main store. It returns nil if they match.
 func (p *mirror) repeat(ctx context.Context, q *command.Request, v reply.Value, err error) *Difference {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.shadow.o.Timeout)
 	defer cancel()

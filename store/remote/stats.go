@@ -12,7 +12,7 @@ type counters struct {
 	calls, errors, unknown, retries, redirects, connections, dials, dialFailures atomic.Int64
 }
 
-// call counts a finished call, and returns its error.
+// call updates the statistics for a call that has finished with err, and returns err.
 func (c *counters) call(err error) error {
 	c.calls.Add(1)
 	if err != nil {

@@ -35,7 +35,8 @@ func (s *servers) Subscribe(ctx context.Context, k pubsub.Kind, name string, to 
 	return end, nil
 }
 
-// begin subscribes on a new connection. It calls the function before ahead of delivering each message.
+// begin opens a new connection and subscribes on it, with retries. It calls beforeDeliver each time it is about to
+// deliver a message.
 func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *conn, err error) {
 	err = s.retry(ctx, p, func(prev *failure) error {
 		r, err := s.routeChannel(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
@@ -54,12 +55,12 @@ func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *c
 	return c, err
 }
 
-// usesChannel reports whether the key of a request is the name of a channel.
+// usesChannel reports whether q is a Pub/Sub request whose key is really a channel name.
 func usesChannel(q *command.Request) bool {
 	return q.Info.Name == "publish" || q.Info.Name == "pubsub|numsub"
 }
 
-// attemptChannel sends a request about a channel once.
+// attemptChannel sends the Pub/Sub request q to the node chosen for its channel. It does not retry.
 func (s *servers) attemptChannel(ctx context.Context, q *command.Request, prev *failure) (reply.Value, error) {
 	r, err := s.routeChannel(ctx, q.DB, q.Keys, prev)
 	if err != nil {
@@ -70,9 +71,10 @@ func (s *servers) attemptChannel(ctx context.Context, q *command.Request, prev *
 	return v, err
 }
 
-// routeChannel is route for a channel. Any node of a cluster can serve one, as messages are broadcast. It chooses the
-// owner of the channel's slot, unless there is none or it is unreachable and has no replica to take over. It then
-// chooses the first reachable primary, so that publishers and subscribers agree.
+// routeChannel chooses the node for a Pub/Sub channel. Any node of a cluster would do, since messages are
+// broadcast, but publishers and subscribers should agree. It prefers the owner of the channel's slot. If the slot
+// is unassigned, or its owner is unreachable and has no replica to take over, it chooses the first reachable
+// primary.
 func (s *servers) routeChannel(ctx context.Context, db int, channel []engine.Key, prev *failure) (route, error) {
 	r, err := s.route(ctx, db, channel, prev)
 	l := s.layout.Load()
@@ -97,8 +99,8 @@ func (s *servers) avoidIfUnreachable(ctx context.Context, r route, err error) {
 	}
 }
 
-// maintain resubscribes whenever the connection is lost, until ctx is done. It calls gap once the new subscription
-// is active, before any further message.
+// maintain resubscribes whenever the connection is lost, until ctx is done. After each resubscription it calls the
+// callback gap, to report that messages may have been missed, before it delivers any further message.
 func (s *subscription) maintain(ctx context.Context, c *conn, gap func()) {
 	for {
 		select {
@@ -124,8 +126,8 @@ func (s *subscription) maintain(ctx context.Context, c *conn, gap func()) {
 	}
 }
 
-// subscribe returns when the server has confirmed the subscription, or else closes the connection. deliver is
-// called for each message until the connection is closed.
+// subscribe subscribes to the named channel or pattern and waits for the server's confirmation. On failure it
+// closes the connection. Otherwise the callback deliver is called for each message until the connection is closed.
 func (c *conn) subscribe(ctx context.Context, k pubsub.Kind, name string, deliver func(rueidis.PubSubMessage)) error {
 	request := c.client.B().Subscribe().Channel(name).Build()
 	if k == pubsub.Pattern {

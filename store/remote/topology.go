@@ -54,7 +54,8 @@ type route struct {
 	cluster  bool
 }
 
-// route returns the primary of the first key, or the node that the previous attempt was redirected to.
+// route chooses the node for a command: the primary that serves keys[0], or the node that prev, the failure of the
+// previous attempt, redirects to.
 func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *failure) (route, error) {
 	l, err := s.currentLayout(ctx)
 	switch {
@@ -82,7 +83,7 @@ func (s *servers) noDatabase(db int) error {
 	return fmt.Errorf("%w: %s is a cluster, which has only database 0, not %d", store.ErrDB, s, db)
 }
 
-// currentLayout returns the last known layout, and asks the servers if there is none.
+// currentLayout returns the last known topology of the servers, or fetches it if none is known yet.
 func (s *servers) currentLayout(ctx context.Context) (*layout, error) {
 	if l := s.layout.Load(); l != nil {
 		return l, nil
@@ -90,8 +91,8 @@ func (s *servers) currentLayout(ctx context.Context) (*layout, error) {
 	return s.refresh(ctx)
 }
 
-// isCluster reports whether the servers are a cluster. It fetches the layout, with retries, if that is not yet
-// known.
+// isCluster reports whether the servers form a Redis Cluster. It fetches the topology, with retries, if that is not
+// yet known.
 func (s *servers) isCluster(ctx context.Context) (cluster bool, err error) {
 	err = s.retry(ctx, policy{}, func(*failure) error {
 		l, err := s.currentLayout(ctx)
@@ -101,7 +102,7 @@ func (s *servers) isCluster(ctx context.Context) (cluster bool, err error) {
 	return cluster, err
 }
 
-// refresh asks the servers for their layout.
+// refresh fetches the current topology (primaries, replicas and slots) from the servers.
 func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 	if s.optionsErr != nil {
 		return nil, s.optionsErr
@@ -122,8 +123,9 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 	return l, nil
 }
 
-// queryAny returns the first layout that one of the servers describes. It asks the next server when one has failed
-// or is slow. If all fail it returns a transient failure, if there is one.
+// queryAny calls query for the servers in addrs and returns the first topology that one of them reports. It starts
+// on the next server as soon as one fails or is slow. If all fail, it returns one of their errors, preferring a
+// permanent error to a transient one.
 func (s *servers) queryAny(ctx context.Context, addrs []string, ask func(context.Context, string) (*layout, error)) (_ *layout, err error) {
 	type answer struct {
 		l   *layout
@@ -158,8 +160,8 @@ func (s *servers) queryAny(ctx context.Context, addrs []string, ask func(context
 	return nil, err
 }
 
-// install makes l the layout, unless a later refresh has finished first. It replaces the connections to servers
-// that are no longer primaries or have left.
+// install makes l, the result of refresh number n, the current topology, unless a later refresh has already
+// finished. It retires the connections to servers that are no longer primaries or have left.
 func (s *servers) install(l *layout, n uint64) {
 	s.installing.Lock()
 	defer s.installing.Unlock()
@@ -201,7 +203,7 @@ func (l *layout) primaries() (addrs []string) {
 	return addrs
 }
 
-// refreshSoon starts a refresh in the background.
+// refreshSoon requests a background refresh of the server topology.
 func (s *servers) refreshSoon() {
 	select {
 	case s.stale <- struct{}{}:
@@ -209,7 +211,7 @@ func (s *servers) refreshSoon() {
 	}
 }
 
-// maintain keeps the layout fresh and the pool small, until the store is closed.
+// maintain refreshes the server topology and closes idle connections in the background, until the store is closed.
 func (s *servers) maintain() {
 	tick := time.NewTicker(refreshEvery)
 	defer tick.Stop()

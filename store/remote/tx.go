@@ -28,7 +28,8 @@ const (
 	conflictRetryTimeout = 30 * time.Second
 )
 
-// configureTransactions sets the configurations of Update and of Watch.Update, which has no size limit by default.
+// configureTransactions initializes s.txConfig, used by Store.Update, and s.watchConfig, used by Watch.Update. They
+// differ only in that the latter by default has no limit on the size of a downloaded key.
 func (s *servers) configureTransactions() {
 	limit := cmp.Or(s.o.MaxTxKeySize, defaultMaxTxKeySize)
 	s.txConfig = txn.Config{
@@ -49,7 +50,8 @@ func (s *servers) Transact(ctx context.Context, p command.RemoteTx) error {
 	return s.transact(ctx, p, nil)
 }
 
-// transact runs a transaction until it commits or fails without a conflict.
+// transact runs the optimistic transaction p, and retries it after each conflict until it commits or fails for
+// another reason.
 func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitHook) error {
 	retryTimeout := s.o.Patience
 	if retryTimeout < 0 {
@@ -76,8 +78,9 @@ func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitH
 	}
 }
 
-// attempt runs the function once, and commits or validates. result is the function's error, which is valid only if
-// err is nil. err is [store.ErrChanged] after a conflict, and a *failure if the server may be reachable later.
+// attempt runs the transaction function p.Func once. It then commits the writes or, if the function failed or was
+// read-only, checks that the keys it read are unchanged. result is the function's own error, and is meaningful only
+// if err is nil. err is [store.ErrChanged] after a conflict, and a *failure if the server may be reachable later.
 func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.RemoteTx) (result, err error) {
 	t := txn.New(config, c, c.db, p.ReadOnly)
 	defer t.Close()
@@ -97,7 +100,8 @@ func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.Remot
 	return nil, c.commit(ctx, t, p.ReadOnly)
 }
 
-// commit applies the transaction's writes, and waits for Options.Wait unless they are only messages of a View.
+// commit applies the writes of t, and then waits for the replicas that Options.Wait requires. It does not wait if
+// readOnly is true, since such a transaction can only have published messages.
 func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 	commands, err := t.Commit()
 	if err != nil {
@@ -122,8 +126,9 @@ func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 	return c.hook(&command.Request{Info: &transaction, DB: c.db, Keys: c.keys, Commands: t.Writes()}, commit)
 }
 
-// finish sends commands in MULTI and EXEC. If they write and may have run, the error wraps ErrUnknown and is not
-// retried.
+// finish ends the transaction t by sending commands between MULTI and EXEC. It returns store.ErrChanged after a
+// conflict. If it fails when the commands include writes that may have run, the error wraps ErrUnknown and must not
+// be retried.
 func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, writes bool) error {
 	if c.conn == nil && len(commands) == 0 { // the function used no key
 		return nil
@@ -144,8 +149,9 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 	return err
 }
 
-// redirectedKeys returns the keys of an attempt that has ended with ASK. Only they are known to have left the slot's
-// owner, so the next attempt must begin with them.
+// redirectedKeys returns the keys that the transaction has used if its attempt failed with an ASK redirect, and nil
+// otherwise. The next attempt must access those keys first, because only they are known to have moved to the new
+// node.
 func (c *txConn) redirectedKeys(f *failure) []engine.Key {
 	if c == nil || f == nil || !f.asking {
 		return nil

@@ -29,9 +29,9 @@ var dirty = regexp.MustCompile(` flags=\w*d`)
 
 var clientInfo = stringArgs("CLIENT", "INFO")
 
-// Read implements [txn.Conn]. Each round trip ends with CLIENT INFO to detect a changed key early, so that the
-// function never sees inconsistent values. If the server rejects that command, the commit still detects the
-// conflict.
+// Read sends commands for the transaction in one round trip and returns their replies. It implements [txn.Conn]. It
+// appends CLIENT INFO, which shows whether a watched key has changed, so that the user's transaction function never
+// sees inconsistent values. If the server rejects CLIENT INFO, the commit still detects the conflict.
 func (c *txConn) Read(ctx context.Context, keys []engine.Key, commands []txn.Args) ([]reply.Value, error) {
 	replies, err := c.read(ctx, keys, commands)
 	if err != nil && ctx.Err() != nil { // it may be a context of the function's own, so another attempt would not help
@@ -65,7 +65,8 @@ func (c *txConn) read(ctx context.Context, keys []engine.Key, commands []txn.Arg
 	return replies[:len(commands)], nil
 }
 
-// use adds keys to the transaction, and connects if they are its first.
+// use records that the transaction uses keys, and acquires its connection if it has none yet. On a cluster it fails
+// unless all of the transaction's keys are in one slot.
 func (c *txConn) use(ctx context.Context, keys []engine.Key) error {
 	if c.known == nil {
 		keys, c.keys, c.known = slices.Concat(c.keys, keys), nil, map[string]bool{}
@@ -82,8 +83,9 @@ func (c *txConn) use(ctx context.Context, keys []engine.Key) error {
 	return inOneSlot(slices.Concat(c.keys[:1], c.keys[first:]))
 }
 
-// connect takes a connection, and makes sure that it may use MULTI. If the commit's MULTI were refused, the server
-// would run the commands after it one by one, whatever had changed.
+// connect acquires the transaction's connection, and checks that it is permitted to run MULTI. The check matters
+// because a server that rejected MULTI at the commit would run the following commands one by one, even if a watched
+// key had changed.
 func (c *txConn) connect(ctx context.Context) (err error) {
 	if c.conn != nil {
 		return nil

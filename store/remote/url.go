@@ -34,7 +34,8 @@ func ParseURL(text string) (Options, error) {
 
 func isURL(address string) bool { return strings.Contains(address, "://") }
 
-// withURLs replaces the URLs among the addresses with their hosts, and applies their settings.
+// withURLs returns a copy of o in which each URL in Addresses is replaced by its "host:port", and the URL's other
+// settings are applied to the options.
 func (o Options) withURLs() (_ Options, err error) {
 	for i := 0; i < len(o.Addresses) && err == nil; i++ {
 		if isURL(o.Addresses[i]) {
@@ -44,7 +45,8 @@ func (o Options) withURLs() (_ Options, err error) {
 	return o, err
 }
 
-// withURL applies the URL o.Addresses[i]. It returns the zero Options with an error.
+// withURL returns a copy of o in which the URL o.Addresses[i] is replaced by its "host:port", and the URL's other
+// settings are applied. On error it returns the zero Options.
 func (o Options) withURL(i int) (Options, error) {
 	u, err := url.Parse(strings.TrimSpace(o.Addresses[i]))
 	if err != nil || u.Fragment != "" || strings.Contains(u.Path, "@") {
@@ -109,7 +111,8 @@ func (o *Options) setParameter(name, value string) error {
 	return fmt.Errorf("unknown parameter %q", name)
 }
 
-// setOnce sets an option from a URL, unless the value is zero. It fails if the option already has another value.
+// setOnce sets *option to value, a setting taken from a URL, unless value is zero. It fails if *option already has
+// a different nonzero value.
 func setOnce[T comparable](option *T, value T, name string) error {
 	var zero T
 	if value != zero && *option != zero && *option != value {

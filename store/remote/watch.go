@@ -50,8 +50,8 @@ func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook com
 	return w, nil
 }
 
-// Changed asks the server whether a watched key has changed. A lost connection counts as a change, because Update
-// would fail, too.
+// Changed asks the server whether a watched key has changed. A lost connection counts as a change, because the
+// server has dropped the watch and Watch.Update would fail.
 func (w *watch) Changed() bool {
 	if !w.mu.TryLock() { // Update is running, and detects a change itself
 		return false

@@ -13,8 +13,8 @@ import (
 
 // This file converts commands and replies to and from the types of rueidis.
 
-// build returns a rueidis command for args. It copies them to buf, because rueidis may still send them after a
-// canceled call has returned.
+// build returns a rueidis command for args. It copies args to buf, because rueidis may still send the command after
+// a canceled call has returned.
 func (c *conn) build(buf []byte, args [][]byte) rueidis.Completed {
 	size := 0
 	for _, w := range args {
@@ -43,7 +43,8 @@ func stringArgs(texts ...string) [][]byte {
 	return args
 }
 
-// replyOf returns the reply in a result, which may be an error reply. It fails if no reply arrived.
+// replyOf converts the rueidis result r to a reply, which may be an error reply. It returns an error only if no
+// reply arrived.
 func replyOf(r rueidis.RedisResult) (reply.Value, error) {
 	if err := r.NonRedisError(); err != nil {
 		return reply.Value{}, err
@@ -56,7 +57,8 @@ func replyOf(r rueidis.RedisResult) (reply.Value, error) {
 	return valueOf(&m), nil
 }
 
-// errorReply returns the server's reply in an error of rueidis, if there is one.
+// errorReply extracts the server's error reply from err, an error returned by rueidis. ok is false if err is not an
+// error reply.
 func errorReply(err error) (v reply.Value, ok bool) {
 	var replyErr *rueidis.RedisError
 	if rueidis.IsRedisNil(err) || !errors.As(err, &replyErr) {
@@ -92,7 +94,7 @@ func valueOf(m *rueidis.RedisMessage) (v reply.Value) {
 	return v
 }
 
-// field returns the value after a name in an array of names and values.
+// field returns the value that follows name in v, an array of alternating names and values.
 func field(v reply.Value, name string) reply.Value {
 	for i := 0; i < len(v.Elems); i += 2 {
 		if string(v.Elems[i].Text) == name {
