@@ -57,7 +57,7 @@ func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	}
 	v, unread := c.decode(r.copy)
 	r.buf.free()
-	return v, unread == nil, dropValue(err, unread)
+	return v, unread == nil, joinErrors(err, unread)
 }
 
 // failed reports whether err means that the call has no result. That is true of every error but one: a write on a
@@ -66,7 +66,7 @@ func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 func failed(err error) bool { return err != nil && !command.Unconfirmed(err) }
 
 // joinErrors joins the errors a and b. If one of them is nil, it returns the other without wrapping it.
-func dropValue(a, b error) error {
+func joinErrors(a, b error) error {
 	if a == nil {
 		return b
 	} else if b == nil {

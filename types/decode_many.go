@@ -109,7 +109,7 @@ func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
 		return nil, err
 	}
 	r.finish(c)
-	return withoutGaps(r.vs, r.indexes), dropValue(err, r.err)
+	return withoutGaps(r.vs, r.indexes), joinErrors(err, r.err)
 }
 
 // maybes finishes decoding and returns one Maybe per value, with OK false if the value is missing or undecodable.
@@ -126,5 +126,5 @@ func (r *listDecoder[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
 	for _, i := range r.indexes {
 		list[i].OK = false
 	}
-	return list, dropValue(err, r.err)
+	return list, joinErrors(err, r.err)
 }

@@ -81,5 +81,5 @@ func (r *scoredDecoder[T]) members(c *codec[T], err error) ([]Scored[T], error) 
 		return nil, err
 	}
 	r.finish(c)
-	return withoutGaps(r.list, r.indexes), dropValue(err, r.err)
+	return withoutGaps(r.list, r.indexes), joinErrors(err, r.err)
 }

@@ -126,7 +126,7 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 			r.last = m.ID
 		}
 		if len(got.parts) > 0 {
-			return m, dropValue(err, r.fields.decode(got.parts, &m.V))
+			return m, joinErrors(err, r.fields.decode(got.parts, &m.V))
 		}
 		if _, err := m.Ack(ctx); err != nil && !errors.Is(err, command.ErrUnknown) { // the entry was deleted
 			return m, err

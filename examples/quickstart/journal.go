@@ -63,7 +63,7 @@ func (j *journal) read(ctx context.Context, r io.Reader) error {
 // installed libc6:amd64 2.36-9" or "... install libc6:amd64 <none> 2.36-9".
 func (j *journal) addLine(ctx context.Context, words []string) error {
 	if len(words) < 4 || len(words) > 6 {
-		return fmt.Errorf("got %d words, want 4 to 6", len(words))
+		return fmt.Errorf("log line has %d words, want 4 to 6", len(words))
 	}
 	at, err := time.Parse(time.DateTime, words[0]+" "+words[1])
 	if err != nil {

@@ -145,7 +145,7 @@ func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value
 	}
 	queued, v := replies[1:len(replies)-1], replies[len(replies)-1]
 	if replies[0].Kind == reply.Error && slices.ContainsFunc(queued, func(v reply.Value) bool { return !isError(v) }) {
-		err := errors.Join(errors.New("remote: the server refused MULTI, and ran the commands one by one"), command.ParseError(string(replies[0].Text)))
+		err := errors.Join(errors.New("remote: transaction was not atomic: the server rejected MULTI and ran the commands individually"), command.ParseError(string(replies[0].Text)))
 		return replies[0], &failure{outcome: uncertain, err: err}
 	}
 	if isError(v) {

@@ -142,7 +142,7 @@ func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
 		v.migrations = append(v.migrations, found...)
 	}
 	if v.layout, err = s.refresh(ctx); err == nil && !slices.Equal(v.primaries(), before.primaries()) {
-		err = unavailable(errors.New("remote: cannot list the cluster's primaries while they are changing"))
+		err = unavailable(errors.New("remote: cannot list the cluster's primaries: the topology keeps changing"))
 	}
 	return v, err
 }

@@ -117,7 +117,7 @@ func (o *Options) check() error {
 	case len(o.Addresses) == 0:
 		return errors.New("remote: Options.Addresses is empty")
 	case o.Database < 0 || o.Timeout < 0 || o.Wait < 0 || o.MaxTxKeySize < 0 || o.Near.MaxMemory < 0 || o.Near.MaxStale < 0:
-		return errors.New("remote: invalid Options: no field except Patience may be negative")
+		return errors.New("remote: invalid Options: Database, Timeout, Wait, MaxTxKeySize, Near.MaxMemory and Near.MaxStale must not be negative")
 	}
 	for i, a := range o.Addresses {
 		switch {
