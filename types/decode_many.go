@@ -39,14 +39,14 @@ func untilFirstGap[E any](list []E, gaps []int) []E {
 
 // read decodes b, one element of a list of results. If b is nil or cannot be decoded, it records the element's
 // index and any error in g.
-func (c *codec[T]) read(b []byte, at int, g *gaps) (v T) {
+func (c *codec[T]) read(b []byte, index int, g *gaps) (v T) {
 	var err error
 	if b != nil {
 		if v, err = c.decode(b); err == nil {
 			return v
 		}
 	}
-	g.record(at, err)
+	g.record(index, err)
 	return v
 }
 

@@ -75,8 +75,8 @@ func (l *Link) State(ctx context.Context) (replicate.State, error) {
 }
 
 // Continue tells the remote follower that replication resumes from the given state, without a full sync.
-func (l *Link) Continue(ctx context.Context, at replicate.State) error {
-	_, err := l.call(ctx, request{Call: "continue", At: at})
+func (l *Link) Continue(ctx context.Context, state replicate.State) error {
+	_, err := l.call(ctx, request{Call: "continue", At: state})
 	return err
 }
 

@@ -53,11 +53,11 @@ func zipfTrace(n, keys int) trace {
 
 // withScans returns t with a scan inserted after every interval requests. Each scan requests interval new keys,
 // which are never used again.
-func (t trace) withScans(every int) trace {
+func (t trace) withScans(interval int) trace {
 	s := trace{name: t.name + " with scans"}
 	for i, k := range t.keys {
-		if i%every == 0 && i > 0 {
-			for range every {
+		if i%interval == 0 && i > 0 {
+			for range interval {
 				s.keys = append(s.keys, "scan:"+strconv.Itoa(len(s.keys)))
 				s.scan = append(s.scan, true)
 			}

@@ -66,8 +66,8 @@ func floors(all []measurement) (broken []string) {
 
 // below checks one benchmark step against minRatio, which maps each competing library to the minimum ratio of its
 // time to Reside's. It returns a message for each ratio that is too low.
-func (m measurement) below(step int, least map[string]float64) (broken []string) {
-	for peer, times := range least {
+func (m measurement) below(step int, minRatio map[string]float64) (broken []string) {
+	for peer, times := range minRatio {
 		if m.implIndex(peer) < 0 {
 			continue
 		}

@@ -16,9 +16,9 @@ type measurement struct {
 
 // measure runs each implementation of the workload c the given number of times, alternating between the
 // implementations.
-func measure(c workload, t runConfig, turns int) measurement {
+func measure(c workload, t runConfig, times int) measurement {
 	m := measurement{workload: c, steps: c.steps(), workers: t.workers, runs: make([][]result, len(c.impls))}
-	for range turns {
+	for range times {
 		for i, e := range c.impls {
 			m.runs[i] = append(m.runs[i], runSteps(e, t))
 		}

@@ -70,9 +70,9 @@ func newServerComparison(r serverRun, of []request) serverComparison {
 
 // compareServers benchmarks each kind of request against each server the given number of times, alternating between
 // the servers.
-func compareServers(r serverRun, list [servers]server, of []request, turns int) (serverComparison, error) {
+func compareServers(r serverRun, list [servers]server, of []request, times int) (serverComparison, error) {
 	d := newServerComparison(r, of)
-	for range turns {
+	for range times {
 		for _, s := range list {
 			if s.port == 0 {
 				continue

@@ -153,13 +153,13 @@ func (m *mapPair) addTo(set int, member string) {
 
 // pick appends to dst those members of src that are also in other, if shared is true, or that are not in other, if
 // shared is false. It returns the extended slice.
-func (m *mapPair) pick(from, other map[string]struct{}, shared bool, found []string) []string {
-	for member := range from {
+func (m *mapPair) pick(src, other map[string]struct{}, shared bool, dst []string) []string {
+	for member := range src {
 		if _, ok := other[member]; ok == shared {
-			found = append(found, member)
+			dst = append(dst, member)
 		}
 	}
-	return found
+	return dst
 }
 
 func (m *mapPair) intersect() int {

@@ -61,7 +61,7 @@ func differences(want, got []dumpedKey) (diff string, n int) {
 
 // popFirstKey removes the smallest key from the front of the sorted lists want and got. It returns that key and its
 // dump lines in each list. The lines are nil for a list that lacks the key.
-func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
+func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, wantLines, gotLines []string) {
 	var order int
 	switch {
 	case len(*got) == 0:
@@ -74,32 +74,32 @@ func popFirstKey(want, got *[]dumpedKey) (k dumpedKey, was, is []string) {
 	}
 	if order >= 0 {
 		k = (*got)[0]
-		is, *got = k.lines, (*got)[1:]
+		gotLines, *got = k.lines, (*got)[1:]
 	}
 	if order <= 0 {
 		k = (*want)[0]
-		was, *want = k.lines, (*want)[1:]
+		wantLines, *want = k.lines, (*want)[1:]
 	}
-	return k, was, is
+	return k, wantLines, gotLines
 }
 
 // diffLines returns a diff of wantLines and gotLines. It omits their common prefix and suffix, except for one line
 // of leading context.
-func diffLines(was, is []string) string {
+func diffLines(wantLines, gotLines []string) string {
 	head := 0
-	for head < min(len(was), len(is)) && was[head] == is[head] {
+	for head < min(len(wantLines), len(gotLines)) && wantLines[head] == gotLines[head] {
 		head++
 	}
 	var b strings.Builder
 	if head > 0 {
-		b.WriteString("    " + truncate(was[head-1]) + "\n")
+		b.WriteString("    " + truncate(wantLines[head-1]) + "\n")
 	}
-	was, is = was[head:], is[head:]
-	for len(was) > 0 && len(is) > 0 && was[len(was)-1] == is[len(is)-1] {
-		was, is = was[:len(was)-1], is[:len(is)-1]
+	wantLines, gotLines = wantLines[head:], gotLines[head:]
+	for len(wantLines) > 0 && len(gotLines) > 0 && wantLines[len(wantLines)-1] == gotLines[len(gotLines)-1] {
+		wantLines, gotLines = wantLines[:len(wantLines)-1], gotLines[:len(gotLines)-1]
 	}
-	writeDiffLines(&b, "-", was)
-	writeDiffLines(&b, "+", is)
+	writeDiffLines(&b, "-", wantLines)
+	writeDiffLines(&b, "+", gotLines)
 	return b.String()
 }
 

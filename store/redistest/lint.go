@@ -118,13 +118,13 @@ func (l *linter) allows(key string, commands ...string) bool {
 func (s *Server) allows(c *lintCall, key string) bool { return s.lint.allows(key, c.Name, c.by.Name) }
 
 // wrote records the last command that wrote the key k. writer is a description of that command.
-func (l *linter) wrote(k dbKey, by string) {
+func (l *linter) wrote(k dbKey, writer string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.writers == nil {
 		l.writers = map[dbKey]string{}
 	}
-	l.writers[k] = by
+	l.writers[k] = writer
 }
 
 func (l *linter) writer(k dbKey) string {

@@ -81,9 +81,9 @@ var (
 
 // replicasAt returns the number of replicas that have acknowledged at least the given replication offset, according
 // to the INFO reply info.
-func replicasAt(info reply.Value, want int64) (n int) {
+func replicasAt(info reply.Value, offset int64) (n int) {
 	for _, m := range replicaOffset.FindAllSubmatch(info.Text, -1) {
-		if has, _ := strconv.ParseInt(string(m[1]), 10, 64); has >= want {
+		if has, _ := strconv.ParseInt(string(m[1]), 10, 64); has >= offset {
 			n++
 		}
 	}
@@ -106,12 +106,12 @@ func (d *dedicated) requestAcks() {
 // replicatedMarker waits for replicas to catch up when the ACL user may not run INFO, and returns how many have.
 // WAIT covers only writes made on its own connection, so this function first sets and deletes a temporary key in
 // the slot of k. It then sends waitCommand.
-func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, wait [][]byte) (int, error) {
+func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, waitCommand [][]byte) (int, error) {
 	marker := string(k.B) + ":reside-wait"
 	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {
 		marker = "{" + string(k.B) + "}:reside-wait"
 	}
-	replies, err := d.roundTrip(ctx, stringArgs("SET", marker, "", "PX", "1000"), stringArgs("DEL", marker), wait)
+	replies, err := d.roundTrip(ctx, stringArgs("SET", marker, "", "PX", "1000"), stringArgs("DEL", marker), waitCommand)
 	if err != nil {
 		return 0, err
 	}

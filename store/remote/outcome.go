@@ -46,14 +46,14 @@ func failureOf(err error) *failure {
 
 // retryable reports whether retrying the failed command is safe and could succeed. isWrite says whether the command
 // changes data.
-func (f *failure) retryable(writes bool) bool {
-	return f.transient && f.outcome != executed && (f.outcome != uncertain || !writes)
+func (f *failure) retryable(isWrite bool) bool {
+	return f.transient && f.outcome != executed && (f.outcome != uncertain || !isWrite)
 }
 
 // public converts f to the error that users of the package see. The result wraps ErrUnknown if isWrite is true and
 // the command may have run.
-func (f *failure) public(writes bool) error {
-	if writes && f.outcome == uncertain {
+func (f *failure) public(isWrite bool) error {
+	if isWrite && f.outcome == uncertain {
 		return unknown(f.err)
 	}
 	return f.err

@@ -61,11 +61,11 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 
 // joinCause joins reason, which says why a call stopped retrying, with lastErr, the error of its last attempt. If
 // the two are the same, it returns only reason.
-func joinCause(why, last error) error {
-	if why == store.ErrClosed || errors.Is(last, why) {
-		return why
+func joinCause(reason, lastErr error) error {
+	if reason == store.ErrClosed || errors.Is(lastErr, reason) {
+		return reason
 	}
-	return errors.Join(why, last)
+	return errors.Join(reason, lastErr)
 }
 
 // stopReason returns store.ErrClosed if the store is closed, and ctx.Err() otherwise.

@@ -37,7 +37,7 @@ func (s *servers) Subscribe(ctx context.Context, k pubsub.Kind, name string, to 
 
 // begin opens a new connection and subscribes on it, with retries. It calls beforeDeliver each time it is about to
 // deliver a message.
-func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *conn, err error) {
+func (s *subscription) begin(ctx context.Context, p policy, beforeDeliver func()) (c *conn, err error) {
 	err = s.retry(ctx, p, func(prev *failure) error {
 		r, err := s.routeChannel(ctx, 0, []engine.Key{{B: []byte(s.name)}}, prev)
 		if err != nil {
@@ -45,7 +45,7 @@ func (s *subscription) begin(ctx context.Context, p policy, before func()) (c *c
 		}
 		if c, err = s.connect(ctx, endpoint{r.addr, 0, subscriber}, nil); err == nil {
 			err = c.subscribe(ctx, s.kind, s.name, func(m rueidis.PubSubMessage) {
-				before()
+				beforeDeliver()
 				s.to.Take(&pubsub.Message{Kind: s.kind, Channel: []byte(m.Channel), Payload: []byte(m.Message)})
 			})
 		}

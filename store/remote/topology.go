@@ -126,7 +126,7 @@ func (s *servers) refresh(ctx context.Context) (l *layout, err error) {
 // queryAny calls query for the servers in addrs and returns the first topology that one of them reports. It starts
 // on the next server as soon as one fails or is slow. If all fail, it returns one of their errors, preferring a
 // permanent error to a transient one.
-func (s *servers) queryAny(ctx context.Context, addrs []string, ask func(context.Context, string) (*layout, error)) (_ *layout, err error) {
+func (s *servers) queryAny(ctx context.Context, addrs []string, query func(context.Context, string) (*layout, error)) (_ *layout, err error) {
 	type answer struct {
 		l   *layout
 		err error
@@ -138,7 +138,7 @@ func (s *servers) queryAny(ctx context.Context, addrs []string, ask func(context
 			go func(addr string) {
 				var a answer
 				a.err = s.local.Contain("asking for the topology", func() (err error) {
-					a.l, err = ask(context.Background(), addr) // Timeout and Close end it
+					a.l, err = query(context.Background(), addr) // Timeout and Close end it
 					return err
 				})
 				answers <- a

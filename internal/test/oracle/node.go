@@ -28,9 +28,9 @@ func NodeAt(t testing.TB, addr string) *Node {
 
 // Ask sends a command and returns the reply, formatted as in this package's test scripts. The command consists of
 // the space-separated words in line, followed by extraArgs.
-func (n *Node) Ask(line string, more ...string) string {
+func (n *Node) Ask(line string, extraArgs ...string) string {
 	n.t.Helper()
-	return n.value(line, more).String()
+	return n.value(line, extraArgs).String()
 }
 
 func (n *Node) value(line string, more []string) Value {
@@ -44,9 +44,9 @@ func (n *Node) value(line string, more []string) Value {
 
 // Must sends the space-separated command in line, followed by extraArgs, and returns the text of the reply. An
 // error reply fails the test.
-func (n *Node) Must(line string, more ...string) string {
+func (n *Node) Must(line string, extraArgs ...string) string {
 	n.t.Helper()
-	v := n.value(line, more)
+	v := n.value(line, extraArgs)
 	if v.Kind == '-' {
 		n.t.Fatalf("%s: %s", line, v)
 	}
@@ -76,11 +76,11 @@ func (n *Node) Number(name string) int {
 }
 
 // Until polls cond until it returns true. On timeout it fails the test with a message that includes description.
-func (n *Node) Until(what string, cond func() bool) {
+func (n *Node) Until(description string, cond func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(2 * replyTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			n.t.Fatalf("oracle: timed out waiting for condition: %s\n%s", what, n.Must("INFO replication"))
+			n.t.Fatalf("oracle: timed out waiting for condition: %s\n%s", description, n.Must("INFO replication"))
 		}
 	}
 }
@@ -99,10 +99,10 @@ func (n *Node) Follow(addr string) {
 }
 
 // CatchUp waits until n has the same replication ID as primary and has reached primary's current offset.
-func (n *Node) CatchUp(with *Node) {
+func (n *Node) CatchUp(primary *Node) {
 	n.t.Helper()
-	offset := with.Number("master_repl_offset")
+	offset := primary.Number("master_repl_offset")
 	n.Until("caught up", func() bool {
-		return n.Info("master_replid") == with.Info("master_replid") && n.Info("master_link_status") == "up" && n.Number("slave_repl_offset") >= offset
+		return n.Info("master_replid") == primary.Info("master_replid") && n.Info("master_link_status") == "up" && n.Number("slave_repl_offset") >= offset
 	})
 }

@@ -22,12 +22,12 @@ type Proxy struct {
 }
 
 // StartProxy starts a proxy for the server at the address target, and stops it when the test ends.
-func StartProxy(t testing.TB, to string) *Proxy {
+func StartProxy(t testing.TB, target string) *Proxy {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{Addr: l.Addr().String(), to: to, left: -1}
+	p := &Proxy{Addr: l.Addr().String(), to: target, left: -1}
 	p.resumed.L = &p.mu
 	var work sync.WaitGroup
 	work.Go(func() {
@@ -115,11 +115,11 @@ func (p *Proxy) Stall(stalled bool) { p.update(func() { p.stalled = stalled }) }
 
 // Route closes all connections and forwards new ones to the address target. If target is "", new connections are
 // closed immediately.
-func (p *Proxy) Route(to string) {
+func (p *Proxy) Route(target string) {
 	p.update(func() {
 		for _, c := range p.conns {
 			_ = c.Close()
 		}
-		p.to, p.conns = to, nil
+		p.to, p.conns = target, nil
 	})
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // Short returns short if the tests run with -short, and full otherwise.
-func Short[T any](full, less T) T {
+func Short[T any](full, short T) T {
 	if testing.Short() {
-		return less
+		return short
 	}
 	return full
 }
@@ -29,10 +29,10 @@ func Long[T any](long, usual T) T {
 }
 
 // SkipShort skips the test under -short. The skip message is "not with -short: it " followed by reason.
-func SkipShort(t testing.TB, why string) {
+func SkipShort(t testing.TB, reason string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("not with -short: it " + why)
+		t.Skip("not with -short: it " + reason)
 	}
 }
 

@@ -121,15 +121,15 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 
 // claim examines up to maxScanned pending entries, beginning at the ID start, and claims the first that has been
 // idle for minIdle milliseconds. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry.
-func (d delivery) claim(ctx context.Context, start []byte, looks, minIdle, tries int64) (reply.Value, error) {
-	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(looks + 1)})
+func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, tries int64) (reply.Value, error) {
+	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(maxScanned + 1)})
 	if err != nil {
 		return reply.Value{}, err
 	}
 	claimed := array()
 	for i, p := range found[0] {
 		id := p.At(0).Text
-		if len(claimed.Elems) > 0 || int64(i) >= looks {
+		if len(claimed.Elems) > 0 || int64(i) >= maxScanned {
 			return array(p.At(0), claimed), nil
 		}
 		if d.g.touched(id) || p.At(2).N < minIdle || tries > 0 && p.At(3).N >= tries {

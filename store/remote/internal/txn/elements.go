@@ -36,12 +36,12 @@ func (e *elements) unknown(names Args) (unknown Args) {
 // learn records that the field or member name has been fetched from the server. It runs addCommands to insert the
 // element into the stub, the local partial copy of the collection. addCommands is empty if the element does not
 // exist.
-func (e *elements) learn(t *Tx, name []byte, add ...Args) error {
-	if e.known[string(name)] = true; len(add) == 0 {
+func (e *elements) learn(t *Tx, name []byte, addCommands ...Args) error {
+	if e.known[string(name)] = true; len(addCommands) == 0 {
 		return nil
 	}
 	e.unfetched--
-	_, err := t.local.exec(add...)
+	_, err := t.local.exec(addCommands...)
 	return err
 }
 
