@@ -312,5 +312,5 @@ func TestDeniedMultiIsNotRetried(t *testing.T) {
 	s := open(t, remote.Options{Username: "app", Password: "secret"}, server.Addr)
 	_, err := types.NewGeo[string](s, "places").Add(t.Context(), types.Location[string]{Member: "here"})
 	require.ErrorIs(t, err, remote.ErrUnknown)
-	require.ErrorContains(t, err, "refused MULTI")
+	require.ErrorContains(t, err, "rejected MULTI")
 }
