@@ -59,8 +59,8 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 	}
 }
 
-// joinCause joins reason, which says why a call stopped retrying, with lastErr, the error of its last attempt. If
-// the two are the same, it returns only reason.
+// joinCause joins reason, which says why a call stopped retrying, with lastErr, the error of its last attempt. It
+// returns only reason if that is store.ErrClosed or if lastErr already matches it.
 func joinCause(reason, lastErr error) error {
 	if reason == store.ErrClosed || errors.Is(lastErr, reason) {
 		return reason
