@@ -123,8 +123,8 @@ func TestLogFileVariants(t *testing.T) {
 	}
 	for text, why := range map[string]string{
 		log + "2025-06-24 14:36:26 status installed": "line 4: missing package name",
-		log + "\n\n2025-06-24 14:36:26 remove":       "line 6: got 3 words",
-		strings.ReplaceAll(log, "\n", "\r"):          "line 1: got 16 words",
+		log + "\n\n2025-06-24 14:36:26 remove":       "line 6: log line has 3 words",
+		strings.ReplaceAll(log, "\n", "\r"):          "line 1: log line has 16 words",
 		log + strings.Repeat("x", 1<<20):             "line 4: line too long",
 		log + "# Z\xfcrich":                          `line 4: "Z\xfcrich" is not UTF-8`,
 	} {
