@@ -32,7 +32,7 @@ type ExportOptions struct {
 //
 // A stalled w does not block other callers; see Backup.
 func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (report rdb.Report, err error) {
-	to := &exportRDB{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
+	to := &exportBackend{to: w, o: rdb.Options{Version: o.Version, Compress: o.Compress}, progress: o.Progress}
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return report, err
 	}
@@ -51,15 +51,15 @@ func (s *Store) Export(ctx context.Context, w io.Writer, o ExportOptions) (repor
 	return report, err
 }
 
-// An exportRDB is a snapshot backend that writes one RDB file to an io.Writer.
-type exportRDB struct {
+// An exportBackend is a snapshot backend that writes one RDB file to an io.Writer.
+type exportBackend struct {
 	to       io.Writer
 	o        rdb.Options
 	w        atomic.Pointer[rdb.Writer]
 	progress func(rdb.Report)
 }
 
-func (e *exportRDB) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
+func (e *exportBackend) Create(ctx context.Context, meta persist.Snapshot) (persist.SnapshotWriter, error) {
 	w, err := rdb.NewWriter(&progressWriter{ctxWriter{ctx, e.to}, e}, meta, e.o)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (e *exportRDB) Create(ctx context.Context, meta persist.Snapshot) (persist.
 // A progressWriter reports the export's progress after each write. Writes are not concurrent.
 type progressWriter struct {
 	ctxWriter
-	e *exportRDB
+	e *exportBackend
 }
 
 func (t *progressWriter) Write(b []byte) (int, error) {

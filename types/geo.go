@@ -37,16 +37,19 @@ type Point struct {
 	Lat float64 // latitude; negative south of the equator
 }
 
-// A Location is a member of a Geo and its position.
-type Location[T any] struct {
-	Member T     // the decoded member
-	At     Point // the member's position
-}
+// A Location is a member of a Geo and its position. Its fields are:
+//
+//	Member T     // the decoded member
+//	At     Point // the member's position
+type Location[T any] = Place[T]
 
 // Place is the former name of [Location].
 //
 // Deprecated: Use [Location].
-type Place[T any] = Location[T]
+type Place[T any] struct {
+	Member T     // the decoded member
+	At     Point // the member's position
+}
 
 // Add adds members at the given positions, moving those that exist, and returns the number of new members. If a
 // point is out of range, it adds nothing and returns ErrInvalidLocation. O(log n) per member.

@@ -80,9 +80,10 @@ func (a Area) argsAround(center Point, key engine.Key) (command.GeoSearchArgs, e
 	return args, err
 }
 
-// A Nearby is a location found by a search.
+// A Nearby is a location found by a search. It embeds a [Location], under the former name Place, and so has the
+// fields Member and At.
 type Nearby[T any] struct {
-	Location[T]
+	Place[T]
 	Distance float64 // from the center, in meters
 }
 
