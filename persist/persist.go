@@ -182,9 +182,9 @@ var (
 	// ErrNoSnapshot is returned by Snapshotter.Open when no snapshot has been committed.
 	ErrNoSnapshot = errors.New("persist: no snapshot found")
 	// ErrLocked is returned when the directory is in use by another process, or by another store in this process.
-	ErrLocked = errors.New("persist: directory is in use by another process or store")
+	ErrLocked = errors.New("persist: the directory is in use by another process or store")
 	// ErrVersion is returned when a file has a newer format version than this library supports.
-	ErrVersion = errors.New("persist: file format version is too new")
+	ErrVersion = errors.New("persist: file has a later version of the format than Reside can read")
 	// ErrHistory is returned when log records or a snapshot belong to a different history than expected.
 	ErrHistory = errors.New("persist: data belongs to another store or timeline (history ID mismatch)")
 	// ErrGap is returned when records between the snapshot and the rest of the log are missing.

@@ -140,7 +140,7 @@ func TestExpired(t *testing.T) {
 func TestInvalidInputIsRejected(t *testing.T) {
 	for in, why := range map[string]string{
 		"hello":                    "unknown file format",
-		"REDIS0013":                "version is too new",
+		"REDIS0013":                "later version",
 		"REDIS0009\xfe":            "unexpected end of file",
 		`{"key":"k","type":"odd"}`: `line 1, key "k": unknown type "odd"`,
 		`{"key":"k","typo":1}`:     `key "k": typo: unknown`,

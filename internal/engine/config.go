@@ -139,7 +139,7 @@ func (p Policy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 func (p *Policy) UnmarshalText(name []byte) error {
 	found, ok := ParsePolicy(strings.ToLower(string(name)))
 	if !ok {
-		return fmt.Errorf("unknown eviction policy; valid policies are %s", strings.Join(policyNames[:], ", "))
+		return fmt.Errorf("no such policy; valid eviction policies are %s", strings.Join(policyNames[:], ", "))
 	}
 	*p = found
 	return nil

@@ -62,7 +62,7 @@ func (in *input) ensure(n int) bool {
 // fill reads more data into the buffer, growing it toward n bytes if it is full. It records EOF as corruption.
 func (in *input) fill(n int) {
 	if in.src == nil {
-		in.corrupt("unexpected end of file")
+		in.corrupt("unexpected end of file: it ends in the middle of an item")
 		return
 	}
 	in.digest()
@@ -83,7 +83,7 @@ func (in *input) fill(n int) {
 		case m > 0:
 			return // the next Read will return any error again
 		case errors.Is(err, io.EOF):
-			in.corrupt("unexpected end of file")
+			in.corrupt("unexpected end of file: it ends in the middle of an item")
 			return
 		case err != nil:
 			in.fail(fmt.Errorf("rdb: cannot read %s at offset %d: %w", in.name, in.offset(), err))

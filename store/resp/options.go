@@ -141,7 +141,7 @@ func (o *Options) Check() error {
 func ParseMemory(s string) (int64, error) {
 	n, ok := server.ParseMemory(s)
 	if !ok {
-		return 0, fmt.Errorf("resp: invalid memory size %q: use a value such as 1048576 or 100mb", s)
+		return 0, fmt.Errorf("resp: invalid memory size: %q is not a number of bytes; use a value such as 1048576 or 100mb", s)
 	}
 	return n, nil
 }

@@ -252,7 +252,7 @@ func TestParseMemory(t *testing.T) {
 	}
 	for _, text := range []string{"", "mb", "-1", "1.5gb", "10tb", "9223372036854775807kb"} {
 		_, err := ParseMemory(text)
-		require.EqualError(t, err, fmt.Sprintf("resp: invalid memory size %q: use a value such as 1048576 or 100mb", text))
+		require.EqualError(t, err, fmt.Sprintf("resp: invalid memory size: %q is not a number of bytes; use a value such as 1048576 or 100mb", text))
 	}
 }
 
