@@ -141,12 +141,12 @@ func TestBadFlags(t *testing.T) {
 	config := filepath.Join(t.TempDir(), "redis.conf")
 	require.NoError(t, os.WriteFile(config, []byte("maxmemory lots\n"), 0o600))
 	for want, flags := range map[string][]string{
-		"must be a memory value": {"-addr", ":0", "-config", config},
-		"unexpected argument":    {"-addr", ":0", "stray", "-dir", t.TempDir()},
-		"invalid memory size":    {"-maxmemory", "lots"},
-		"valid policies are":     {"-maxmemory-policy", "newest"},
-		"address already in use": {"-addr", taken.Addr().String()},
-		"missing port":           {"-addr", "localhost"},
+		"must be a memory value":  {"-addr", ":0", "-config", config},
+		"unexpected argument":     {"-addr", ":0", "stray", "-dir", t.TempDir()},
+		"invalid memory size":     {"-maxmemory", "lots"},
+		"valid eviction policies": {"-maxmemory-policy", "newest"},
+		"address already in use":  {"-addr", taken.Addr().String()},
+		"missing port":            {"-addr", "localhost"},
 	} {
 		out, err := exec.Command(program, flags...).CombinedOutput()
 		require.Error(t, err, flags)
