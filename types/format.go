@@ -60,7 +60,7 @@ func (c *codec[T]) appendCustom(dst []byte, v T) (b []byte, err error) {
 	return c.user.Append(dst, v)
 }
 
-// decode decodes a value from b. The result does not alias b, unless a user's method retains it.
+// decode decodes a value from b. The result does not alias b, unless a user-defined unmarshal method retains b.
 func (c *codec[T]) decode(b []byte) (T, error) {
 	switch c.format {
 	case formatString:

@@ -54,7 +54,7 @@ func zsetStepsOf(size int) func(board, data) []step {
 // zsetScore returns a deterministic pseudo-random score for element i.
 func zsetScore(i int) float64 { return float64(uint32(i) * 2654435761) }
 
-// zsetSteps returns the steps for sorted sets of size members.
+// zsetSteps returns the benchmark steps for sorted sets with the given number of members.
 func zsetSteps(b board, d data, size int) []step {
 	key := func(i int) string { return d.collectionKey(i, size) }
 	members := func(i int) int { return min(size, d.n-i/size*size) } // size of the set that holds element i

@@ -249,7 +249,7 @@ type Run = packed.Run
 // Len returns the number of elements in s.
 func (s Span) Len() int { return s.n }
 
-// Runs calls fn for each Run, a batch of consecutive list elements, in s, in order.
+// Runs calls fn for each Run in s, in order. A Run is a batch of consecutive list elements.
 func (s Span) Runs(fn func(Run)) {
 	if s.n > 0 {
 		s.list.Runs(s.first, s.n, fn)

@@ -51,7 +51,8 @@ func (e *Entry) slice(at, n int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(e), at)), n)
 }
 
-// entryIn returns the packed string stored in block.
+// entryIn returns the Entry that is stored in block, which must hold a string in the packed layout. The result
+// points into block.
 func entryIn(block []byte) *Entry { return (*Entry)(unsafe.Pointer(unsafe.SliceData(block))) }
 
 // packedSpec describes a packed string, except for the bytes of its value.

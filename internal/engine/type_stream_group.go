@@ -40,8 +40,8 @@ func (tx *Tx) recordMetaChange(s *stripe, k Key, e *Entry, op effect.Op, ints []
 	}
 }
 
-// editGroup prepares the stream at k for a change to the named consumer group (see Tx.edit), and returns its
-// stripe, its entry and the group. g is nil if the stream or the group does not exist.
+// editGroup prepares the stream at k for a change to the named consumer group (see Tx.edit). It returns the key's
+// stripe, the key's Entry in the keyspace, and the group. g is nil if the stream or the group does not exist.
 func (tx *Tx) editGroup(k Key, group []byte) (s *stripe, e *Entry, g *stream.Group, err error) {
 	s, e, err = tx.editStream(k, false)
 	if err != nil || e == nil {

@@ -93,8 +93,8 @@ func (a Ancestry) contains(w Write) bool {
 	return known && w.Offset <= min(f.reached(), a.Offset)
 }
 
-// lost reports whether the node that a describes has lost the write w in a restart. w must be a write that a
-// replica received from that node.
+// lost reports whether a restart made a node lose the write w, judging by that node's ancestry. w must be a write
+// that a replica received from the node.
 func (a Ancestry) lost(w Write) bool {
 	f, known := a.find(w.ID)
 	switch {

@@ -188,8 +188,8 @@ type pendingShutdown struct {
 	failed bool          // the server keeps serving
 }
 
-// begin starts a shutdown unless one is already pending, and returns the pending shutdown. The result first reports
-// whether this call started it, in which case the caller must later call s.end.
+// begin starts a shutdown unless one is already pending, and returns the pending shutdown. If this call started it,
+// first is true and the caller must later call s.end.
 func (s *shutdowns) begin(ctx context.Context, timeout time.Duration) (p *pendingShutdown, first bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

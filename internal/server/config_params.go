@@ -163,7 +163,8 @@ func secondsParam(name string, low int64, at func(*draft) *time.Duration) param 
 
 func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
 
-// memoryParam returns a size parameter in bytes, which accepts units such as "mb".
+// memoryParam returns a CONFIG parameter whose value is a size in bytes. The value may have a unit suffix, such as
+// "mb".
 func memoryParam[N int | int64](name string, low int64, at func(*draft) *N) param {
 	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) }, set: func(d *draft, v string) error {
 		n, ok := ParseMemory(v)

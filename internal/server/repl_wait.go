@@ -46,8 +46,8 @@ func walkTimeout(w *arg.Walker, millis *int64) {
 	}
 }
 
-// wait implements WAIT. It returns the number of replicas that have acknowledged the client's last write, including
-// stores that follow this one through package replicate.
+// wait implements WAIT. It returns the number of replicas that have acknowledged the client's last write. Followers
+// that are fed through package replicate count as replicas.
 func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.srv.isReplica() {
 		return 0, errWaits

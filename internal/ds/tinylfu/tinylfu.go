@@ -107,7 +107,7 @@ func (u *Frequency) Count(access uint32) uint32 {
 func halved(count, times, mask uint32) uint32 { return count >> min(times&mask, 8) }
 
 // Score returns the eviction priority of a key with the given access field. Keys with higher scores are evicted
-// first: lowest count, then greatest age.
+// first. A lower access count gives a higher score; for equal counts, the older key scores higher.
 func (u *Frequency) Score(access uint32) int64 {
 	return int64(u.Age(access)) - int64(u.Count(access))<<24
 }
