@@ -49,4 +49,4 @@ func (c *follower) announceVersion(s *session) error {
 }
 
 // errCaughtUp ends a temporary session.
-var errCaughtUp = asynclog.Errorf("psync: closing the connection to reconnect: this replica of a subset of the keys has finished its full sync")
+var errCaughtUp = asynclog.Errorf("psync: full sync finished; reconnecting, as a partial replica always does after a full sync")
