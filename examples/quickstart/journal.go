@@ -97,7 +97,8 @@ func (j *journal) countLine(ctx context.Context, at time.Time, action string) er
 	return err
 }
 
-// recordPackage updates the ranking and the state of the package name after action.
+// recordPackage records an action, such as "installed", on the named package. It updates the ranking of the busiest
+// packages and the package's state.
 func (j *journal) recordPackage(ctx context.Context, action, name string) error {
 	if _, err := j.busiest.Incr(ctx, name, 1); err != nil {
 		return err

@@ -66,8 +66,9 @@ func (e *Engine) InTx(ctx context.Context) bool {
 	return l != nil && !l.ended.Load()
 }
 
-// CheckBegin returns an error if a call must not begin: the engine is closed or disabled, or the call is made
-// inside a transaction that it has not joined. In the common case it costs one atomic load.
+// CheckBegin returns an error if a new operation must not start. That is so if the engine is closed or disabled, or
+// if ctx belongs to a running transaction, as when a handle is used inside Update without In(tx). In the common case
+// it costs one atomic load.
 func (e *Engine) CheckBegin(ctx context.Context) error {
 	if e.slowPath.Load() == 0 {
 		return nil

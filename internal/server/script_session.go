@@ -81,8 +81,9 @@ func (c *conn) restoreDB(db int) {
 	}
 }
 
-// prepareScripts determines whether the client's next scripts may write and allocate. It must be called before
-// their transaction begins, because it evicts keys and the transaction's locks would prevent that.
+// prepareScripts evicts keys if memory is over the limit, and records in c.script whether the client's next scripts
+// are allowed to write and to use more memory. writes is true if the scripts might write. It must be called before
+// their transaction begins, because the transaction's locks would prevent eviction.
 func (c *conn) prepareScripts(writes bool) {
 	s := &c.script
 	if s.WriteErr, s.OOM = nil, false; c.srv.eng.Unrestricted() {

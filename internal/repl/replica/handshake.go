@@ -48,5 +48,5 @@ func (c *follower) announceVersion(s *session) error {
 	return err
 }
 
-// errCaughtUp ends a temporary session.
-var errCaughtUp = asynclog.Errorf("psync: full sync finished; reconnecting, as a partial replica always does after a full sync")
+// errCaughtUp ends a session in which a partial replica has announced its version; see announceVersion.
+var errCaughtUp = asynclog.Errorf("psync: partial replica has caught up; reconnecting without announcing a version to the primary")
