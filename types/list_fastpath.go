@@ -44,10 +44,10 @@ func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecode
 		return r, false, nil
 	}
 	k := l.key()
-	s, loan, ok := command.AcquireRange(ctx, l.tgt.Engine, &k, first, last)
+	s, guard, ok := command.AcquireRange(ctx, l.tgt.Engine, &k, first, last)
 	if !ok {
 		return r, false, nil
 	}
 	r.takeSpan(l.c(), s)
-	return r, true, awaitCommit(ctx, l.tgt.Engine, loan.Release())
+	return r, true, awaitCommit(ctx, l.tgt.Engine, guard.Release())
 }

@@ -137,7 +137,7 @@ func nextInto(in persist.SnapshotReader, loaded <-chan []byte) func() (persist.C
 // dispatchChunks reads snapshot chunks by calling next until EOF, and distributes them among lanes, the input
 // channels of the loading goroutines. Chunks with the same Part number go to the same channel, in order.
 func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lanes []chan persist.Chunk, progress func(keys int64)) error {
-	for keys, told := int64(0), int64(0); ; {
+	for keys, reported := int64(0), int64(0); ; {
 		c, err := next()
 		switch {
 		case err == io.EOF:
@@ -153,9 +153,9 @@ func dispatchChunks(ctx context.Context, next func() (persist.Chunk, error), lan
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if keys += int64(c.Keys); keys-told >= progressInterval {
+		if keys += int64(c.Keys); keys-reported >= progressInterval {
 			progress(keys)
-			told = keys
+			reported = keys
 		}
 	}
 }

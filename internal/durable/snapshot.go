@@ -61,17 +61,17 @@ func (t *snapshotJob) run(ctx context.Context, backend Backend) (about persist.S
 		}
 	}()
 	var history string
-	var bookmark []byte
+	var replInfo []byte
 	snap, cutErr := t.eng.SnapshotWith(ctx, func(tx *engine.Tx) {
 		if history = t.onSnapshot(tx); t.withReplInfo {
-			bookmark = tx.Bookmark()
+			replInfo = tx.ReplInfo()
 		}
 	})
 	if cutErr != nil {
 		return about, cutErr
 	}
 	defer snap.Close()
-	snap.Bookmark = bookmark
+	snap.ReplInfo = replInfo
 	about = persist.Snapshot{
 		History: history, Position: snap.Position, Clock: t.eng.Now(),
 		Databases: t.eng.Databases(), Keys: snap.Keys, Parts: snap.Parts(), Timed: snap.FieldTTLHashes,

@@ -6,32 +6,32 @@ type ReplInfo struct {
 	Offset  int64  // replication offset, in bytes
 	DB      int    // database selected by the stream at Offset
 	ID      string // replication ID; "" if unchanged since the previous bookmark
-	Lineage []byte // further replication ID state, opaque to this package
+	IDState []byte // further replication ID state, opaque to this package
 
 	// Recovery sets the following fields from the log records.
-	Wrote    int64 // offset of the last record that changed data; 0 if there is none since Lineage was recorded
+	Wrote    int64 // offset of the last record that changed data; 0 if there is none since IDState was recorded
 	Outdated bool  // records without a bookmark follow, so Offset is stale
 }
 
-// AppendBookmark appends a Bookmark effect, which records the replication ID and offset in p, to effects and
+// AppendReplInfo appends a Bookmark effect, which records the replication ID and offset in p, to effects and
 // returns the extended slice.
-func AppendBookmark(effects []byte, p ReplInfo) []byte {
+func AppendReplInfo(effects []byte, p ReplInfo) []byte {
 	var names [][]byte
 	if p.ID != "" {
-		names = [][]byte{[]byte(p.ID), p.Lineage}
+		names = [][]byte{[]byte(p.ID), p.IDState}
 	}
-	return Append(effects, len(effects) > 0, Bookmark, 0, nil, []int64{p.Offset, int64(p.DB)}, names)
+	return Append(effects, len(effects) > 0, SetReplInfo, 0, nil, []int64{p.Offset, int64(p.DB)}, names)
 }
 
 // Update sets p to the replication ID and offset in ef. It reports false, leaving p unchanged, if ef is not a
 // Bookmark effect or carries no valid offset.
 func (p *ReplInfo) Update(ef *Effect) bool {
-	if ef.Op != Bookmark || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
+	if ef.Op != SetReplInfo || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
 		return false
 	}
 	p.Offset, p.DB = ef.Ints[0], int(ef.Ints[1])
 	if len(ef.Blobs) == 2 {
-		p.ID, p.Lineage = string(ef.Blobs[0]), append([]byte(nil), ef.Blobs[1]...)
+		p.ID, p.IDState = string(ef.Blobs[0]), append([]byte(nil), ef.Blobs[1]...)
 		p.Wrote, p.Outdated = 0, false
 	}
 	return true

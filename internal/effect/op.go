@@ -25,7 +25,7 @@ const (
 	Library Op = 9 // key: the library name; blob: its source, or no blob to delete the library
 
 	// A bookmark records a replication offset. It changes no data and has no key; see ReplInfo.
-	Bookmark Op = 10 // ints: offset, database; blobs, only if changed: replication ID, lineage. Ignored if it has no ints
+	SetReplInfo Op = 10 // ints: offset, database; blobs, only if changed: replication ID, lineage. Ignored if it has no ints
 )
 
 // Open is the element count in a Build effect for a list or stream whose length is not known in advance.
@@ -94,7 +94,7 @@ const (
 )
 
 var names = map[Op]string{
-	Delete: "Delete", Deadline: "Deadline", Rename: "Rename", Replace: "Replace", FlushDB: "FlushDB", SwapDB: "SwapDB", Build: "Build", Extend: "Extend", Library: "Library", Bookmark: "Bookmark",
+	Delete: "Delete", Deadline: "Deadline", Rename: "Rename", Replace: "Replace", FlushDB: "FlushDB", SwapDB: "SwapDB", Build: "Build", Extend: "Extend", Library: "Library", SetReplInfo: "Bookmark",
 	StringPut: "StringPut", StringWrite: "StringWrite",
 	ListPush: "ListPush", ListPop: "ListPop", ListSet: "ListSet", ListInsert: "ListInsert", ListRemove: "ListRemove", ListTrim: "ListTrim",
 	SetAdd: "SetAdd", SetRemove: "SetRemove",

@@ -55,12 +55,12 @@ type Engine struct {
 	replErr  atomic.Pointer[error]  // see SetReplError
 	behind   atomic.Bool            // see SetBehind
 
-	relay     atomic.Pointer[Relay]
-	keyFilter atomic.Pointer[KeyFilter]     // see SetKeyFilter
-	writable  atomic.Bool                   // see AllowWrites
-	demoted   bool                          // see Demote; guarded by all stripes
-	demotion  atomic.Pointer[chan struct{}] // see Demotion
-	finishing bool                          // see Tx.Finish; guarded by all stripes
+	propagator atomic.Pointer[Propagator]
+	keyFilter  atomic.Pointer[KeyFilter]     // see SetKeyFilter
+	writable   atomic.Bool                   // see AllowWrites
+	demoted    bool                          // see Demote; guarded by all stripes
+	demotion   atomic.Pointer[chan struct{}] // see Demotion
+	finishing  bool                          // see Tx.Finish; guarded by all stripes
 
 	onFlushAll atomic.Pointer[func(context.Context) error] // see OnFlushAll
 

@@ -18,7 +18,7 @@ import (
 // without a TTL whose memory block fits the new value. If it reports false, nothing has changed and the caller must
 // use a transaction. The parameter second is the Unix time to record as the key's last access, or 0 for none.
 func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint32) bool {
-	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
+	s, old := e.lockFast(ctx, k, String, allowMissing|allowPropagator)
 	if s == nil {
 		return false
 	}
@@ -33,7 +33,7 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, second uint3
 // returns the sum. If ok is false, nothing has changed and the caller must use a transaction. The parameter second
 // is the Unix time to record as the key's last access, or 0 for none.
 func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, ok bool) {
-	s, old := e.lockFast(ctx, k, String, allowMissing|allowRelay)
+	s, old := e.lockFast(ctx, k, String, allowMissing|allowPropagator)
 	if s == nil {
 		return 0, false
 	}
@@ -209,8 +209,8 @@ func (c *WriteGuard) Release(changed bool) {
 type fastOptions uint8
 
 const (
-	allowMissing fastOptions = 1 << iota // the key does not exist
-	allowRelay                           // the relay, and nothing else, must receive the change
+	allowMissing    fastOptions = 1 << iota // the key does not exist
+	allowPropagator                         // the relay, and nothing else, must receive the change
 )
 
 // lockFast locks the stripe of k for a fast-path write, and returns the stripe and the entry. The entry is nil if
@@ -224,7 +224,7 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, opts fastOptio
 	if !s.gate.TryLockRaw() {
 		return nil, nil
 	}
-	if !s.gate.IsOpen() && s.interest == nil && e.withinLimit() && (e.unrestricted() || opts&allowRelay != 0 && e.onlyRelayed()) && e.listeners.Load() == nil {
+	if !s.gate.IsOpen() && s.interest == nil && e.withinLimit() && (e.unrestricted() || opts&allowPropagator != 0 && e.onlyPropagated()) && e.listeners.Load() == nil {
 		if sp := s.space(k.DB); sp != nil && sp.snapshot == nil {
 			_, old := sp.keys.find(k.B, k.Hash)
 			if old != nil && (old.fastWritable(kind) || kind == rawString && old.editable()) || old == nil && opts&allowMissing != 0 && len(k.B) <= maxPackedKey {
@@ -285,8 +285,8 @@ func (s *stripe) overwrite(k *Key, e *Entry, value []byte, second uint32) bool {
 // commitPut counts a fast-path write of value to k as one transaction. If Redis-protocol replication is on, it also
 // passes the write to the replication stream.
 func (s *stripe) commitPut(k *Key, value []byte) {
-	if r := s.eng.journal.relay.Load(); r != nil {
-		s.relayPut(*r, k, value)
+	if r := s.eng.journal.propagator.Load(); r != nil {
+		s.propagatePut(*r, k, value)
 	} else {
 		s.commits++
 	}

@@ -103,7 +103,7 @@ func TestReplicaEmitsDefaultEvents(t *testing.T) {
 func TestEveryEffectHasAnEvent(t *testing.T) {
 	for op := range effect.Op(math.MaxUint8) {
 		switch op {
-		case effect.FlushDB, effect.SwapDB, effect.Rename, effect.Library, effect.Bookmark:
+		case effect.FlushDB, effect.SwapDB, effect.Rename, effect.Library, effect.SetReplInfo:
 			continue
 		case effect.StreamGroup, effect.StreamConsumer, effect.StreamDeliver, effect.StreamAcknowledge, effect.StreamGive:
 			continue // the command names the event, or Redis emits none

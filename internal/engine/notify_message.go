@@ -21,7 +21,7 @@ func (tx *Tx) Publish(m pubsub.Message) int64 {
 
 // Publish publishes m immediately, to replicas too, and returns the number of local subscriptions that receive it.
 func (e *Engine) Publish(m pubsub.Message) int64 {
-	if r := e.journal.relay.Load(); r != nil {
+	if r := e.journal.propagator.Load(); r != nil {
 		(*r).Publish(m)
 	}
 	return e.hub.Publish(m)

@@ -32,14 +32,14 @@ func (tx *Tx) broadcast(self *Tracker) {
 	if len(keys) == 0 {
 		return
 	}
-	tr, told := &tx.eng.tracking, map[string]bool{}
+	tr, notified := &tx.eng.tracking, map[string]bool{}
 	for i, k := range keys {
 		for _, n := range tr.lengths {
 			if n > len(k.name) {
 				break
 			}
-			if p := k.name[:n]; len(tr.prefixes[p]) > 0 && !told[p] {
-				told[p] = true
+			if p := k.name[:n]; len(tr.prefixes[p]) > 0 && !notified[p] {
+				notified[p] = true
 				tr.invalidatePrefix(p, keys[i:], self)
 			}
 		}

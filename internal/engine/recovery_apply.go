@@ -49,14 +49,14 @@ func (anyKind) operations() []operation { return keyOperations[:] }
 
 // keyOperations lists the type-independent effects, except those that occur only in snapshots.
 var keyOperations = [...]operation{
-	effect.Delete:   {0, 0, applyDelete, fixedEvent(event.Del)},
-	effect.Deadline: {1, 0, applyDeadline, [2]event.Name{event.Persist, event.Expire}},
-	effect.Rename:   {1, 1, applyRename, fixedEvent(event.None)}, // notifyRename sends the events
-	effect.Replace:  {3, 1, applyReplace, fixedEvent(event.Restore)},
-	effect.FlushDB:  {0, 0, applyFlushDB, fixedEvent(event.None)},
-	effect.SwapDB:   {1, 0, applySwapDB, fixedEvent(event.None)},
-	effect.Library:  {0, 0, applyLibrary, fixedEvent(event.None)},
-	effect.Bookmark: {anyInts, 0, applyBookmark, fixedEvent(event.None)},
+	effect.Delete:      {0, 0, applyDelete, fixedEvent(event.Del)},
+	effect.Deadline:    {1, 0, applyDeadline, [2]event.Name{event.Persist, event.Expire}},
+	effect.Rename:      {1, 1, applyRename, fixedEvent(event.None)}, // notifyRename sends the events
+	effect.Replace:     {3, 1, applyReplace, fixedEvent(event.Restore)},
+	effect.FlushDB:     {0, 0, applyFlushDB, fixedEvent(event.None)},
+	effect.SwapDB:      {1, 0, applySwapDB, fixedEvent(event.None)},
+	effect.Library:     {0, 0, applyLibrary, fixedEvent(event.None)},
+	effect.SetReplInfo: {anyInts, 0, applyReplInfo, fixedEvent(event.None)},
 }
 
 func applyDelete(tx *Tx, k Key, _ *effect.Effect) error {

@@ -48,8 +48,8 @@ func (l *loader) load(ef *effect.Effect) error {
 	switch ef.Op {
 	case effect.Library:
 		return l.loadLibrary(ef)
-	case effect.Bookmark:
-		return l.loadBookmark(ef)
+	case effect.SetReplInfo:
+		return l.loadReplInfo(ef)
 	}
 	k := KeyOf(ef.Key).In(ef.DB)
 	l.lockStripe(k)

@@ -79,8 +79,8 @@ func (tx *Tx) connectJournal() (position int64) {
 // returns nil if neither they nor Redis-protocol replication need records.
 func (j *journal) combined(e *Engine) Journal {
 	switch {
-	case j.observer == nil && j.main == nil && j.relay.Load() != nil:
-		return new(relayJournal)
+	case j.observer == nil && j.main == nil && j.propagator.Load() != nil:
+		return new(propagatorJournal)
 	case j.observer == nil:
 		return j.main
 	case j.main == nil:
@@ -89,14 +89,14 @@ func (j *journal) combined(e *Engine) Journal {
 	return &observedJournal{j.main, j.observer}
 }
 
-// relayJournal is the Journal used when only the relay receives records. It does not read the clock, because the
+// propagatorJournal is the Journal used when only the relay receives records. It does not read the clock, because the
 // relay ignores their time.
-type relayJournal struct {
+type propagatorJournal struct {
 	tap
-	put []byte // see relayPut
+	put []byte // see propagatePut
 }
 
-func (*relayJournal) Now() int64 { return 0 }
+func (*propagatorJournal) Now() int64 { return 0 }
 
 // observedJournal is a Journal that also passes each record to an observer.
 type observedJournal struct {

@@ -5,9 +5,9 @@ import (
 	"github.com/residedb/reside/internal/pubsub"
 )
 
-// Relay connects the engine to Redis-protocol replication. Its methods must not call the engine, except through a
+// Propagator connects the engine to Redis-protocol replication. Its methods must not call the engine, except through a
 // transaction that they are given.
-type Relay interface {
+type Propagator interface {
 	// Record receives the next record, under the same rules as Journal.Record and before it. obeyed is true if the
 	// transaction applied a primary's commands. wrote is false if it only removed expired or evicted data.
 	Record(r Record, obeyed, wrote bool)
@@ -15,23 +15,23 @@ type Relay interface {
 	Put(seq int64, db int, key, value []byte)
 	// Publish receives a pub/sub message. It must not retain the message's bytes.
 	Publish(pubsub.Message)
-	// Bookmark appends an effect with the replication ID and offset. effects is the last record for the log, or nil
+	// AppendReplInfo appends an effect with the replication ID and offset. effects is the last record for the log, or nil
 	// for a snapshot.
-	Bookmark(effects []byte) []byte
+	AppendReplInfo(effects []byte) []byte
 	// Replaced is called when all data has been replaced, and Promoted when the engine stops being a replica. The
 	// transaction holds all stripes.
 	Replaced(*Tx)
 	Promoted(*Tx)
 }
 
-// Relay returns the engine's Relay, its connection to Redis-protocol replication. The first call obtains it from
-// create. The Relay receives records and messages only while [Tx.SetRelaying] is on.
-func (e *Engine) Relay(create func() Relay) Relay {
-	if e.relay.Load() == nil {
+// Propagator returns the engine's Relay, its connection to Redis-protocol replication. The first call obtains it from
+// create. The Relay receives records and messages only while [Tx.SetPropagating] is on.
+func (e *Engine) Propagator(create func() Propagator) Propagator {
+	if e.propagator.Load() == nil {
 		r := create()
-		e.relay.CompareAndSwap(nil, &r)
+		e.propagator.CompareAndSwap(nil, &r)
 	}
-	return *e.relay.Load()
+	return *e.propagator.Load()
 }
 
 // SetBehind records whether a replica has data that this engine has lost. While that is so, reads and writes are
@@ -54,27 +54,27 @@ func (e *Engine) Behind() error {
 	return nil
 }
 
-// SetRelaying sets whether log records and pub/sub messages are passed to the Relay, which sends them to
+// SetPropagating sets whether log records and pub/sub messages are passed to the Relay, which sends them to
 // Redis-protocol replicas. The transaction must hold all stripes and must not have changed anything.
-func (tx *Tx) SetRelaying(on bool) {
-	var r *Relay
+func (tx *Tx) SetPropagating(on bool) {
+	var r *Propagator
 	if on {
-		r = tx.eng.relay.Load()
+		r = tx.eng.propagator.Load()
 	}
-	tx.eng.journal.relay.Store(r)
+	tx.eng.journal.propagator.Store(r)
 	tx.connectJournal()
 }
 
-// relay delivers the committed record r while Redis-protocol replication is on. It passes r to the given Relay,
+// propagate delivers the committed record r while Redis-protocol replication is on. It passes r to the given Relay,
 // then to the attached Journal, and then to the Observer that feeds followers. Only the Journal's copy includes the
 // replication ID and offset. The journal must be locked.
-func (tx *Tx) relay(to Relay, r Record) {
+func (tx *Tx) propagate(to Propagator, r Record) {
 	j := &tx.eng.journal
-	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.Bookmark {
+	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.SetReplInfo {
 		to.Record(r, tx.replaying, tx.changes > 0)
 	}
 	if j.main != nil {
-		tx.log = to.Bookmark(tx.log)
+		tx.log = to.AppendReplInfo(tx.log)
 		j.main.Record(Record{r.Seq, r.Clock, tx.log})
 	}
 	if j.observer != nil {
@@ -89,18 +89,18 @@ func (tx *Tx) appliesExpiration(deadline int64) bool {
 	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
 }
 
-// onlyRelayed reports whether a write may use the fast path while Redis-protocol replication is on. That requires
+// onlyPropagated reports whether a write may use the fast path while Redis-protocol replication is on. That requires
 // that nothing can reject or delay the write, and that no Journal or Observer needs its record. The caller must
 // hold a stripe, and must pass the write to the Relay itself.
-func (e *Engine) onlyRelayed() bool {
+func (e *Engine) onlyPropagated() bool {
 	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
 }
 
-// relayPut assigns a sequence number to a fast-path write of value to k, and passes the write to the given Relay
+// propagatePut assigns a sequence number to a fast-path write of value to k, and passes the write to the given Relay
 // for Redis-protocol replicas.
-func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
+func (s *stripe) propagatePut(to Propagator, k *Key, value []byte) {
 	j := &s.eng.journal
-	t := j.attached().(*relayJournal)
+	t := j.attached().(*propagatorJournal)
 	t.Lock()
 	j.seq++
 	t.put = append(append(t.put[:0], k.B...), value...) // copied so that the caller's bytes do not escape
@@ -111,32 +111,32 @@ func (s *stripe) relayPut(to Relay, k *Key, value []byte) {
 // FastCommitPoint returns the commit point to pass to AwaitCommit after a fast-path write. It is zero unless
 // Redis-protocol replication is on.
 func (e *Engine) FastCommitPoint() CommitPoint {
-	if e.journal.relay.Load() == nil {
+	if e.journal.propagator.Load() == nil {
 		return CommitPoint{}
 	}
 	return CommitPoint{Position: e.Latest().Position, Wrote: true}
 }
 
-// Bookmark returns the effect that stores the replication ID and offset in a snapshot, or nil if there are none.
+// ReplInfo returns the effect that stores the replication ID and offset in a snapshot, or nil if there are none.
 // The transaction must hold all stripes.
-func (tx *Tx) Bookmark() []byte {
-	if r := tx.eng.relay.Load(); r != nil {
-		return (*r).Bookmark(nil)
+func (tx *Tx) ReplInfo() []byte {
+	if r := tx.eng.propagator.Load(); r != nil {
+		return (*r).AppendReplInfo(nil)
 	}
 	return nil
 }
 
-// ForceBookmark makes the transaction produce a record even though it changes no data, so that the replication ID
+// ForceReplInfo makes the transaction produce a record even though it changes no data, so that the replication ID
 // and offset reach the log.
-func (tx *Tx) ForceBookmark() {
-	tx.logEffect(Key{}, effect.Bookmark, nil, nil)
+func (tx *Tx) ForceReplInfo() {
+	tx.logEffect(Key{}, effect.SetReplInfo, nil, nil)
 	tx.removals++
 }
 
 // Replaced notifies Redis-protocol replication (the Relay) that all data has been replaced. The transaction must
 // hold all stripes.
 func (tx *Tx) Replaced() {
-	if r := tx.eng.relay.Load(); r != nil {
+	if r := tx.eng.propagator.Load(); r != nil {
 		(*r).Replaced(tx)
 	}
 }
@@ -144,12 +144,12 @@ func (tx *Tx) Replaced() {
 // ReplInfo returns the last replication ID and offset in the recovered data. The ID is empty if there was none.
 func (r *Recovery) ReplInfo() effect.ReplInfo { return r.replInfo }
 
-// applyBookmark does nothing. It is the handler for effect.Bookmark, which changes no data: it holds a replication
+// applyReplInfo does nothing. It is the handler for effect.SetReplInfo, which changes no data: it holds a replication
 // ID and offset that only recovery reads.
-func applyBookmark(*Tx, Key, *effect.Effect) error { return nil }
+func applyReplInfo(*Tx, Key, *effect.Effect) error { return nil }
 
-// loadBookmark records the replication ID and offset in ef, an effect from a snapshot.
-func (l *loader) loadBookmark(ef *effect.Effect) error {
+// loadReplInfo records the replication ID and offset in ef, an effect from a snapshot.
+func (l *loader) loadReplInfo(ef *effect.Effect) error {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
 	if !l.r.replInfo.Update(ef) {

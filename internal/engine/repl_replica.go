@@ -17,7 +17,7 @@ func (tx *Tx) Promote() {
 	tx.eng.replica.Store(false)
 	tx.eng.demoted = false
 	tx.eng.timer.arm(tx.nextExpiry())
-	if r := tx.eng.relay.Load(); r != nil {
+	if r := tx.eng.propagator.Load(); r != nil {
 		(*r).Promoted(tx)
 	}
 }

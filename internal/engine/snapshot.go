@@ -44,7 +44,7 @@ type Snapshot struct {
 	FieldTTLHashes int64 // number of hashes that have fields with a TTL
 
 	Libraries Libraries // function libraries
-	Bookmark  []byte    // exported with the snapshot if the caller sets it; see Tx.Bookmark
+	ReplInfo  []byte    // exported with the snapshot if the caller sets it; see Tx.ReplInfo
 
 	eng   *Engine
 	id    uint32
@@ -397,8 +397,8 @@ func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, eff
 		}
 		return err
 	}
-	if part == 0 && c.Bookmark != nil {
-		if err := x.Emit(0, c.Bookmark); err != nil {
+	if part == 0 && c.ReplInfo != nil {
+		if err := x.Emit(0, c.ReplInfo); err != nil {
 			return err
 		}
 	}

@@ -51,12 +51,12 @@ func (m CommitPoint) Merge(o CommitPoint) CommitPoint {
 // journal assigns sequence numbers to transactions. While no Journal is attached, each stripe counts its own
 // commits, and the position is their sum. Otherwise numbers are assigned under the Journal's lock.
 type journal struct {
-	to       atomic.Pointer[Journal] // main, observer or both; written under all stripes and the old Journal's lock
-	seq      int64                   // guarded by the journal's lock, and by all stripes
-	epoch    atomic.Int64            // incremented when the Journal is replaced or the position is set
-	main     Journal                 // see Attach; guarded by all stripes
-	observer Observer                // see Follow; guarded by all stripes
-	relay    atomic.Pointer[Relay]   // see Tx.SetRelaying; written under all stripes
+	to         atomic.Pointer[Journal]    // main, observer or both; written under all stripes and the old Journal's lock
+	seq        int64                      // guarded by the journal's lock, and by all stripes
+	epoch      atomic.Int64               // incremented when the Journal is replaced or the position is set
+	main       Journal                    // see Attach; guarded by all stripes
+	observer   Observer                   // see Follow; guarded by all stripes
+	propagator atomic.Pointer[Propagator] // see Tx.SetPropagating; written under all stripes
 }
 
 // attached returns the attached Journal, or nil. The result stays valid while the caller holds any stripe, because
@@ -88,8 +88,8 @@ func (tx *Tx) assignSeq() {
 	}
 	j.seq++
 	seq := j.seq
-	if r, relay := (Record{Seq: seq, Clock: tx.now, Effects: tx.log}), j.relay.Load(); relay != nil {
-		tx.relay(*relay, r)
+	if r, propagator := (Record{Seq: seq, Clock: tx.now, Effects: tx.log}), j.propagator.Load(); propagator != nil {
+		tx.propagate(*propagator, r)
 	} else {
 		to.Record(r)
 	}

@@ -80,7 +80,7 @@ type Config struct {
 
 // Of returns the Node of e, creating it on first use. m is the engine's persistence manager, or nil.
 func Of(e *engine.Engine, m *durable.Manager) *Node {
-	return e.Relay(func() engine.Relay {
+	return e.Propagator(func() engine.Propagator {
 		return &Node{eng: e, manager: m, name: newID(), ids: replIDs{ID: newID()}, guard: guard{empty: true}, config: Config{
 			Backlog: 1 << 20, BacklogTTL: time.Hour, Timeout: time.Minute, PingPeriod: 10 * time.Second,
 			MaxLag: 10 * time.Second, Diskless: true, Version: propagate.Redis60, ServeStale: true,

@@ -26,7 +26,7 @@ const persistDelay = 5 * time.Millisecond
 func Resume(m *durable.Manager, tx *engine.Tx, at effect.ReplInfo) {
 	n, ids := Of(tx.Engine(), m), replIDs{ID: at.ID}
 	n.empty = isEmpty(n.eng)
-	if len(at.ID) != IDLength || at.DB >= n.eng.Databases() || msgpack.Unmarshal(at.Lineage, &ids) != nil {
+	if len(at.ID) != IDLength || at.DB >= n.eng.Databases() || msgpack.Unmarshal(at.IDState, &ids) != nil {
 		return
 	}
 	if at.Wrote > 0 {
@@ -60,10 +60,10 @@ func (n *Node) restoreIDs(ids replIDs, offset int64) {
 	n.ids, n.log = ids, backlog{first: offset, end: offset}
 }
 
-// Bookmark implements engine.Relay. It appends the current replication offset to the effects of a log record, so
+// AppendReplInfo implements engine.Propagator. It appends the current replication offset to the effects of a log record, so
 // that the offset is persisted with the data. It includes the replication IDs if they have changed or if effects is
 // empty.
-func (n *Node) Bookmark(effects []byte) []byte {
+func (n *Node) AppendReplInfo(effects []byte) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.on && !n.ids.Idle {
@@ -74,12 +74,12 @@ func (n *Node) Bookmark(effects []byte) []byte {
 		ids := n.ids
 		ids.Strayed = ids.Strayed || ids.Idle // so that older versions do not resume from it
 		at.ID = ids.ID
-		at.Lineage, _ = msgpack.Marshal(&ids) // cannot fail: only strings and numbers
+		at.IDState, _ = msgpack.Marshal(&ids) // cannot fail: only strings and numbers
 	}
 	if len(effects) > 0 {
 		n.moved, n.renamed = false, false
 	}
-	return effect.AppendBookmark(effects, at)
+	return effect.AppendReplInfo(effects, at)
 }
 
 // schedulePersist arranges for the current replication offset to be written to the log within persistDelay. n.mu
@@ -118,21 +118,21 @@ func (n *Node) PersistReplInfo() {
 	}
 	tx := n.eng.Begin(nil, !on, false)
 	if !on { // only a relayed record carries the replication state
-		tx.SetRelaying(true)
-		defer n.stopRelaying()
+		tx.SetPropagating(true)
+		defer n.stopPropagating()
 	}
-	tx.ForceBookmark()
+	tx.ForceReplInfo()
 	tx.Commit()
 }
 
-// stopRelaying stops the engine from sending records to n, unless a stream has started.
-func (n *Node) stopRelaying() {
+// stopPropagating stops the engine from sending records to n, unless a stream has started.
+func (n *Node) stopPropagating() {
 	tx := n.eng.Begin(nil, true, false)
 	defer tx.Commit()
 	n.mu.Lock()
 	on := n.on
 	n.mu.Unlock()
 	if !on {
-		tx.SetRelaying(false)
+		tx.SetPropagating(false)
 	}
 }

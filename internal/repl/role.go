@@ -77,7 +77,7 @@ func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 
 var errInTx = errors.New("cannot promote a follower of Store.Replicate inside a transaction")
 
-// Promoted implements engine.Relay. It ends the link to the primary, generates a new replication ID, and
+// Promoted implements engine.Propagator. It ends the link to the primary, generates a new replication ID, and
 // disconnects the replicas so that they learn it.
 func (n *Node) Promoted(*engine.Tx) {
 	n.mu.Lock()
@@ -104,7 +104,7 @@ func (n *Node) unlink(why error) {
 	}
 }
 
-// Replaced implements engine.Relay. It restarts or stops the replication stream after the store's data has been
+// Replaced implements engine.Propagator. It restarts or stops the replication stream after the store's data has been
 // replaced, and disconnects the replicas.
 func (n *Node) Replaced(tx *engine.Tx) {
 	n.mu.Lock()

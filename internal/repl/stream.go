@@ -34,7 +34,7 @@ type barrier struct {
 // startStream starts the replication stream at offset, with the given IDs and an empty backlog. tx must lock the
 // whole store, and n.mu must not be held.
 func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
-	tx.SetRelaying(true)
+	tx.SetPropagating(true)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	ids.Idle = false
@@ -48,7 +48,7 @@ func (n *Node) startStream(tx *engine.Tx, ids replIDs, offset int64, db int) {
 // stopStream stops the replication stream and frees the backlog. tx must lock the whole store, and n.mu must not be
 // held.
 func (n *Node) stopStream(tx *engine.Tx) {
-	tx.SetRelaying(false)
+	tx.SetPropagating(false)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.on, n.ids.Part, n.ids.Idle, n.ids.Source, n.upstream = false, Part{}, true, "", nil
@@ -69,7 +69,7 @@ func (n *Node) resetHistory(why error) {
 	n.markIDsChanged()
 }
 
-// Record implements engine.Relay. On a primary it adds rec to the stream as Redis commands. On a replica it
+// Record implements engine.Propagator. On a primary it adds rec to the stream as Redis commands. On a replica it
 // forwards the primary's commands that produced rec.
 func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Lock()
@@ -96,7 +96,7 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Unlock()
 }
 
-// Put implements engine.Relay. It is a fast path of Record for setting a string key without a TTL.
+// Put implements engine.Propagator. It is a fast path of Record for setting a string key without a TTL.
 func (n *Node) Put(seq int64, db int, key, value []byte) {
 	n.mu.Lock()
 	n.scratch = n.writer.AppendSet(n.scratch[:0], db, key, value)
@@ -152,7 +152,7 @@ func (n *Node) encodeNewer(effects []byte, why error) ([]byte, error) {
 	return nil, why
 }
 
-// Publish implements engine.Relay. It adds m to the stream as PUBLISH or SPUBLISH.
+// Publish implements engine.Propagator. It adds m to the stream as PUBLISH or SPUBLISH.
 func (n *Node) Publish(m pubsub.Message) {
 	name := []byte("SPUBLISH")
 	if m.Kind != pubsub.Shard {

@@ -158,7 +158,7 @@ func (t *transfer) Create(_ context.Context, about persist.Snapshot) (persist.Sn
 	if err != nil {
 		return nil, err
 	}
-	return dump{w, t.noKeys}, w.Write(persist.Chunk{Effects: effect.AppendBookmark(nil, t.at)})
+	return dump{w, t.noKeys}, w.Write(persist.Chunk{Effects: effect.AppendReplInfo(nil, t.at)})
 }
 
 // checkVersion returns an error if the snapshot contains data that the replicas' Redis version cannot load.

@@ -119,8 +119,8 @@ func noParam(name string, at func(*draft) *bool) param { return flagParam(name, 
 
 func flagParam(name string, yes bool, at func(*draft) *bool) param {
 	return param{name: name, get: func(d *draft) string { return yesNo(*at(d) == yes) }, set: func(d *draft, v string) error {
-		said, err := parseYesNo(v)
-		*at(d) = said == yes
+		enabled, err := parseYesNo(v)
+		*at(d) = enabled == yes
 		return err
 	}}
 }

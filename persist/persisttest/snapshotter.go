@@ -51,7 +51,7 @@ type snapshotterCase struct {
 // snapshotterCases returns the subtests of TestSnapshotter. They must run in order against the same storage.
 func snapshotterCases() []snapshotterCase {
 	return []snapshotterCase{
-		{"an empty place has no snapshot", emptyPlace},
+		{"an empty place has no snapshot", emptyBackend},
 		{"what was committed is there", committed},
 		{"numbers are kept, zero and large", numbers},
 		{"a snapshot may have no chunks", noChunks},

@@ -14,7 +14,7 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-func emptyPlace(p snapshotFixture) error {
+func emptyBackend(p snapshotFixture) error {
 	r, err := p.open().Open(p.ctx)
 	switch {
 	case err == nil:

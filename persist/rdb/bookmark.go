@@ -11,32 +11,32 @@ const (
 	auxStreamDB = "repl-stream-db"
 	auxID       = "repl-id"
 	auxOffset   = "repl-offset"
-	auxLineage  = "reside-lineage"
+	auxIDState  = "reside-lineage"
 )
 
-// bookmark encodes the replication ID and offset in the Bookmark effect ef as aux fields.
-func (e *encoder) bookmark(ef *effect.Effect) error {
+// replInfo encodes the replication ID and offset in the Bookmark effect ef as aux fields.
+func (e *encoder) replInfo(ef *effect.Effect) error {
 	var p effect.ReplInfo
 	if !p.Update(ef) {
 		return ErrInvalid
 	}
 	e.aux(aux{auxStreamDB, strconv.Itoa(p.DB)}, aux{auxID, p.ID}, aux{auxOffset, strconv.FormatInt(p.Offset, 10)})
-	if len(p.Lineage) > 0 {
-		e.aux(aux{auxLineage, string(p.Lineage)})
+	if len(p.IDState) > 0 {
+		e.aux(aux{auxIDState, string(p.IDState)})
 	}
 	return nil
 }
 
-// bookmark passes the replication ID and offset in the file's aux fields on to the store, as a Bookmark effect. It
+// replInfo passes the replication ID and offset in the file's aux fields on to the store, as a Bookmark effect. It
 // does so only if Reside wrote the file, because a store that opens a Redis server's file must not resume that
 // server's replication stream.
-func (r *Reader) bookmark() {
-	said := r.report.Aux
-	db, badDB := strconv.ParseUint(said[auxStreamDB], 10, 31)
-	offset, badOffset := strconv.ParseUint(said[auxOffset], 10, 63)
-	if said[auxLineage] == "" || badDB != nil || badOffset != nil {
+func (r *Reader) replInfo() {
+	fields := r.report.Aux
+	db, badDB := strconv.ParseUint(fields[auxStreamDB], 10, 31)
+	offset, badOffset := strconv.ParseUint(fields[auxOffset], 10, 63)
+	if fields[auxIDState] == "" || badDB != nil || badOffset != nil {
 		return
 	}
-	p := effect.ReplInfo{Offset: int64(offset), DB: int(db), ID: said[auxID], Lineage: []byte(said[auxLineage])}
-	_ = r.partAt(0).Emit(0, effect.AppendBookmark(nil, p)) // never fails
+	p := effect.ReplInfo{Offset: int64(offset), DB: int(db), ID: fields[auxID], IDState: []byte(fields[auxIDState])}
+	_ = r.partAt(0).Emit(0, effect.AppendReplInfo(nil, p)) // never fails
 }

@@ -100,8 +100,8 @@ func (e *encoder) effect(ef *effect.Effect) error {
 		return nil
 	case ef.Op == effect.Build && len(ef.Ints) == 4 && len(ef.Blobs) > 0:
 		return e.build(ef)
-	case ef.Op == effect.Bookmark:
-		return e.bookmark(ef)
+	case ef.Op == effect.SetReplInfo:
+		return e.replInfo(ef)
 	case ef.Op == effect.Library && len(ef.Blobs) == 1:
 		e.library(ef.Blobs[0])
 		return nil

@@ -399,6 +399,6 @@ func (r *Reader) finish() {
 			_ = p.Flush() // its Emit never fails
 		}
 	}
-	r.bookmark()
+	r.replInfo()
 	r.err = io.EOF
 }

@@ -157,9 +157,9 @@ type lintCall struct {
 // reportLint fails the test with a lint error for c, unless the same violation was already reported.
 func (s *Server) reportLint(rule string, c *lintCall, format string, args ...any) {
 	s.t.Helper()
-	place := callSite(c.Remote)
-	f := finding{rule, c.Name, place}
-	if place == "" {
+	site := callSite(c.Remote)
+	f := finding{rule, c.Name, site}
+	if site == "" {
 		f.location = c.by.String()
 	}
 	if s.lint.isNew(f) {
@@ -175,8 +175,8 @@ func (c *lintCall) origin() string {
 		called := newCommand(c.Call, resp.Verdict{})
 		text += fmt.Sprintf("\n  line %d of the script: %s", c.line, called.line())
 	}
-	if place := callSite(c.Remote); place != "" {
-		text += "\n  sent at " + place
+	if site := callSite(c.Remote); site != "" {
+		text += "\n  sent at " + site
 	}
 	return text
 }

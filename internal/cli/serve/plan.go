@@ -103,7 +103,7 @@ func (p *Plan) applyLine(l conf.Line) error {
 // checkLimits rejects directives whose final value Reside does not support, and all ACL users but the default user.
 func (p *Plan) checkLimits() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
-		if l, said := p.last[name]; said && !strings.EqualFold(l.Value(), limits[name].only) {
+		if l, isSet := p.last[name]; isSet && !strings.EqualFold(l.Value(), limits[name].only) {
 			err = errors.Join(err, l.Invalid(limits[name].why))
 		}
 	}

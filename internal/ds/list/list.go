@@ -193,19 +193,19 @@ func (l *List) grownSize(b *block, n int) int {
 
 // find returns the index of the block that holds element i, and the element's index in that block.
 func (l *List) find(i int) (at, in int) {
-	place := l.blocks.At(0).start + i
+	index := l.blocks.At(0).start + i
 	low, high := 0, l.blocks.Len()-1
-	if last := l.blocks.At(high); place-last.start >= 0 { // subtract, because positions may overflow
-		return high, place - last.start
+	if last := l.blocks.At(high); index-last.start >= 0 { // subtract, because positions may overflow
+		return high, index - last.start
 	}
 	for low < high-1 {
-		if mid := (low + high) / 2; place-l.blocks.At(mid).start >= 0 {
+		if mid := (low + high) / 2; index-l.blocks.At(mid).start >= 0 {
 			low = mid
 		} else {
 			high = mid
 		}
 	}
-	return low, place - l.blocks.At(low).start
+	return low, index - l.blocks.At(low).start
 }
 
 // renumber recomputes the start field (the position of the first element) of block i and all later blocks. Block 0

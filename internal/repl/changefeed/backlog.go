@@ -47,7 +47,7 @@ func newBlock(first int64, size int) *block {
 
 func (b *block) cost() int64 { return int64(cap(b.bytes)) + int64(cap(b.records))*recordHeaderBytes }
 
-func (b *block) hasRoom(n int) bool {
+func (b *block) hasCapacity(n int) bool {
 	return len(b.records) < cap(b.records) && len(b.bytes)+n <= cap(b.bytes)
 }
 
@@ -65,7 +65,7 @@ func (l *backlog) first() int64 {
 // add appends r, which must be the next record.
 func (l *backlog) add(r engine.Record) {
 	n := len(l.blocks)
-	if n == 0 || !l.blocks[n-1].hasRoom(len(r.Effects)) {
+	if n == 0 || !l.blocks[n-1].hasCapacity(len(r.Effects)) {
 		b := newBlock(l.next, len(r.Effects))
 		l.blocks = append(l.blocks, b)
 		l.cost += b.cost()

@@ -28,8 +28,8 @@ func (i *sinkFollower) Create(ctx context.Context, about persist.Snapshot) (pers
 	case about.Position < 0:
 		return nil, fmt.Errorf("replicate: snapshot has negative position %d", about.Position)
 	}
-	aside := e.NewTemp()
-	return &snapshotLoader{ctx: ctx, inlet: i, about: about, temp: aside, load: aside.Recover()}, nil
+	temp := e.NewTemp()
+	return &snapshotLoader{ctx: ctx, inlet: i, about: about, temp: temp, load: temp.Recover()}, nil
 }
 
 // A snapshotLoader receives a snapshot from the primary. It implements persist.SnapshotWriter.

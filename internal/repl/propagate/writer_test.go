@@ -142,7 +142,7 @@ func TestAppendRejectsOlderVersion(t *testing.T) {
 // TestEveryEffectHasEncoder checks that exactly the ops that can be propagated have an encoder.
 func TestEveryEffectHasEncoder(t *testing.T) {
 	for op := range effect.Op(255) {
-		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.Bookmark && op != effect.HashUpdate
+		known := !strings.HasPrefix(op.String(), "Op(") && op != effect.Build && op != effect.Extend && op != effect.SetReplInfo && op != effect.HashUpdate
 		require.Equal(t, known, encoderFor(op) != nil, op.String())
 	}
 }

@@ -128,9 +128,9 @@ func newFollower(l *repl.Link, o Options) *follower {
 }
 
 func (c *follower) promoted(err error) {
-	if tell := c.Promoted; tell != nil {
+	if notify := c.Promoted; notify != nil {
 		c.Promoted = nil
-		tell(err)
+		notify(err)
 	}
 }
 
