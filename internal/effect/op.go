@@ -24,8 +24,8 @@ const (
 	// Function libraries are stored outside the databases, so the key of this effect is not a database key.
 	Library Op = 9 // key: the library name; blob: its source, or no blob to delete the library
 
-	// A bookmark records a replication offset. It changes no data and has no key; see ReplInfo.
-	SetReplInfo Op = 10 // ints: offset, database; blobs, only if changed: replication ID, lineage. Ignored if it has no ints
+	// SetReplInfo records a replication offset. It changes no data and has no key; see ReplInfo.
+	SetReplInfo Op = 10 // ints: offset, database; blobs, only if changed: replication ID, IDState. Ignored if it has no ints
 )
 
 // Open is the element count in a Build effect for a list or stream whose length is not known in advance.

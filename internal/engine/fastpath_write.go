@@ -210,7 +210,7 @@ type fastOptions uint8
 
 const (
 	allowMissing    fastOptions = 1 << iota // the key does not exist
-	allowPropagator                         // the relay, and nothing else, must receive the change
+	allowPropagator                         // the Propagator, and nothing else, must receive the change
 )
 
 // lockFast locks the stripe of k for a fast-path write, and returns the stripe and the entry. The entry is nil if

@@ -50,7 +50,7 @@ func (tx *Tx) Follow(o Observer) (position int64) {
 }
 
 // connectJournal routes the records of later commits to their current receivers: the attached Journal, the Observer
-// that feeds followers, and the Relay that feeds Redis-protocol replicas. It must be called when one of them
+// that feeds followers, and the Propagator that feeds Redis-protocol replicas. It must be called when one of them
 // changes. If there is no receiver, each stripe just counts its own commits. It returns the last sequence number.
 // The transaction must hold all stripes.
 func (tx *Tx) connectJournal() (position int64) {
@@ -89,8 +89,8 @@ func (j *journal) combined(e *Engine) Journal {
 	return &observedJournal{j.main, j.observer}
 }
 
-// propagatorJournal is the Journal used when only the relay receives records. It does not read the clock, because the
-// relay ignores their time.
+// propagatorJournal is the Journal used when only the Propagator receives records. It does not read the clock, because the
+// Propagator ignores their time.
 type propagatorJournal struct {
 	tap
 	put []byte // see propagatePut

@@ -8,9 +8,9 @@ import (
 // Propagator connects the engine to Redis-protocol replication. Its methods must not call the engine, except through a
 // transaction that they are given.
 type Propagator interface {
-	// Record receives the next record, under the same rules as Journal.Record and before it. obeyed is true if the
+	// Record receives the next record, under the same rules as Journal.Record and before it. replayed is true if the
 	// transaction applied a primary's commands. wrote is false if it only removed expired or evicted data.
-	Record(r Record, obeyed, wrote bool)
+	Record(r Record, replayed, wrote bool)
 	// Put replaces Record for a fast-path write on a primary, which sets key to a string without a TTL.
 	Put(seq int64, db int, key, value []byte)
 	// Publish receives a pub/sub message. It must not retain the message's bytes.
@@ -24,8 +24,8 @@ type Propagator interface {
 	Promoted(*Tx)
 }
 
-// Propagator returns the engine's Relay, its connection to Redis-protocol replication. The first call obtains it from
-// create. The Relay receives records and messages only while [Tx.SetPropagating] is on.
+// Propagator returns the engine's Propagator, its connection to Redis-protocol replication. The first call obtains it from
+// create. The Propagator receives records and messages only while [Tx.SetPropagating] is on.
 func (e *Engine) Propagator(create func() Propagator) Propagator {
 	if e.propagator.Load() == nil {
 		r := create()
@@ -54,7 +54,7 @@ func (e *Engine) Behind() error {
 	return nil
 }
 
-// SetPropagating sets whether log records and pub/sub messages are passed to the Relay, which sends them to
+// SetPropagating sets whether log records and pub/sub messages are passed to the Propagator, which sends them to
 // Redis-protocol replicas. The transaction must hold all stripes and must not have changed anything.
 func (tx *Tx) SetPropagating(on bool) {
 	var r *Propagator
@@ -65,7 +65,7 @@ func (tx *Tx) SetPropagating(on bool) {
 	tx.connectJournal()
 }
 
-// propagate delivers the committed record r while Redis-protocol replication is on. It passes r to the given Relay,
+// propagate delivers the committed record r while Redis-protocol replication is on. It passes r to the given Propagator,
 // then to the attached Journal, and then to the Observer that feeds followers. Only the Journal's copy includes the
 // replication ID and offset. The journal must be locked.
 func (tx *Tx) propagate(to Propagator, r Record) {
@@ -91,12 +91,12 @@ func (tx *Tx) appliesExpiration(deadline int64) bool {
 
 // onlyPropagated reports whether a write may use the fast path while Redis-protocol replication is on. That requires
 // that nothing can reject or delay the write, and that no Journal or Observer needs its record. The caller must
-// hold a stripe, and must pass the write to the Relay itself.
+// hold a stripe, and must pass the write to the Propagator itself.
 func (e *Engine) onlyPropagated() bool {
 	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
 }
 
-// propagatePut assigns a sequence number to a fast-path write of value to k, and passes the write to the given Relay
+// propagatePut assigns a sequence number to a fast-path write of value to k, and passes the write to the given Propagator
 // for Redis-protocol replicas.
 func (s *stripe) propagatePut(to Propagator, k *Key, value []byte) {
 	j := &s.eng.journal
@@ -133,7 +133,7 @@ func (tx *Tx) ForceReplInfo() {
 	tx.removals++
 }
 
-// Replaced notifies Redis-protocol replication (the Relay) that all data has been replaced. The transaction must
+// Replaced notifies Redis-protocol replication (the Propagator) that all data has been replaced. The transaction must
 // hold all stripes.
 func (tx *Tx) Replaced() {
 	if r := tx.eng.propagator.Load(); r != nil {

@@ -117,7 +117,7 @@ func (n *Node) PersistReplInfo() {
 		return
 	}
 	tx := n.eng.Begin(nil, !on, false)
-	if !on { // only a relayed record carries the replication state
+	if !on { // only a propagated record carries the replication state
 		tx.SetPropagating(true)
 		defer n.stopPropagating()
 	}

@@ -14,7 +14,7 @@ const (
 	auxIDState  = "reside-lineage"
 )
 
-// replInfo encodes the replication ID and offset in the Bookmark effect ef as aux fields.
+// replInfo encodes the replication ID and offset in the SetReplInfo effect ef as aux fields.
 func (e *encoder) replInfo(ef *effect.Effect) error {
 	var p effect.ReplInfo
 	if !p.Update(ef) {
@@ -27,7 +27,7 @@ func (e *encoder) replInfo(ef *effect.Effect) error {
 	return nil
 }
 
-// replInfo passes the replication ID and offset in the file's aux fields on to the store, as a Bookmark effect. It
+// replInfo passes the replication ID and offset in the file's aux fields on to the store, as a SetReplInfo effect. It
 // does so only if Reside wrote the file, because a store that opens a Redis server's file must not resume that
 // server's replication stream.
 func (r *Reader) replInfo() {

@@ -1,19 +1,19 @@
 package effect
 
-// ReplInfo is the payload of a Bookmark effect: the position in a Redis replication stream that a dataset has
+// ReplInfo is the payload of a SetReplInfo effect: the position in a Redis replication stream that a dataset has
 // reached.
 type ReplInfo struct {
 	Offset  int64  // replication offset, in bytes
 	DB      int    // database selected by the stream at Offset
-	ID      string // replication ID; "" if unchanged since the previous bookmark
+	ID      string // replication ID; "" if unchanged since the previous SetReplInfo effect
 	IDState []byte // further replication ID state, opaque to this package
 
 	// Recovery sets the following fields from the log records.
 	Wrote    int64 // offset of the last record that changed data; 0 if there is none since IDState was recorded
-	Outdated bool  // records without a bookmark follow, so Offset is stale
+	Outdated bool  // records without a SetReplInfo effect follow, so Offset is stale
 }
 
-// AppendReplInfo appends a Bookmark effect, which records the replication ID and offset in p, to effects and
+// AppendReplInfo appends a SetReplInfo effect with the replication ID and offset in p to effects, and
 // returns the extended slice.
 func AppendReplInfo(effects []byte, p ReplInfo) []byte {
 	var names [][]byte
@@ -24,7 +24,7 @@ func AppendReplInfo(effects []byte, p ReplInfo) []byte {
 }
 
 // Update sets p to the replication ID and offset in ef. It reports false, leaving p unchanged, if ef is not a
-// Bookmark effect or carries no valid offset.
+// SetReplInfo effect or carries no valid offset.
 func (p *ReplInfo) Update(ef *Effect) bool {
 	if ef.Op != SetReplInfo || len(ef.Ints) != 2 || ef.Ints[0] < 0 || ef.Ints[1] < 0 {
 		return false
