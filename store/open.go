@@ -122,10 +122,15 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	s, err := openIn(ctx, fs, o)
-	if err == nil {
-		s.persistence.manager.Dir = dir
+	switch {
+	case errors.Is(err, persist.ErrCorrupt):
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
+			"with Durability.Repair or \"reside fix\"", dir, err)
+	case err != nil:
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
-	return s, err
+	s.persistence.manager.Dir = dir
+	return s, nil
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log
@@ -134,7 +139,11 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
 		return nil, ErrOptions
 	}
-	return open(ctx, newEngine(o), o, nil)
+	s, err := open(ctx, newEngine(o), o, nil)
+	if err != nil {
+		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
+	}
+	return s, nil
 }
 
 // lockName is the name of the lock file that reserves a directory for one store.
@@ -177,7 +186,7 @@ func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*St
 	if err != nil {
 		e.Close()
 		e.Log().Close()
-		return nil, fmt.Errorf("reside: cannot open store: %w", err)
+		return nil, err
 	}
 	e.Log().Flush()
 	return newStore(e, newPersistence(k, lock), o.Backlog), nil

@@ -76,6 +76,7 @@ func TestOpenRejectsLockedDirectory(t *testing.T) {
 	s := open(t, dir, store.Durability{})
 	_, err := store.Open(dir, store.Options{})
 	require.ErrorIs(t, err, persist.ErrLocked)
+	require.ErrorContains(t, err, dir)
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, dir, store.Durability{}).Close())
 }

@@ -47,7 +47,7 @@ func TestErrorsNameKeyAndCause(t *testing.T) {
 		{s.Rename(ctx, "missing", "other"), store.ErrNoSuchKey, `key "missing": key does not exist`},
 		{types.NewList[string](s, "cart:7").Set(ctx, 9, "x"), store.ErrIndex, `key "cart:7": index is outside the list`},
 		{errorOf(types.NewStream[string](s, "orders").Group("mail").Pending(ctx, types.EntryID{}, types.EntryID{}, 1)), store.ErrNoGroup,
-			`key "orders": consumer group does not exist; create it with Group.Create`},
+			`key "orders": consumer group "mail" does not exist; create it with Group.Create`},
 	} {
 		require.ErrorIs(t, c.err, c.is)
 		require.EqualError(t, c.err, "reside: "+c.want)

@@ -14,8 +14,8 @@ import (
 // entry is delivered to one consumer as a [Message], and is pending until that consumer acknowledges it. Any number
 // of groups can read one stream independently.
 //
-// A group is stored in its stream. Calls on a group that does not exist return ErrNoGroup. A change to a group does
-// not count as a change to the stream for a [store.Watch].
+// A group is stored in its stream. Calls on a group that does not exist return ErrNoGroup, except that Ack returns 0
+// and Delete returns false. A change to a group does not count as a change to the stream for a [store.Watch].
 type Group[T any] struct {
 	stream     Stream[T]
 	name       string

@@ -18,7 +18,7 @@ func (e *keyError) Error() string { return e.text }
 func (e *keyError) Unwrap() error { return e.err }
 
 // maxKeysInError is the number of keys that an error message lists.
-const maxKeysInError = 3
+const maxKeysInError = 8
 
 // WithKeys adds the names of keys to the text of err, if err was returned by a command's op. It returns other
 // errors unchanged: context errors, errors about the whole store, errors from the caller's own functions, and
@@ -56,11 +56,12 @@ func remoteError(err error, info *Info, keys []engine.Key) error {
 	if err != engine.ErrWrongType || len(keys) == 0 {
 		return WithKeys(err, keys...)
 	}
-	subject, want := describeKeys(keys), typeOfGroup(info.Group)
 	if len(keys) > 1 {
-		subject = "one of the " + subject
+		return &keyError{"reside: one of the " + describeKeys(keys) +
+			" holds a type that the call does not accept; check them with Store.Type", err}
 	}
-	return &keyError{"reside: " + subject + " does not hold " + want + "; " + engine.WrongTypeRemedy, err}
+	return &keyError{"reside: " + describeKeys(keys) + " does not hold " + typeOfGroup(info.Group) + "; " +
+		engine.WrongTypeRemedy, err}
 }
 
 // typeOfGroup returns the type of value that the commands of a command group operate on, as a phrase for error

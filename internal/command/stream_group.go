@@ -120,15 +120,17 @@ var ErrNoGroup = error(arg.Error{Code: "NOGROUP", Text: "consumer group does not
 const noGroupMessage = "consumer group does not exist; create it with Group.Create"
 
 func noGroup(k engine.Key, group []byte) error {
-	return noGroupf("No such consumer group '%s' for key name '%s'", group, k.B)
+	return noGroupf(group, "No such consumer group '%s' for key name '%s'", group, k.B)
 }
 
-func noGroupf(format string, names ...[]byte) error {
+// noGroupf returns the error for a missing consumer group. Its text for Redis clients is format, filled with names.
+func noGroupf(group []byte, format string, names ...[]byte) error {
 	shown := make([]any, len(names))
 	for i, b := range names {
 		shown[i] = arg.CString(b, len(b))
 	}
-	return arg.Error{Code: "NOGROUP", Text: fmt.Sprintf(format, shown...), Kind: ErrNoGroup, Message: noGroupMessage}
+	return arg.Error{Code: "NOGROUP", Text: fmt.Sprintf(format, shown...), Kind: ErrNoGroup,
+		Message: fmt.Sprintf("consumer group %.100q does not exist; create it with Group.Create", group)}
 }
 
 // findReadGroup returns the stream at k and its consumer group, for commands that read or claim entries. If either
@@ -139,7 +141,7 @@ func findReadGroup(tx *engine.Tx, k engine.Key, group []byte, errSuffix string) 
 		return nil, nil, err
 	}
 	if s == nil || s.Group(group) == nil {
-		return nil, nil, noGroupf("No such key '%s' or consumer group '%s'"+errSuffix, k.B, group)
+		return nil, nil, noGroupf(group, "No such key '%s' or consumer group '%s'"+errSuffix, k.B, group)
 	}
 	return s, s.Group(group), nil
 }

@@ -51,7 +51,7 @@ func typeError(t reflect.Type, msg string) error { return &Error{msg: t.String()
 
 // mismatch returns the error for an encoded value with header h that cannot be decoded into type t.
 func mismatch(t reflect.Type, h head) error {
-	return &Error{msg: fmt.Sprintf("%s cannot be decoded from %s", t, h.kind)}
+	return &Error{msg: fmt.Sprintf("expected MessagePack for %s, found %s", t, h.kind)}
 }
 
 // methodError wraps cause, the result of a marshaling method of t. It returns nil if cause is nil.
