@@ -31,7 +31,7 @@ func TestASeedIsChosen(t *testing.T) {
 	require.Equal(t, uint64(7), testenv.SeedOr(t, 7))
 }
 
-func TestWhatIsNoSeedEndsTheTest(t *testing.T) {
+func TestInvalidSeedFailsTheTest(t *testing.T) {
 	t.Setenv("RESIDE_SEED", "-1")
 	var h heard
 	testenv.Seed(&h)
