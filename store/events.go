@@ -108,8 +108,8 @@ func (o *EventOptions) filter(db int, pattern []byte) func(*engine.Event) bool {
 	}
 }
 
-// enqueue adds to the subscription's buffer those events of one transaction that the predicate wants accepts. It
-// runs under the engine's locks.
+// enqueue adds the events of one transaction to the subscription's buffer. It skips those for which the callback
+// wants returns false, and drops those that do not fit. It runs under the engine's locks.
 func (e *Events) enqueue(list []engine.Event, wants func(*engine.Event) bool) {
 	e.queue.Lock()
 	defer e.queue.Unlock()

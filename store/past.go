@@ -65,11 +65,13 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 	return s, nil
 }
 
-// replayPast calls apply for each log record in the range want.
+// replayPast calls apply for each log record in the range given by the parameter want, and returns how far it got.
 //
-// If the range ends at a time and the log ends earlier, transactions may be missing, because logging may have been
-// disabled. So if a snapshot shows that later transactions exist, replayPast requires the log to have the next
-// record, which proves that they came after the requested time. Otherwise it fails.
+// If the range ends at a time, reaching the end of the log does not prove that all transactions up to that time
+// were replayed, because logging may have been disabled. replayPast therefore checks the snapshots in logs. If one
+// contains transactions after the last replayed record, the log must contain the next record, which shows that the
+// replay stopped at the requested time and not at the end of the log. If that record is missing, replayPast returns
+// an error.
 func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (persist.Recovery, error) {
 	saved := snapshotsIn(logs) // before the log, because the store may be running
 	found, err := appendlog.ReplayRange(ctx, want, apply, logs...)

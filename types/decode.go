@@ -45,8 +45,8 @@ func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
 }
 
 // finish returns the decoded value, whether there is one, and err (the command's error) joined with any decoding
-// error. If r.take only copied the bytes, finish decodes them now, so it must be called after the key's lock has
-// been released.
+// error. For some codecs the value's bytes were only copied while the key was locked, and finish decodes them now.
+// It must therefore be called after the lock has been released.
 func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
 	if failed(err) || !r.ok {
 		var zero T
@@ -78,8 +78,9 @@ func joinErrors(a, b error) error {
 // A copyBuffer holds copies of stored bytes between reading them under a lock and decoding them.
 type copyBuffer struct{ *scratch }
 
-// copy returns a copy of b that is valid until free is called. For formats that pass the bytes to user code, the
-// copy is a separate allocation.
+// copy returns a copy of b, an encoded value of format f, that is valid until r.free is called. Only MessagePack
+// values are copied into r's pooled buffer. Other formats get a separate allocation, because they may pass the
+// bytes to user code that retains them.
 func (r *copyBuffer) copy(f format, b []byte) []byte {
 	if f != formatMsgpack || len(b) == 0 {
 		return bytes.Clone(b)

@@ -134,8 +134,9 @@ func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
 	}
 }
 
-// read reads one message that is pending for the consumer after the given ID. If the ID is ">", it waits for a new
-// message instead.
+// read reads at most one message for the consumer with XREADGROUP, and appends it to got. If the parameter after is
+// an entry ID, read takes the consumer's first pending message with a greater ID. If it is ">", read waits for a
+// new message.
 func (r *receiver[T]) read(ctx context.Context, after string, got *entries) error {
 	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, MaxDeliveries: r.group.tries}
 	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true

@@ -10,8 +10,10 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// getOther completes the lock-free read of Get when T is not a string. It decodes value, which a writer may be
-// changing, and checks the seqlock to confirm the read. If the check fails, it repeats the read with a lock.
+// getOther completes the lock-free read of Get when T is not a string. value is the stored string, which a writer
+// may be changing. The last three parameters come from the optimistic read, and let getOther check afterward that
+// no writer interfered. If one did, it repeats the read with a lock. It parses short integers and bools in place,
+// and leaves all other values to getCopied.
 func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	if f := s.format(); f == formatInt || f == formatBool { // parse in place: the resulting number is a copy
 		bits := uint8(8 * unsafe.Sizeof(v))
@@ -65,8 +67,10 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seql
 	return v, err == nil, err
 }
 
-// validateRead reports whether an optimistic read saw a consistent value, and waits until that value is durable. If
-// it returns an error, the caller must not reveal the value.
+// validateRead reports whether an optimistic (lock-free) read saw a consistent value. The last three parameters
+// come from that read. If the value is consistent, validateRead waits until the write that produced it is as
+// durable as the sync policy requires. If it returns an error, the value may not be durable, so the caller must not
+// return it to the user.
 func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
 	position, ok := h.tgt.Engine.Validate(at, version, seen)
 	return ok, awaitCommit(ctx, h.tgt.Engine, position)

@@ -55,7 +55,10 @@ func (l *Log) list(ctx context.Context) error {
 	return nil
 }
 
-// Replay calls apply for each record after the given position, in order.
+// Replay calls apply for each record whose position is greater than after, in order, and returns the history ID and
+// position that it reached. history is the ID of the sequence of transactions that the records must belong to, or
+// "" to accept the log's own. Replay returns persist.ErrHistory if the IDs differ, and persist.ErrGap if records
+// are missing.
 func (l *Log) Replay(ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 	found := persist.Recovery{History: history, Position: after}
 	if err := l.list(ctx); err != nil {

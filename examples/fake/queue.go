@@ -67,7 +67,8 @@ func (q *Queue) Take(ctx context.Context, wait time.Duration) (job Job, ok bool,
 	return q.begin(ctx, id)
 }
 
-// begin starts the lease on the job id, which this worker has just taken from the ready list, and returns the job.
+// begin starts the lease on the job with the given ID, which this worker has just taken from the ready list, and
+// returns the job. ok is false on error, and if the job was delivered twice and has already been completed.
 func (q *Queue) begin(ctx context.Context, id string) (job Job, ok bool, err error) {
 	now, err := q.client.Time(ctx).Result()
 	if err != nil {

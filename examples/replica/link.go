@@ -143,7 +143,7 @@ func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 var errNoSnapshot = errors.New("no snapshot in progress")
 
 // serve applies one request to the follower f. *w holds the writer of the snapshot that is being received, or nil
-// if there is none.
+// if there is none. It returns the follower's state for a "state" request, and the zero State for all others.
 func serve(ctx context.Context, f replicate.Follower, w *persist.SnapshotWriter, r request) (at replicate.State, err error) {
 	switch r.Call {
 	case "state":

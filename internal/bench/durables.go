@@ -230,8 +230,9 @@ func durableTable(r results) string {
 	return b.String()
 }
 
-// durableCell formats one cell of the persistence table: the median result of peer, a competing database, followed
-// in parentheses by the factor by which Reside is better.
+// durableCell formats one cell of the persistence table: the median result of the database named peer for the
+// operation named work with n keys. For a database other than Reside, it adds in parentheses the factor by which
+// Reside is better.
 func durableCell(r results, work string, n int, peer, unit string) string {
 	all, own := r.pick(unit, durableKeys(work, n, peer)...), r.pick(unit, durableKeys(work, n, reside)...)
 	if len(all) == 0 {

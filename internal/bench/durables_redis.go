@@ -19,7 +19,8 @@ type redisProcess struct {
 	cmd  *exec.Cmd
 }
 
-// startRedisIn starts a redis-server in dir and waits until it has loaded its data.
+// startRedisIn starts a redis-server in dir and waits until it has loaded its data. If logged is true, the server
+// writes an AOF, with appendfsync no.
 func startRedisIn(dir string, port int, logged bool) *redisProcess {
 	return startRedisSynced(dir, port, logged, "no")
 }

@@ -85,8 +85,8 @@ func (o storeConfig) workload(name string) workload {
 	}}
 }
 
-// openLogged opens a store with SyncAlways, so that writes become visible only after they are logged. The log is in
-// memory, because reads never access it.
+// openLogged opens a store with SyncAlways, so that writes become visible only after they are logged. The store is
+// for read benchmarks, which never access the log, so it uses an in-memory log instead of a file.
 func openLogged() *store.Store {
 	s, err := store.OpenBackend(background, store.Options{Durability: store.Durability{
 		Snapshots: new(persist.MemorySnapshots), Log: new(persist.MemoryLog), Sync: store.SyncAlways, Save: []store.SaveRule{}, GrowthPercent: -1,

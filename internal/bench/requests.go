@@ -75,7 +75,8 @@ return 1`),
 	}
 }
 
-// scripted returns a request that runs source with EVALSHA on a random key. Each script has its own set of keys.
+// scripted returns a benchmark request that runs the Lua script source with EVALSHA on a random key. Each script
+// has its own set of keys. The usual number of requests in a run is divided by share.
 func scripted(name string, share int, source string) request {
 	sum := sha1.Sum([]byte(source))
 	digest := hex.EncodeToString(sum[:])

@@ -158,8 +158,8 @@ func (d serverComparison) serverFloor() float64 {
 // bareFloor is the fraction of the bare server's throughput that is sufficient when Reside misses serverFloor.
 const bareFloor = 0.9
 
-// slow returns a message for each test in which Reside's throughput is below both minimums: the one relative to
-// redis-server, and the one relative to the no-op server.
+// slow returns a message for each test in which Reside is too slow. Reside passes a test if it reaches either the
+// fraction serverFloor of redis-server's throughput, or the fraction bareFloor of the no-op server's.
 func (d serverComparison) slow() (broken []string) {
 	for _, test := range d.tests {
 		if ratio := d.ratio(test, redisServer); ratio < d.serverFloor() && d.ratio(test, bareServer) < bareFloor {

@@ -62,8 +62,9 @@ func (c *stepRunner) has(step int) bool {
 	return c.steps[step].do != nil
 }
 
-// take returns the indexes of up to n elements that the given workload step has not processed yet. When none are
-// left, it restarts the workload.
+// take returns the indexes of up to n elements that the given workload step has not processed yet, for the caller
+// to process. If the step has no elements left, take first restarts the workload and runs it up to that step. A
+// read-only step that covers a whole collection can be repeated, so it never uses up its elements.
 func (c *stepRunner) take(step, n int) []int32 {
 	c.seek(step)
 	part := c.left[:min(n, len(c.left))]

@@ -77,9 +77,9 @@ func (r *untypedDef) init(i *Info, t argsType, run func(*engine.Tx, anyArgs, *wi
 
 func (r *untypedDef) newCall() Call { return &keyedCall{call{&r.argsType, r.argsType.alloc()}, r} }
 
-// beforeOp prepares tx for the command's op: according to the command's flags, key lookups count as reads or as
-// writes. In an invariants build it returns the number of changes made in tx so far, which the caller passes to
-// afterOp.
+// beforeOp prepares tx for the command's op. It tells tx whether the op looks up keys to read them, which counts as
+// keyspace hits and misses, or only to write them, which does not. In a build with invariant checks, it returns the
+// number of changes made in tx so far, which the caller passes to afterOp. In other builds it returns 0.
 func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	if r.Flags&(Write|Reads) == Write {
 		tx.ForWrite()
@@ -92,9 +92,12 @@ func (r *untypedDef) beforeOp(tx *engine.Tx) (changes int) {
 	return 0
 }
 
-// afterOp tells tx that the command's op has finished with err. In an invariants build it panics if the op failed
-// after changing data, which it detects by comparing with changes, the result of beforeOp. engine.ErrEmpty is
-// exempt, because XREADGROUP records its consumer even if it finds nothing.
+// afterOp tells tx that the command's op has finished. err is the op's error, and changes is the result of
+// beforeOp.
+//
+// In a build with invariant checks, afterOp panics if the op changed data and then failed. Two errors are exempt:
+// engine.ErrRestart, which only asks for the transaction to be rerun, and engine.ErrEmpty, because XREADGROUP
+// records its consumer even if it finds no entries.
 func (r *untypedDef) afterOp(tx *engine.Tx, changes int, err error) {
 	if invariants.Enabled && err != nil && err != engine.ErrRestart && err != engine.ErrEmpty && tx.Changes() != changes {
 		panic("command: " + r.Name + " failed after changing data: " + err.Error())

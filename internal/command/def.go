@@ -138,8 +138,9 @@ func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
 	return r
 }
 
-// replyInt finishes the fast path of a command with an integer reply. It writes n to out if ok is true, and returns
-// the results that a fastFunc needs: a zero commit point and ok.
+// replyInt finishes the fast path of a command with an integer reply. ok reports whether the fast path handled the
+// command; if so, replyInt writes n to out. It returns a zero CommitPoint and ok, so that a fastFunc can return its
+// results directly.
 func replyInt(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
 	if ok {
 		out.Int(n)

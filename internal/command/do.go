@@ -44,8 +44,10 @@ func (i *Info) needs() runner.Needs {
 	return i.Flags.Needs()
 }
 
-// sharedRead reports whether the command should run under a shared lock. That lets concurrent readers of one
-// collection proceed in parallel. String reads are so short that the reader lock would cost more than it saves.
+// sharedRead reports whether the command should run under a shared lock, which lets concurrent readers of one key
+// proceed in parallel. That is the case for read-only commands on hashes, lists, sets and sorted sets, including
+// geo commands. String reads are excluded, because they are so short that the shared lock would cost more than it
+// saves.
 func (i *Info) sharedRead() bool {
 	return i.Flags.Has(ReadOnly) && (i.Group == "hash" || i.Group == "list" || i.Group == "set" || i.Group == "sorted_set" || i.Group == "geo")
 }

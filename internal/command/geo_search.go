@@ -70,8 +70,9 @@ func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.End()
 }
 
-// excluded reports whether the decoder must skip a GEOSEARCH option because it has already seen a conflicting one,
-// as conflict indicates. It is always false when w is not decoding.
+// excluded reports whether the caller must not try to decode a GEOSEARCH option. conflict is true if a mutually
+// exclusive option has already been seen, such as BYBOX for BYRADIUS. excluded returns conflict while w is
+// decoding, and false otherwise.
 func excluded(w *arg.Walker, conflict bool) bool { return w.Decoding() && conflict }
 
 var (

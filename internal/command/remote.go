@@ -142,9 +142,9 @@ func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)
 
 func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// doRemote runs the command r on t's remote server and passes the result to onResult. If the near cache (the
-// client-side cache) or t's transaction has local copies of the keys, doRemote instead calls work, which runs the
-// command on those copies.
+// doRemote runs the command r on t's remote server and passes the result to onResult. The parameter given holds the
+// command's arguments. If the near cache (the client-side cache) can serve the command, or if t's transaction must
+// run it on local copies of the keys, doRemote instead calls work, which runs the command locally.
 func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, given A, onResult func(R) error, work func(*engine.Tx) error) error {
 	if done, err := t.beginRemote(ctx, &r.untyped.Base, keys, work); done {
 		return err

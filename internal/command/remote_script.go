@@ -27,9 +27,10 @@ func NewLua(source string) *Lua {
 // returnedCode marks an error that a user's script has returned.
 const returnedCode = "SCRIPTERROR"
 
-// NewUserLua returns a user's Lua script, prepared for a remote server. Such a script can write and then return any
-// error, even one that looks as if the server had rejected the script. To distinguish the two, the source is
-// wrapped in a function that prefixes returned errors with a special code. Line numbers do not change.
+// NewUserLua returns a user's Lua script, prepared for a remote server. A user's script can write and then return
+// any error, even one that looks as if the server had refused to run the script. The client must not mistake that
+// for a call that had no effect. NewUserLua therefore wraps the source in code that prefixes every error the script
+// returns with returnedCode; see Lua.Returned. The wrapper does not change line numbers.
 func NewUserLua(source string) *Lua {
 	shebang := ""
 	if strings.HasPrefix(source, "#!") {

@@ -20,8 +20,10 @@ func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
 	return SetResult{Written: a.Cond == Always || v.NotNull() == (a.Cond == ifPresent), Old: v.Text}, err
 }
 
-// remote runs the expiration command on a remote server. Redis rejects some combinations of conditions, so remote
-// resolves them first. NX with XX, NX with GT, and GT with LT can never hold. NX with LT is the same as NX.
+// remote runs EXPIRE or a variant on a remote server, and reports whether it changed the key's expiration. The
+// typed API allows combinations of conditions that Redis rejects, so remote handles those itself. NX with XX, NX
+// with GT, and GT with LT can never hold, so it returns false without contacting the server. NX with LT is
+// equivalent to NX, so it sends only NX.
 func (a *ExpireArgs) remote(c *remoteCall) (bool, error) {
 	if a.NX && (a.XX || a.GT) || a.GT && a.LT {
 		return false, c.ctx.Err()
@@ -39,9 +41,10 @@ func (a *LCSArgs) remote(c *remoteCall) (LCSResult, error) {
 	return LCSResult{Text: v.At(1).Text, Len: len(v.At(1).Text), Matches: matches(v.At(0).At(1))}, err
 }
 
-// remote runs BITPOS on a remote server. Redis accepts BYTE or BIT only after an end index, so remote adds the
-// index -1 if there is none. That would change the result when no 0 bit is found, so remote then returns the first
-// bit past the end of the string, as BITPOS does without an end index.
+// remote runs BITPOS on a remote server. Redis accepts BYTE or BIT only after an end index, so if the call has
+// none, remote adds -1 (the end of the string). This changes one result: a search for a 0 bit in a range of all
+// ones returns -1 with an end index, but the first bit past the string without one. remote restores the latter
+// result, which it computes from STRLEN.
 func (a *BitPosArgs) remote(c *remoteCall) (int64, error) {
 	open := !a.Ended
 	if open {

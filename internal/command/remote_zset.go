@@ -23,9 +23,10 @@ func (a *GeoAddArgs) remote(c *remoteCall) (ZAddResult, error) {
 	return addRemote(c, a, a.Key, true)
 }
 
-// addRemote runs ZADD or GEOADD on a remote server. The parameter changed reports whether the command has the CH
-// option. Its reply is then the sum of added and updated members, so addRemote separates the two by comparing ZCARD
-// before and after.
+// addRemote runs ZADD or GEOADD, with the argument struct a, on the key k of a remote server. The parameter changed
+// must be true if the command has the CH option. With CH, the server replies with a single sum of added and updated
+// members. To report the two separately, addRemote also sends ZCARD before and after the command; the difference is
+// the number added.
 func addRemote(c *remoteCall, a any, k engine.Key, changed bool) (ZAddResult, error) {
 	if !changed {
 		v, err := c.addSelf(a).do()

@@ -159,9 +159,12 @@ func sortOp(tx *engine.Tx, a SortArgs) ([][]byte, error) {
 // sorts reports whether the elements must be sorted. A BY pattern without "*" disables sorting.
 func (a *SortArgs) sorts() bool { return !a.HasBy || bytes.IndexByte(a.By, '*') >= 0 }
 
-// elements returns the elements of the list, set or sorted set in e that SORT must process. These are all elements
-// if they are to be sorted, and otherwise only those that LIMIT selects. With STORE, it turns sorting on for a set,
-// so that replicas store the same order.
+// elements returns the elements of the list, set or sorted set in e that SORT must process. If they are to be
+// sorted, these are all elements. If a BY pattern without "*" has disabled sorting, they are only those that LIMIT
+// selects.
+//
+// A set has no defined order, so storing it unsorted could give a replica a different list. For a set with STORE
+// and sorting disabled, elements therefore changes a to sort alphabetically.
 func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	if e == nil {
 		return nil, nil
@@ -303,9 +306,11 @@ func (a *SortArgs) fetch(tx *engine.Tx, items []sortItem) ([][]byte, error) {
 	return rows, nil
 }
 
-// lookupPattern returns the value that a SORT pattern selects for element v: a string, a hash field if the pattern
-// contains "->", or v itself for "#". It adds the key to the transaction. The result aliases engine memory, because
-// many elements may refer to the same large value.
+// lookupPattern returns the value that a BY or GET pattern of SORT selects for the element v, or nil if there is
+// none. The pattern "#" selects v itself. In other patterns, v replaces the first "*" to form a key name. The
+// result is the string at that key, or a hash field if the pattern ends in "->field". The key is looked up in tx,
+// which locks it. The result aliases engine memory and is not copied, because many elements may select the same
+// large value.
 func lookupPattern(tx *engine.Tx, db int, pattern, v []byte) ([]byte, error) {
 	if string(pattern) == "#" {
 		return v, nil

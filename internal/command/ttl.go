@@ -118,9 +118,9 @@ func shiftTime(at, delta int64) int64 {
 	return max(at+min(delta, math.MaxInt64-at), 1)
 }
 
-// formatDeadline returns an expiration time in the form that a command such as TTL reports. It translates the given
-// time and the current time from the engine's clock to wall-clock time, and returns the result of calling convert
-// with both.
+// formatDeadline converts an expiration time to the number that a command such as TTL or EXPIRETIME replies with.
+// It returns the result of calling convert with the expiration time and the current time. Both are first translated
+// from the engine's TTL clock to wall-clock Unix milliseconds; see Tx.Skew.
 func formatDeadline(tx *engine.Tx, at int64, convert func(at, now int64) int64) int64 {
 	skew := tx.Skew()
 	return convert(at+min(skew, math.MaxInt64-at), tx.Now()+skew)

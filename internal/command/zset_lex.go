@@ -7,8 +7,9 @@ import (
 	"github.com/residedb/reside/internal/ds/zset"
 )
 
-// byLex returns the first and last ascending rank of the lexicographical range in z. Such a range is well defined
-// only if all scores are equal. Redis also replies when they are not, and byLex imitates its result.
+// byLex returns the first and last ascending rank of the members of z that are in a's lexicographical range. If the
+// range is empty, first > last. Such a range is well defined only if all scores are equal. If they are not, Redis
+// still returns some members instead of an error, and byLex imitates its choice.
 func (a *ZRangeArgs) byLex(z *zset.ZSet) (first, last int) {
 	lo, hi, n := a.r.lex[0], a.r.lex[1], z.Len()
 	switch {

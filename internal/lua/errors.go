@@ -29,8 +29,9 @@ func (in *Interp) raise(t *luaError) {
 	in.rethrow(t)
 }
 
-// rethrow raises the Lua error t by panicking, without changing its position. It stores t in in.raised, and the
-// interpreter recovers only if that field is set, so other panics reach the interpreter's caller untouched.
+// rethrow raises the Lua error t by panicking, and keeps the source position already recorded in t. It first stores
+// t in in.raised, which marks the panic as a Lua error. The interpreter recovers only from panics with that mark,
+// so any other panic reaches the interpreter's caller untouched.
 func (in *Interp) rethrow(t *luaError) {
 	in.raised = t
 	in.steps -= 20

@@ -205,8 +205,9 @@ func (in *Interp) callFromNative(fn value, args []value) []value {
 // nativeSite is the placeholder source position in the frames of native functions.
 var nativeSite = &site{}
 
-// enterNative pushes and returns a frame for the running native function. Functions that it calls then see it as
-// their caller, and operator errors carry no source position.
+// enterNative pushes and returns a call frame for the running native (Go) function, whose arguments are args. Lua
+// functions that it calls then see it as their caller. The frame has no source position, so an error that an
+// operator raises in it, such as a failed comparison, has no "script:line:" prefix.
 func (in *Interp) enterNative(args []value) *frame {
 	f := in.frame.next
 	if f == nil {

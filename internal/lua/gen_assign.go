@@ -34,10 +34,13 @@ func (g *gen) assign(s *stat) exec {
 	}
 }
 
-// targetOperand compiles e, the table or key of an assignment target such as t[k]. It normally appends to code a
-// statement that saves e in a register, and returns an eval that reads that register. As in C Lua, a local variable
-// that a call may change is instead read when the value is stored, unless it is also one of the statement's later
-// targets.
+// targetOperand compiles e, the table or the key in an assignment target such as t[k]. It returns an eval that
+// yields e's value when the assignment is performed, and the updated code. Normally e is evaluated early: a
+// statement that saves it in a register is appended to code.
+//
+// There is one exception, which matches C Lua. If e is a local variable that a function call may change, it is not
+// saved but read when the assignment is performed. The exception does not apply if that variable is itself among
+// the statement's following targets, which are passed in later.
 func (g *gen) targetOperand(e *exp, later []*exp, code []exec) (eval, []exec) {
 	v := e.volatile()
 	if v != nil && !slices.ContainsFunc(later, func(t *exp) bool { return t.op == expLocal && t.v == v }) {

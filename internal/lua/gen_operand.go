@@ -25,10 +25,11 @@ func (e *exp) volatile() *variable {
 	return nil
 }
 
-// operands compiles the operands of one operator. The caller must evaluate them in order.
+// operands compiles the operands of one operator and returns an eval for each. The caller must call the evals in
+// order.
 //
-// C Lua's instructions refer to the register of a local variable, so they read it when the operator
-// runs: in n + f(), n has the value that f left in it.
+// The evals reproduce a quirk of C Lua, which reads a local variable only when the operator runs, after the other
+// operands have been evaluated. For example, if f assigns to the local n, then n + f() uses the new value of n.
 func (g *gen) operands(list ...*exp) []eval {
 	for i, e := range list {
 		if e.volatile() != nil && slices.ContainsFunc(list[i+1:], (*exp).mayCall) {

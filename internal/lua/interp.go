@@ -49,9 +49,10 @@ const (
 	keepRegisters = 2048 // in one chunk
 )
 
-// checkpoint aborts the script if it was canceled. If memory has been measured since the last call, it also clears
-// stale references from the unused stack space, which starts at the slice free. It is called at the start of calls
-// and loop iterations, where all live values are in registers.
+// checkpoint is the interpreter's periodic check. It aborts the script if it was canceled. If a memory measurement
+// has requested a sweep, it also clears stale values from the unused stack space, which starts at the slice free.
+// Sweeping is safe only when all live values are in registers, so checkpoint is called at the start of calls and
+// loop iterations.
 func (in *Interp) checkpoint(free []value) {
 	in.steps = stepsBetween
 	in.checkContext()

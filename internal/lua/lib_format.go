@@ -192,8 +192,9 @@ func (f *formatSpec) float(b []byte, x float64, verb byte) []byte {
 }
 
 // roundingAddsDigit reports whether the integer part of x has exactly the given number of digits and gains one when
-// x is rounded. In that case glibc's %#g omits the zeros after the point that C requires: 999.8 formatted with
-// %#.3g is 1.e+03.
+// x is rounded to an integer, as 999.8 does for 3 digits. string.format needs this to imitate a glibc quirk: for
+// such a number, %#g omits the trailing zeros that the C standard requires. With %#.3g, 999.8 becomes 1.e+03
+// instead of 1.00e+03.
 func roundingAddsDigit(x float64, digits int) bool {
 	return len(strconv.FormatFloat(math.Floor(x), 'f', 0, 64)) == digits && len(strconv.FormatFloat(x, 'f', 0, 64)) > digits
 }

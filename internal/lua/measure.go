@@ -200,8 +200,8 @@ func (s *measurer) drainStale() {
 	}
 }
 
-// addRegisters measures the values in list up to its capacity, and returns the number of registers that had not
-// been measured before.
+// addRegisters measures the values in list, a slice of the value stack, up to its capacity. Such slices overlap, so
+// it skips the registers that an earlier call has measured. It returns the number of registers that it measured.
 func (s *measurer) addRegisters(list []value) int {
 	if cap(list) == 0 {
 		return 0

@@ -119,8 +119,8 @@ func compute(op expOp, a, b float64) float64 {
 	return -a
 }
 
-// modulo returns Lua's a % b. The float64 conversion rounds the product as C does, which prevents a fused
-// multiply-add.
+// modulo returns Lua's a % b, which is a - floor(a/b)*b. The explicit float64 conversion keeps the Go compiler from
+// fusing the multiplication and subtraction, so that the product is rounded as in C Lua.
 func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
 
 // arith is the slow path of arithmetic: it converts strings to numbers or calls a metamethod. sa and sb describe

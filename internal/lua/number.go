@@ -136,8 +136,9 @@ func (m *meter) parseHex(s string) (f float64, n int) {
 
 func isZero(c byte) bool { return c == '0' }
 
-// significant shortens the mantissa s to at most maxDigits+1 digits that round to the same float64. It also returns
-// the position of the point relative to the first digit.
+// significant extracts the significant digits of the decimal mantissa s, so that s is approximately 0.digits times
+// 10^scale. It keeps at most maxDigits digits. If it drops any nonzero digit, it appends a "1", so that the result
+// still rounds to the same float64 as s.
 func (m *meter) significant(s string) (digits string, scale int64) {
 	whole, fraction := s, ""
 	if i := m.indexByte(s, '.'); i >= 0 {

@@ -205,8 +205,9 @@ func (in *Interp) singleFieldTable(name *str, v value) value {
 	return tableOf(t)
 }
 
-// redisSetRepl implements redis.set_repl, but only validates its argument. All writes are always propagated,
-// because a log that omitted some could not be replayed: later writes depend on them.
+// redisSetRepl implements redis.set_repl. It validates its argument but has no other effect: a script's writes
+// always go to the log and to replicas. Later writes may depend on any earlier one, so a log that omitted some
+// writes could not be replayed.
 func redisSetRepl(in *Interp, args []value) []value {
 	if len(args) != 1 {
 		in.throw(tableOf(in.redisError("redis.set_repl() requires one argument.")))

@@ -32,8 +32,9 @@ func (t *traced) Write(p []byte) (int, error) {
 	return t.Conn.Write(p)
 }
 
-// callSite returns the "file:line" in the user's code that made the client's most recent write, or "" if it is
-// unknown.
+// callSite returns the "file:line" in the user's code from which the client last sent data on its connection, or ""
+// if that is unknown. client is the connection's address, which records the call stack of the last Write if the
+// connection is traced.
 func callSite(client net.Addr) string {
 	s, ok := client.(*sender)
 	if !ok {

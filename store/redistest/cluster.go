@@ -83,9 +83,10 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	return c
 }
 
-// buildMap assigns addresses, roles and slots to the nodes, and opens their listeners if o.Ports is set. In-memory
-// addresses use an IP address, which needs no DNS lookup, and low port numbers, so that a client without the dialer
-// does not reach a real Redis.
+// buildMap returns the cluster's initial map, which assigns addresses, roles and slots to the nodes. If o.Ports is
+// set, it also opens and returns a TCP listener for each node. Otherwise the nodes get the made-up addresses
+// 127.0.0.1:1, 127.0.0.1:2 and so on. A numeric host needs no DNS lookup, and with such low ports a client that
+// lacks the fake's dialer does not reach a real Redis by mistake.
 func (c *Cluster) buildMap(o ClusterOptions) (m *cluster.Map, listeners []net.Listener) {
 	c.t.Helper()
 	nodes := make([]cluster.Node, c.shards*(1+o.Replicas))

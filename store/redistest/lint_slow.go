@@ -102,8 +102,9 @@ func indexRangeSize(c *lintCall, sizes []int) int {
 	return min(to, n-1) - max(from, 0) + 1
 }
 
-// valueRangeSize returns the number of elements that a command like ZRANGEBYSCORE visits if its range is unbounded.
-// It returns 0 if the command has a finite bound, LIMIT or COUNT.
+// valueRangeSize estimates the number of elements that a command like ZRANGEBYSCORE visits. sizes holds the number
+// of elements in each key of c. If the range is unbounded at both ends and there is no LIMIT or COUNT, the estimate
+// is the size of the first key. Otherwise it is 0, so that the command is not reported as slow.
 func valueRangeSize(c *lintCall, sizes []int) int {
 	if c.optionIndex("LIMIT", "COUNT") > 0 || !isUnbounded(c.Args[2]) || !isUnbounded(c.Args[3]) {
 		return 0

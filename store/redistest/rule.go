@@ -49,7 +49,8 @@ func (f *faults) add(fault Fault) *Rule {
 	return r
 }
 
-// refuses reports whether a rule refuses a new connection. Each call counts as a match for every Refuse rule.
+// refuses reports whether a fault refuses a new connection. It must be called once per connection, because every
+// call advances the match counter of each Refuse rule, on which conditions such as Fault.Nth depend.
 func (f *faults) refuses() (refused bool) {
 	if !f.any.Load() {
 		return false

@@ -188,9 +188,10 @@ func (c *comparison) differences(ctx context.Context, keys []string) (found []co
 	return found, nil
 }
 
-// differ compares a and b, the values of one key on the two servers. If only one server has the key, the result
-// only names that server. Any other difference is described in why. A key that expires within tolerance may be
-// missing on one server without counting as a difference.
+// differ compares a and b, the values of one key on the two servers. Both results are empty if the values match. If
+// just one server has the key, the result named only is console.First or console.Second. Any other difference is
+// described in the result named why. A key that expires within tolerance may be missing on one server without
+// counting as a difference.
 func differ(a, b *value, tolerance time.Duration) (only, why string) {
 	switch {
 	case a.kind == none && b.expiresWithin(tolerance), b.kind == none && a.expiresWithin(tolerance):

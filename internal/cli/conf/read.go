@@ -67,8 +67,9 @@ func Read(args []string, stdin io.Reader) (c *Config, err error) {
 	return c, err
 }
 
-// flags converts command-line flags to directives. As in Redis, the first argument of a flag may begin with "--",
-// except after --save, which may have no argument.
+// flags converts command-line flags, such as "--port 7000", to configuration directives. As in Redis, the word
+// after a flag is taken as the flag's argument even if it begins with "--". The exception is --save, which is valid
+// without an argument, so a following "--" word starts a new flag.
 func flags(args []string) (lines []Line, err error) {
 	wanting := false
 	for _, arg := range args {
@@ -91,7 +92,8 @@ func flags(args []string) (lines []Line, err error) {
 	return lines, nil
 }
 
-// parse parses one line of a configuration file. The name is empty for a comment or a blank line.
+// parse parses one line of a configuration file. l.Name is empty for a comment or a blank line. ok is false if the
+// line is malformed.
 func parse(text string) (l Line, ok bool) {
 	d, ok := redisconf.Parse(text)
 	return Line{Name: d.Name, Args: d.Args}, ok

@@ -94,8 +94,10 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	return nil, ctx.Err()
 }
 
-// pin opens the named file in dir and adds it to v. A running store overwrites its memory-mapped buffer of recent
-// log records in place, so pin reads that file into memory and caches the contents in the map copies.
+// pin opens the named file in dir and adds it to v. One kind of file needs more: a running store overwrites its
+// memory-mapped buffer of recent log records in place. For that file, pin reads the contents into memory, so that
+// they cannot change while v is in use. It caches them by file name in the map copies, and reuses an entry that is
+// already there.
 func (v *View) pin(dir, name string, copies map[string][]byte) error {
 	f, err := os.Open(filepath.Join(dir, name))
 	if err != nil {

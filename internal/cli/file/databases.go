@@ -15,10 +15,12 @@ const MaxDatabases = 1 << 14
 // DefaultDatabases is the default number of databases of a store.
 const DefaultDatabases = 16
 
-// OpenSized opens a store whose number of databases is not known in advance. It calls open with the default number
-// and, if that fails, with about as many as the keys need. It avoids opening too many, because a backup of the
-// store can be restored only with at least as many databases. open may be called several times; OpenSized returns
-// the store from the last call.
+// OpenSized opens a store whose number of databases is not known in advance. It first calls open with
+// DefaultDatabases. If that fails, it opens the store with MaxDatabases to see how many the keys need, and reopens
+// it with that number, doubling it until open succeeds. It returns the store from the last call.
+//
+// OpenSized does not simply keep MaxDatabases, because a backup of the result could then be restored only into a
+// store with that many databases.
 func OpenSized(ctx context.Context, open func(databases int) (*store.Store, error)) (*store.Store, error) {
 	s, err := open(DefaultDatabases)
 	if err == nil || ctx.Err() != nil {

@@ -58,7 +58,8 @@ func (o *Options) listen() (listeners []net.Listener, err error) {
 // unadvertisedListener is a listener whose port the server does not announce to other servers.
 type unadvertisedListener struct{ net.Listener }
 
-// Addrs returns nil, so that the server does not announce the port.
+// Addrs returns nil. The server takes the port that it announces to other servers from its listeners' Addrs
+// methods, so it never announces this listener's port.
 func (unadvertisedListener) Addrs() []net.Addr { return nil }
 
 func closeAll(listeners []net.Listener) {

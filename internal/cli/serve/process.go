@@ -68,7 +68,8 @@ func (a appender) Write(b []byte) (int, error) {
 	return n, errors.Join(err, f.Close())
 }
 
-// prepare applies the parameters to srv, and sets up CONFIG REWRITE to write those that change later.
+// prepare applies the configured parameters to srv. If there is a configuration file, it also sets up CONFIG
+// REWRITE to update that file with the parameters that have changed since startup or the previous rewrite.
 func (p *Plan) prepare(srv *server.Server) error {
 	if err := p.setParams(srv); err != nil || p.config.File == "" {
 		return err

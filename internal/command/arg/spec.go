@@ -87,8 +87,9 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	return at, true
 }
 
-// afterKeyword returns the index of the argument after the first occurrence of k.Keyword, or nil if there is no
-// such argument.
+// afterKeyword locates the argument that follows the first k.Keyword in argv, searching from index k.Begin. It
+// returns that argument's index as a one-element slice, the form in which Find returns key indexes. It returns nil
+// if the keyword is absent or is the last argument.
 func (k *KeySpec) afterKeyword(argv [][]byte) []int {
 	for i := k.Begin; i+1 < len(argv); i++ {
 		if equalFold(argv[i], k.Keyword) {

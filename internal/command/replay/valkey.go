@@ -18,7 +18,8 @@ import (
 // conditional write only if its condition held, so conditions are dropped.
 
 // Expands reports whether the command in argv is MSETEX or CLUSTER, which Runner.Do replays as zero or more simpler
-// commands. The Runner.Before hook is not called for the original command.
+// commands. A caller that needs such a command to be atomic must pass its own transaction to Do. The Runner.Before
+// hook is not called for the original command.
 func Expands(argv [][]byte) bool {
 	return len(argv) > 0 && (Is(argv[0], "msetex") || Is(argv[0], "cluster"))
 }

@@ -38,8 +38,9 @@ func (s *runState) has(bits uint64) bool { return s.Load()&bits == bits }
 // beginWrite makes the script unkillable. It reports false if the script was already killed.
 func (s *runState) beginWrite() bool { return s.has(hasWritten) || s.Or(hasWritten)&isKilled == 0 }
 
-// kill marks the running script or function as killed. The parameter kind selects scripts or functions, and found
-// reports whether one of that kind is running. If it has already written, kill returns an UNKILLABLE error instead.
+// kill marks the running script or function as killed. kind is runsScript or runsFunction. If no code of that kind
+// is running, kill does nothing and found is false. If the code has already called a write command, kill leaves it
+// running and returns an UNKILLABLE error.
 func (s *runState) kill(kind uint64) (found bool, err error) {
 	for {
 		n := s.Load()
@@ -72,8 +73,12 @@ var (
 		"You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."}
 )
 
-// KillAll implements SCRIPT KILL, or FUNCTION KILL if functions is true. Redis runs one script at a time and
-// accepts these commands only once it is busy; KillAll stops the scripts of all clients, busy or not.
+// KillAll implements SCRIPT KILL, or FUNCTION KILL if functions is true. It stops the scripts (or functions) that
+// the given clients are running, and returns an error if there is none or if it reaches one that has already
+// written.
+//
+// Redis runs one script at a time, and accepts these commands only after the script has exceeded
+// busy-reply-threshold. Here several scripts can run at once, and KillAll stops them however briefly they have run.
 func KillAll(clients []*Client, functions bool) error {
 	kind, other, err := uint64(runsScript), uint64(runsFunction), error(errNotBusy)
 	if functions {
@@ -162,8 +167,9 @@ type BusyCall struct {
 	Duration time.Duration
 }
 
-// BusyFunction returns the function call that has been past busy-reply-threshold the longest, or nil if nothing is
-// busy. It returns a BUSY error if a script, rather than a function, became busy first.
+// BusyFunction looks at the running script or function that was the first to exceed busy-reply-threshold. If that
+// is a function, BusyFunction describes its call. If it is a script, BusyFunction returns a BUSY error. If no
+// running code has exceeded the threshold, both results are nil.
 func (r *Runtime) BusyFunction() (call *BusyCall, err error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

@@ -120,7 +120,8 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 	return runner.AwaitCommit(ctx, eng, m, err)
 }
 
-// runInTx runs a script once in tx, as EXEC does.
+// runInTx runs the script s in tx and writes its reply to c.out. It does not retry: if the script needs more locks,
+// it returns engine.ErrRestart for the caller to handle.
 func (c *Caller) runInTx(tx *engine.Tx, s *lua.Script) error {
 	c.out.Reset()
 	c.session.Bind(tx, c.db)

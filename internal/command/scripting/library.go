@@ -275,8 +275,9 @@ func (loadHost) Do([][]byte, int) []byte                { return nil }
 func (loadHost) Allowed([][]byte) (allowed, known bool) { return false, false }
 func (loadHost) Log(int, string)                        {}
 
-// acquire returns an evaluator that has loaded the library. It prefers the most recently used one, so that
-// sequential calls share the library's variables. Concurrent calls have separate variables.
+// acquire returns an evaluator that has loaded the library, creating one if none is idle. Each evaluator has its
+// own copy of the library's Lua variables. acquire prefers the most recently used evaluator, so sequential calls
+// see the same variables, whereas concurrent calls do not.
 func (l *Library) acquire(eng *engine.Engine) (*Evaluator, error) {
 	l.mu.Lock()
 	if last := len(l.idle) - 1; last >= 0 {

@@ -76,8 +76,9 @@ type Client struct {
 	state   runState
 }
 
-// AwaitMemory evicts keys before a script that may write. It sets c.OOM if nothing can be evicted, and c.WriteErr
-// if ctx is done while it waits for another transaction.
+// AwaitMemory evicts keys to make room before a script that may write. It records any failure in c instead of
+// returning it, because the script may still be allowed to start. It sets c.OOM if not enough memory can be freed,
+// and c.WriteErr if ctx is done while eviction waits for another transaction.
 func (c *Client) AwaitMemory(ctx context.Context, eng *engine.Engine) {
 	err := eng.AwaitMemory(ctx)
 	if c.OOM = err == engine.ErrNoMemory; !c.OOM {

@@ -70,8 +70,9 @@ func (a *app) exitCode(err error) int {
 	return exitFailure
 }
 
-// corruptionAsAnswer converts a corruption error to exit code 1, for the commands that look for corruption. Other
-// commands exit with 3, so that a script cannot mistake corruption for a missing key.
+// corruptionAsAnswer converts a corruption error to a console.AnswerError, which makes the program exit with code
+// 1, meaning "no". It returns other errors unchanged. Only the commands that look for corruption use it. In other
+// commands, code 1 can mean that a key is missing, so corruption exits with code 3 there.
 func corruptionAsAnswer(err error) error {
 	if datadir.IsCorruption(err) {
 		return console.AnswerError(err.Error())
