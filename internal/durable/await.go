@@ -47,9 +47,9 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	return ctx.Err() // reads succeed even if the log has failed
 }
 
-// awaitOverdueSync blocks while the log's periodic fsync is running late. Admit makes the same check before a
-// write, but a writer that then waited for the log may have passed it long ago. Checking again limits the
-// acknowledged writes that a power failure can lose.
+// awaitOverdueSync blocks while the log's periodic fsync is running late, which limits the acknowledged writes that
+// a power failure can lose. Admit makes the same check before a write starts. The check is repeated here because
+// the fsync may have become late while the writer was waiting for the log.
 func (j *journal) awaitOverdueSync(ctx context.Context) error {
 	for j.blocked.Load() {
 		j.mu.Lock()

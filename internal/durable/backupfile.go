@@ -133,9 +133,9 @@ func listBackups(dir vfs.FS) (files []backupFile, err error) {
 	return files, err
 }
 
-// expendable returns the index of the backup file to delete when there are too many. It never picks the newest or
-// the largest file. Among the rest it prefers the oldest, but switches to a newer file that is less than half the
-// size of its current choice.
+// expendable returns the index of the backup file to delete when there are too many. files must be sorted oldest
+// first. It never picks the newest or the largest file. It goes through the other files in order, starting with the
+// oldest as its candidate. A later file replaces the candidate if it is less than half the candidate's size.
 func expendable(files []backupFile) int {
 	largest, victim := 0, -1
 	for i, f := range files {

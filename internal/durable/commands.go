@@ -71,11 +71,13 @@ const (
 )
 
 // Finish prepares for shutdown, as SHUTDOWN does. It pauses writes, takes a snapshot if saveMode requires one, and
-// syncs the log. It returns ErrClosed if m is already closing and so can no longer save.
+// syncs the log. If m is already closing and so can no longer save, Finish returns ErrClosed, unless saveMode is
+// SaveNever.
 //
-// Writes stay paused until Close, because they would be acknowledged but not persisted. They resume only if Finish
-// fails and force is false. Close takes another snapshot only if a write that was admitted earlier commits after
-// Finish.
+// If the snapshot or the sync fails and force is false, Finish resumes writes and returns the error. If force is
+// true, it ignores that failure. When Finish returns nil, writes stay paused until Close, because a later write
+// would be acknowledged but not persisted. Close takes another snapshot only if a write that was admitted before
+// the pause commits after Finish.
 func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) error {
 	if m.ctx.Err() != nil && saveMode != SaveNever {
 		return engine.ErrClosed

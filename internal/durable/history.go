@@ -37,9 +37,10 @@ func newHistory(origin byte) string {
 // NewPromoted returns a random history ID for a follower that has been promoted.
 func NewPromoted() string { return newHistory(promoted) }
 
-// supersedes reports whether a snapshot with the given history ID takes precedence over a log with a different ID.
-// That is so for the IDs of followers and former followers. Such a store may have crashed while switching IDs,
-// after writing the snapshot but before restarting the log, so the mismatch is not an error.
+// supersedes reports whether recovery should trust a snapshot with the given history ID, instead of failing, when
+// the log has a different ID. That is so if the ID belongs to a follower or a former follower. Such a store
+// switches to a new ID by writing a snapshot and then restarting the log, so a crash between the two steps leaves a
+// log with the old ID.
 func supersedes(history string) bool { return history != "" && history[0] >= '4' }
 
 // History returns the store's current history ID.

@@ -80,8 +80,9 @@ func (l *lane) end(err error) error {
 }
 
 // await waits for the current write to the snapshot backend, and returns true with the write's error. If another
-// snapshot is waiting, await may stop early and return false. It has then either reserved size bytes to buffer the
-// newest chunk, or given up on a stalled backend with ErrTooSlow.
+// snapshot is waiting to start, await may return false before the write has finished. With a nil error, it has then
+// reserved size bytes, so that the caller can buffer its next snapshot chunk and continue. With ErrTooSlow, it has
+// given up on a stalled backend.
 func (l *lane) await(size int64) (done bool, err error) {
 	for {
 		select {

@@ -69,8 +69,10 @@ func (m *Manager) retryIn(d time.Duration) {
 	})
 }
 
-// runContained runs the background task f. After a panic it restarts the Manager's recurring work, with a delay
-// that doubles each time. It does not repeat f, because f may already have released the save lock.
+// runContained runs the background task f and recovers from a panic in it. After a panic it waits for delay, and
+// then restarts the Manager's recurring work: log repair, snapshot retries and the check of the save rules. The
+// delay doubles if that restart panics too. f itself is not run again, because it may expect to hold the save lock
+// and have released it already.
 func (m *Manager) runContained(f func(context.Context), delay time.Duration) {
 	if m.eng.Contain("persistence", func() error { f(m.ctx); return nil }) == nil || m.eng.Closed() {
 		return

@@ -36,8 +36,8 @@ func (m *Manager) Save(ctx context.Context) error {
 	return m.saveForeground(ctx)
 }
 
-// onFlushAll takes a snapshot after FLUSHALL if the store has save rules but no log. Otherwise the deleted keys
-// would reappear after a restart.
+// onFlushAll takes a snapshot after FLUSHALL if the store has save rules but no log. Without that snapshot, the
+// deleted keys would reappear after a restart.
 func (m *Manager) onFlushAll(ctx context.Context) error {
 	if m.snaps == nil || m.LogOn() || len(m.Config().Rules) == 0 {
 		return nil

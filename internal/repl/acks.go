@@ -189,8 +189,10 @@ func (n *Node) AwaitAcks(ctx context.Context, acks *engine.Acks, numReplicas int
 	}
 }
 
-// lastWrite returns the position of the last write. The engine's position may be later, because replicas never
-// acknowledge a record that holds only replication state.
+// lastWrite returns the store position that replicas must acknowledge to have every write so far. While the
+// replication stream is active, that is the position of the last record passed to the stream. The engine's position
+// may be later, because a record that holds only replication state is not sent to replicas and is never
+// acknowledged.
 func (n *Node) lastWrite() int64 {
 	position := n.eng.Position()
 	n.mu.Lock()

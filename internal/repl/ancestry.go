@@ -87,14 +87,15 @@ func (a Ancestry) find(id string) (f formerID, known bool) {
 	return l.find(id, a.Offset)
 }
 
-// contains reports whether the node that a describes is known to have the write w.
+// contains reports whether the ancestry shows that its node has the write w. It returns false if the ancestry does
+// not list the replication ID of w.
 func (a Ancestry) contains(w Write) bool {
 	f, known := a.find(w.ID)
 	return known && w.Offset <= min(f.reached(), a.Offset)
 }
 
-// lost reports whether a restart made a node lose the write w, judging by that node's ancestry. w must be a write
-// that a replica received from the node.
+// lost reports whether the ancestry shows that its node once had the write w and lost it in a restart. w must be a
+// write that a replica received from that node.
 func (a Ancestry) lost(w Write) bool {
 	f, known := a.find(w.ID)
 	switch {

@@ -31,9 +31,10 @@ const (
 	Copying                  // by psync.Follow
 )
 
-// inheritClaim decides whether the new link l may report the store's last replicated write to its primary (see
-// Link.Claim). That is allowed only if l resumes replication from the same primary. Otherwise inheritClaim forgets
-// which primary the write came from. n.mu must be held.
+// inheritClaim decides whether the new link l inherits the store's claim: the last write received from a primary,
+// which a replica reports so that the primary can detect lost data (see Link.Claim). The claim is kept only if l
+// leads to the same primary. Even then it is dropped if psync.Follow made the link, or if a command made it while
+// the store had no link. n.mu must be held.
 func (n *Node) inheritClaim(l *Link, origin Origin) {
 	same := strings.EqualFold(n.ids.Source, l.Address)
 	if !same || origin == Copying || origin == Commanded && n.link == nil {
@@ -67,9 +68,10 @@ func (l *Link) joined(primary Ancestry) {
 	n.releaseGuard() // a refused replica asks again, and is judged by the new data
 }
 
-// Refused records that the primary answered PSYNC with err. If err says that the primary has lost data, Refused
-// notes whether this replica or another one still has that data, which affects whether Sentinel may promote this
-// replica.
+// Refused records that the primary answered PSYNC with err. It acts only if err says that the primary has lost
+// data. If another replica has that data, this replica is for a while marked as unfit for promotion by Sentinel. If
+// this replica has the data, Refused clears that mark and resets the link's downtime, because Sentinel does not
+// promote a replica whose link has been down for long.
 func (l *Link) Refused(err error) {
 	l.Update(func(s *LinkState) {
 		switch GuardRefusal(err.Error()) {
@@ -97,8 +99,10 @@ func isEmpty(e *engine.Engine) bool {
 	return len(e.Libraries()) == 0
 }
 
-// backUp writes the store's persisted data to a backup file before a full sync replaces it with newData, if the
-// sync may lose writes. It returns an error if the sync must not proceed.
+// backUp saves the store's data to a backup file before a full sync replaces it with newData. It does so only if
+// the store is persistent and the sync may lose writes. If the backup fails, backUp returns an error, and the sync
+// must not proceed. A failed backup is only logged if the data-loss guard is off, if Confirm has waived the backup,
+// or if riskOf classifies the data as diverged.
 func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	n := l.node
 	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {

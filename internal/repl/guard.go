@@ -59,9 +59,10 @@ func GuardRefusal(text string) error {
 	return nil
 }
 
-// ancestry returns the node's replication IDs and offsets, which describe the writes that it has. The result is
-// marked Suspect if the node may have lost writes in a restart. A replica that has synced reports its primary's
-// former IDs, and is Suspect only if the primary is too. n.mu must be held.
+// ancestry returns the node's current and former replication IDs and offsets, which describe the writes that it
+// has. The result's Suspect field is true if the node may have lost writes in a restart. A replica that has synced
+// holds its primary's data, so it reports the primary's former IDs, and is Suspect only if the primary is too. n.mu
+// must be held.
 func (n *Node) ancestry() Ancestry {
 	a := Ancestry{Former: n.ids.Former, Floor: n.ids.Floor, Suspect: true, Empty: n.empty, Confirmed: n.ids.Confirmed}
 	if n.upstream != nil {
@@ -73,7 +74,9 @@ func (n *Node) ancestry() Ancestry {
 }
 
 // claim returns the last write that the replica making the request q received from this node, so that the node can
-// check whether it has lost that write. ok is false if the given mode exempts that replica from the check.
+// check whether it has lost that write. A Reside replica states that write in its handshake. For other replicas,
+// the ID and offset in PSYNC are used instead, but only in mode GuardAll. ok is false if there is no write to
+// check, or if mode is GuardOff.
 func (q *Request) claim(mode GuardMode) (w Write, ok bool) {
 	switch {
 	case mode == GuardOff, q.RDBOnly:
@@ -179,8 +182,9 @@ func (n *Node) Confirm() {
 	}
 }
 
-// persistConfirmation makes a primary without a replication stream persist its replication IDs, so that Confirm
-// survives a restart. n.mu must be held.
+// persistConfirmation makes Confirm survive a restart on a persistent primary that has no replication stream. The
+// confirmation is stored with the replication IDs, so it generates a new ID and schedules the IDs to be written to
+// the log. It does nothing if a stream is active. n.mu must be held.
 func (n *Node) persistConfirmation() {
 	if n.on || n.manager == nil {
 		return

@@ -137,8 +137,8 @@ func (p *Replica) answer() error {
 	return p.sendLine("+CONTINUE")
 }
 
-// suffix returns the text that appends a, the primary's current and former replication IDs, to the PSYNC reply. It
-// returns "" if the replica does not support that extension.
+// suffix returns the text to append to the PSYNC reply: a space and the encoded ancestry, which lists the primary's
+// current and former replication IDs. It returns "" if the replica does not support that extension.
 func (p *Replica) suffix(a Ancestry) string {
 	if !p.Guarded {
 		return ""
@@ -146,9 +146,9 @@ func (p *Replica) suffix(a Ancestry) string {
 	return " " + a.String()
 }
 
-// next copies the next stream bytes for the replica into buf. It returns them and the position of the last record
-// that they may include. After a diskless sync it returns nothing until the replica's first acknowledgement shows
-// that it has seen the EOF mark.
+// next copies the next bytes of the replication stream into buf. It returns them, and the store position of the
+// last record that they may include. After a diskless sync, the replica finds the end of the RDB file by its EOF
+// mark. next then returns no bytes until the replica's first acknowledgement shows that it has seen that mark.
 func (p *Replica) next(buf []byte) (b []byte, position int64) {
 	n := p.node
 	n.mu.Lock()

@@ -107,10 +107,13 @@ func (l *replIDs) branch(offset int64) {
 	l.Strayed = false
 }
 
-// retract undoes the change of replication ID made at startup, if no replica has seen the new ID. This lets a
-// replica that was reopened as a primary resume from its own primary. Unless the store has been written since,
-// retract also restores the record of which primary its last write came from (see Link.Claim). It returns the
-// offset to resume from.
+// retract returns to the replication ID that the store had before it was opened. A store that opens as a primary
+// generates a new ID. If it was a replica before and now follows its primary again, it needs the old ID for a
+// partial resync. retract returns the offset at which the old ID ended. If the old ID cannot be restored, for
+// example because a replica has seen the new one, it changes nothing and returns offset.
+//
+// Unless the store has been written since it was opened, retract also restores the record of which primary its last
+// write came from (see Link.Claim).
 func (l *replIDs) retract(offset int64) (end int64) {
 	if !l.generated || l.announced || len(l.Former) == 0 || !l.Former[0].Restart || l.Former[0].End == noOffset {
 		return offset

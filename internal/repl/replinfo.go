@@ -107,7 +107,8 @@ func (n *Node) persistIfLogging() {
 }
 
 // PersistReplInfo commits a record with the replication ID and offset, if they have changed since the last record.
-// In a store without a log, the record counts as a change, so that Close takes a final snapshot.
+// A store without a log does not write the record to disk. The record still counts as an unsaved change, so Close
+// takes a final snapshot, which holds the ID and offset.
 func (n *Node) PersistReplInfo() {
 	n.mu.Lock()
 	wanted, on := n.moved && (n.on || n.ids.Idle) && n.manager != nil, n.on
@@ -125,7 +126,8 @@ func (n *Node) PersistReplInfo() {
 	tx.Commit()
 }
 
-// stopPropagating stops the engine from sending records to n, unless a stream has started.
+// stopPropagating stops the engine from sending records to n. It does nothing if the replication stream is active,
+// because the stream needs those records.
 func (n *Node) stopPropagating() {
 	tx := n.eng.Begin(nil, true, false)
 	defer tx.Commit()

@@ -69,8 +69,9 @@ func (n *Node) resetHistory(why error) {
 	n.markIDsChanged()
 }
 
-// Record implements engine.Propagator. On a primary it adds rec to the stream as Redis commands. On a replica it
-// forwards the primary's commands that produced rec.
+// Record implements engine.Propagator. On a primary it adds rec to the replication stream as Redis commands. On a
+// replica it instead adds the primary's original commands that produced rec. replayed is true if rec came from such
+// commands. wrote is false if rec only removes expired or evicted data.
 func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Lock()
 	switch l := n.link; {
@@ -117,8 +118,9 @@ func (n *Node) markDiverged() {
 	n.dropAll(ErrDiverged)
 }
 
-// encode translates effects into Redis commands, which are valid until the next call. If the effects need a newer
-// Redis version than the configured one, it uses that version and disconnects older replicas. n.mu must be held.
+// encode translates effects into Redis commands, which are valid until the next call. If the commands of the
+// configured Redis version cannot express the effects, encode uses those of a newer version, and disconnects the
+// replicas that are too old for them. n.mu must be held.
 func (n *Node) encode(effects []byte) ([]byte, error) {
 	n.writer.Version, n.writer.LeaveOut = n.config.Version, n.config.LeaveOut && n.link == nil
 	commands, err := n.writer.Append(n.scratch[:0], effects)

@@ -107,8 +107,9 @@ func (t *transfer) run(ctx context.Context, delay time.Duration) {
 	}
 }
 
-// onSnapshot attaches the transfer's replicas to the stream at the snapshot's offset, and starts the stream if
-// necessary. It runs with the whole store locked.
+// onSnapshot is called, with the whole store locked, when the snapshot for the full sync begins. It makes the
+// transfer's replicas receive the replication stream from the current offset, and first starts the stream if
+// necessary. It returns a random history ID for the snapshot, as durable.Copy requires.
 func (t *transfer) onSnapshot(tx *engine.Tx) (history string) {
 	n := t.node
 	saved := n.manager != nil && !n.manager.LogOn() && n.manager.StatusAt(tx.Position()).Changes == 0

@@ -156,8 +156,9 @@ func (c *conn) dropChannels(m *cluster.Map) {
 	}
 }
 
-// recordPublish saves the message of a PUBLISH in a simulated cluster. It is sent to the other shards once the
-// command can no longer be rolled back.
+// recordPublish saves the message of a PUBLISH command in a simulated cluster, and does nothing for other commands
+// or servers. endRouting sends the saved messages to the other shards once the command can no longer be rolled
+// back.
 func (c *conn) recordPublish(cmd *command.Named, args [][]byte) {
 	if c.srv.node.simulated() && cmd.Meta().Name == "publish" {
 		c.routing.messages = append(c.routing.messages, pubsub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})

@@ -69,7 +69,9 @@ func (c *conn) route(cmd *command.Named, argv [][]byte) (err error) {
 	return nil
 }
 
-// endRouting releases the cluster routing state after each command. cmd is nil if the command was unknown.
+// endRouting is called after each command on a cluster node. It unlocks the slot map if c.pin locked it, and sends
+// the messages saved by recordPublish to the other shards. It also clears the ASKING flag, unless cmd is ASKING or
+// a MULTI is open. cmd is nil if the command was unknown.
 func (c *conn) endRouting(cmd *command.Named) {
 	c.unpin()
 	r := &c.routing
@@ -165,8 +167,9 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	return err
 }
 
-// admitInner returns an error if cluster mode forbids a command that EXEC or a script is about to run. It also
-// records a PUBLISH for the other shards.
+// admitInner returns an error if cluster mode forbids a command that EXEC or a script is about to run. If the
+// command is PUBLISH and the cluster is simulated, admitInner also saves the message, so that endRouting can later
+// deliver it to subscribers on the other shards.
 func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
 	c.recordPublish(cmd, args)
 	return refusedInCluster(cmd, args)

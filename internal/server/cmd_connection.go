@@ -128,8 +128,9 @@ func timeDefs() []command.Command {
 	}
 }
 
-// time implements TIME. Within a transaction the clock is frozen, as it is for expiration, so all calls return the
-// same value: the time of the first call, clamped to the millisecond of the transaction's clock.
+// time implements TIME. Within a transaction the clock is frozen, so all calls return the same value. The
+// transaction's clock has only millisecond precision. The first call therefore reads the current time in
+// microseconds, and clamps it to the transaction's millisecond.
 func (c *conn) time(command.NoArgs) ([][]byte, error) {
 	micros := c.srv.eng.Wall().UnixMicro()
 	if c.tx != nil {

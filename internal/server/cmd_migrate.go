@@ -62,8 +62,12 @@ func (a *migrateArgs) walk(w *arg.Walker) {
 	}
 }
 
-// migrate implements MIGRATE. It keeps the keys locked while it talks to the target, so no client sees them on both
-// servers or on neither. If the transaction could otherwise be restarted, it locks the whole store first.
+// migrate implements MIGRATE. It keeps the keys locked while it talks to the target server, so no client sees them
+// on both servers or on neither.
+//
+// The transaction must not restart once the keys have been sent. It could have to restart to lock more keys if it
+// is part of an EXEC, or if any client is in a blocking command. In those cases migrate locks the whole store
+// first.
 func (c *conn) migrate(a migrateArgs) (status string, err error) {
 	if !a.many {
 		a.keys = []engine.Key{a.key}

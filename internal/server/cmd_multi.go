@@ -145,8 +145,9 @@ func (c *conn) unwatchAll(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// exec implements EXEC by running the queued commands in one engine transaction. It writes its own reply, because
-// the transaction may restart.
+// exec implements EXEC by running the queued commands in one engine transaction. It writes the replies directly to
+// the client's output instead of returning them. If the transaction restarts, it discards the replies written so
+// far.
 func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	m := c.multi
 	if m == nil {

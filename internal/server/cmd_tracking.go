@@ -202,9 +202,12 @@ func (c *conn) setTracking(next tracking) error {
 	})
 }
 
-// invalidate sends an invalidation message for keys to the client or its REDIRECT target. A nil slice means all
-// keys. It is called with the keys locked. If the client's running command changed the keys, own is true; if its
-// blocked command did, wasServed is true. The message is then ordered after that command's reply.
+// invalidate sends a CLIENT TRACKING invalidation message for keys to the client or its REDIRECT target. A nil
+// slice means all keys. It is called while the keys are locked.
+//
+// own is true if the client's own running command changed the keys. wasServed is true if the client's blocking
+// command, such as BLPOP, changed them when it was served. In both cases the client receives the message after that
+// command's reply.
 func (c *conn) invalidate(keys []string, own, wasServed bool) {
 	by := direct
 	if wasServed {
@@ -227,8 +230,9 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 }
 
 // pushFor sends c an invalidation message on behalf of origin, a client that tracks keys with REDIRECT to c. It
-// reports whether c is still connected. In RESP2 this is a pub/sub message, which c receives only if it has a
-// subscription.
+// reports whether c is still connected. In RESP2 the message is a pub/sub message, which c receives only if it has
+// a subscription. The parameters own and lane order the message relative to replies, as in c.push, and apply only
+// if origin is c itself.
 func (c *conn) pushFor(origin *conn, keys []string, own bool, lane pushLane) (connected bool) {
 	if !c.pushes.accepted.Load() && c.idleTimeout.subscribed.Load() {
 		return c.push(false, published, func(w *wire.Writer) {

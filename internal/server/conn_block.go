@@ -180,9 +180,9 @@ func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, call command.Keyed
 // maxWaitSeconds is the timeout from which a wait is treated as indefinite.
 const maxWaitSeconds = 200 * 365 * 24 * 3600
 
-// endAfter starts the timeout of the blocking command p: it unblocks the client after the given number of seconds
-// on the engine's clock, or never if seconds is 0. endAfter may be called with the keys locked, because only the
-// timer's callback acquires those locks. The returned function cancels the timeout.
+// endAfter starts the timeout of the blocking command p. It unblocks the client after the given number of seconds
+// on the engine's clock, or never if seconds is 0. The returned function cancels the timeout. endAfter acquires no
+// key locks itself, so the caller may hold the locks of the command's keys.
 func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 	if seconds <= 0 || seconds >= maxWaitSeconds {
 		return func() {}

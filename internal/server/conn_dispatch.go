@@ -141,9 +141,9 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	return err
 }
 
-// usesData reports whether cmd must be rejected with engine.ErrBehind, the error of a store that has restarted
-// without data that a replica still has. This applies to commands that use data, and also to PING, so that
-// sentinels fail over.
+// usesData reports whether cmd must be rejected with engine.ErrBehind while the store lacks data that it lost in a
+// restart and that a replica still has. That is so for commands that read or write data. It is also so for PING, so
+// that sentinels consider the server down and fail over.
 func (c *conn) usesData(cmd *command.Named) bool {
 	flags := cmd.Meta().Flags
 	if c.multi != nil && flags.Has(command.RunsQueue) {

@@ -113,7 +113,9 @@ func (g *Guest) Gone() bool {
 // EndScript kills the client's running script, unless the script has written.
 func (g *Guest) EndScript() { g.c.script.Kill() }
 
-// Kill disconnects the client. If the client is blocked on keys, Kill waits for their locks.
+// Kill disconnects the client. If the client is in a blocking command, such as BLPOP, Kill also cancels that
+// command. Canceling briefly takes the stripe locks of the command's keys, so Kill may wait for another command
+// that is using those stripes.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
 // hasUsers reports whether g is non-nil and its Host defines users, who then replace the server's password.

@@ -139,8 +139,9 @@ func isClusterError(code string) bool {
 }
 
 // callHook passes a command to Options.Hook, which may inject faults, and waits for any delay that the hook
-// requests. It returns the point at which to close the connection, and the error to send instead of running the
-// command, if any. The parameter refused is the error from earlier checks, or nil.
+// requests. The parameter refused is the error with which earlier checks rejected the command, or nil. The Cut
+// result says whether, and at which stage of the command, to close the connection. A non-nil error must be sent
+// instead of running the command; refused takes precedence over an error that the hook injects.
 func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, error) {
 	if refused == errDisconnected {
 		return CutNever, refused

@@ -55,9 +55,10 @@ const (
 	maxQueuedMessageBytes = 64 << 20
 )
 
-// sendPublished delivers the pub/sub messages that the client has published, and reports false if it defers that
-// instead. In an event loop, unless now is true, delivery is deferred until the loop has served its other
-// connections. Those clients then have their replies and can send more commands during the fan-out.
+// sendPublished delivers the pub/sub messages that the client has published, and returns true. If now is false and
+// an event loop is serving the client, it may instead return false, to be called again after the loop has served
+// its other connections. Deferring lets those other clients get their replies first, and send their next commands
+// while the messages are being delivered.
 func (c *conn) sendPublished(now bool) bool {
 	if !now && c.sock.InLoop() && c.betweenCommands() {
 		c.turnWanted = transport.Last
@@ -124,9 +125,10 @@ func (c *conn) betweenCommands() bool {
 	return c.mayIdle && c.in.Consumed() == 0 && c.in.Buffered() == 0
 }
 
-// prepareRead reloads the settings before a read and returns the maximum number of bytes to read. Only an
-// incomplete argument and the MULTI queue should count toward the query buffer limit. The maximum therefore
-// prevents one read from exceeding that limit with several complete arguments.
+// prepareRead reloads the settings before a read from the connection, and returns the maximum number of bytes to
+// read: the space left under the query buffer limit. That limit is meant only for an incomplete argument and the
+// commands queued by MULTI. A larger read could exceed it with complete arguments that are merely waiting to be
+// parsed.
 func (c *conn) prepareRead() int64 {
 	c.set = c.srv.settings.Load()
 	query := c.set.query - c.queuedBytes

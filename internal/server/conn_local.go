@@ -19,7 +19,8 @@ type Do func(words ...string) []byte
 // zero value is ready to use.
 type Local struct{ c *conn }
 
-// Atomically calls f once, in a transaction that locks the whole store. As in EXEC, commands never block.
+// Atomically calls f once, in a transaction that locks the whole store of s. f receives a function that runs
+// commands in that transaction, with replies in RESP version proto. As in EXEC, blocking commands do not wait.
 func (l *Local) Atomically(s *Server, proto int, f func(Do)) error {
 	if l.c == nil || l.c.srv != s {
 		l.c = unconnected(s)

@@ -59,9 +59,10 @@ func (c *conn) outputLimit() outputLimit {
 	return c.set.output[normalClass]
 }
 
-// awaitCommitAndNotify waits until the writes behind the buffered replies are committed, and sends the queued
-// invalidation messages that must precede those replies. These are the messages addressed to this client, and all
-// messages queued during its current batch of commands, since the batch may have caused them.
+// awaitCommitAndNotify prepares for sending the client's buffered replies. It waits until the writes that the
+// replies depend on are committed. It then sends the queued CLIENT TRACKING invalidations that must arrive before
+// the replies: those addressed to this client, and those for any client that were queued during this client's
+// current batch of commands, since the batch may have caused them.
 func (c *conn) awaitCommitAndNotify() {
 	n := c.srv.invalidations
 	last := n.last.Load()
@@ -106,12 +107,15 @@ func (c *conn) addCommitPoint(m engine.CommitPoint) {
 // errLater is returned by a read when the replies are deferred until the event loop has served other clients.
 var errLater = errors.New("server: replies cannot be sent yet")
 
-// turn returns when the event loop should send the buffered replies.
+// turn returns the phase of the event loop's iteration in which the client's buffered replies should be sent.
 //
-// Replies that must wait for the disk are sent last, so that one fsync covers all of the loop's connections (group
-// commit). Other short replies are sent back to back after all ready connections have been served. Their clients
-// then send their next commands at about the same time, which raises pipeline throughput by about 10%. A client
-// that uses tracking gets its replies immediately, because unsent replies cause extra invalidation messages.
+// It returns transport.Last if the replies must wait for the disk, so that one fsync covers all of the loop's
+// connections (group commit). It returns transport.Soon for other short replies, which are sent back to back after
+// all ready connections have been served. Their clients then send their next commands at about the same time, which
+// raises pipeline throughput by about 10%.
+//
+// Otherwise it returns transport.Idle, and the replies are sent immediately. A client that uses CLIENT TRACKING
+// never gets transport.Soon, because an invalidation that overtakes an unsent reply has to be sent a second time.
 func (c *conn) turn() transport.Turn {
 	switch {
 	case !c.sock.InLoop() || !c.betweenCommands():

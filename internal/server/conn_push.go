@@ -31,10 +31,12 @@ const (
 	heldFirst                     // the reply of the running command must precede every message
 )
 
-// push queues for the client the push message that f writes, without blocking. The parameter lane is the message's
-// class, which determines its order relative to replies; a RESP2 client receives only the class named published. If
-// own is true, the client's running command caused the message, which then follows that command's reply. push
-// reports false if the client is disconnecting.
+// push queues for the client the push message that f writes, without blocking. It reports false if the client is
+// disconnecting.
+//
+// The parameter lane is the message's class, which determines its order relative to replies. For a RESP2 client,
+// the message is dropped unless it is a pub/sub message (the lane named published). If own is true, the client's
+// running command caused the message, which then follows that command's reply.
 func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 	p := &c.pushes
 	p.mu.Lock()
@@ -57,9 +59,10 @@ func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 	return !p.closed
 }
 
-// notify writes encoded push messages to the client, even while it runs a command. If the client has unsent
-// replies, they may contain values that the messages invalidate, so the messages are sent again after those
-// replies. Messages caused by serving a blocking command are only sent after its reply.
+// notify writes encoded push messages to the client, even while it runs a command. An invalidation may thus
+// overtake an unsent reply that holds the old value, which the client would then cache. If there may be such a
+// reply, the invalidations are sent a second time after it. Messages that were caused by serving the client's
+// blocking command are not written immediately, but only after that command's reply.
 func (c *conn) notify(messages []byte, lane pushLane) {
 	p, n := &c.pushes, int64(len(messages))
 	p.mu.Lock()

@@ -83,9 +83,9 @@ const (
 	lanes
 )
 
-// add queues the push message x and returns its sequence number. The caller must ensure that the recipient cannot
-// finish disconnecting during the call. If answered is true, the message is sent when the calling client's replies
-// are flushed; otherwise add starts the background sender.
+// add queues the push message x and returns its sequence number. If answered is true, a client's command produced
+// the message, and that client sends the queue when it flushes its replies. Otherwise add starts the background
+// sender. The caller must ensure that the recipient cannot finish disconnecting during the call.
 func (n *pushQueue) add(x pushItem, answered bool) int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -261,8 +261,8 @@ func (x *pushItem) merge(items []pushItem) {
 	x.message = text
 }
 
-// text returns x's message encoded in the recipient's RESP version. It returns nil if the recipient uses RESP2,
-// unless it is a pub/sub message.
+// text returns the message of x, encoded in the recipient's RESP version. A RESP2 client can receive only pub/sub
+// messages, so text returns nil for any other message to such a client.
 func (x *pushItem) text(to recipient) []byte {
 	mark := byte('*')
 	switch {

@@ -68,8 +68,8 @@ type failoverResult struct {
 	err     error
 }
 
-// startFailover pauses writes and runs a failover in the background. The result is sent once writes have resumed.
-// abort cancels only this failover, never a later one.
+// startFailover pauses writes and starts a failover in the background. The channel result receives the outcome once
+// writes have resumed. The returned function abort cancels this failover, and has no effect on a later one.
 func (s *Server) startFailover(f repl.Failover) (result <-chan failoverResult, abort context.CancelCauseFunc, err error) {
 	if err := s.mayFailOver(f); err != nil {
 		return nil, nil, err

@@ -55,9 +55,10 @@ func (c *conn) attemptScript(e *scripting.Evaluator, tx *engine.Tx) error {
 	return err
 }
 
-// unlessAborted decides whether the transaction of a script or EXEC is kept. Normally it returns err, the result of
-// that script or EXEC. If the reply is too large or c.aborting holds another reason to abort, it rolls tx back and
-// returns runner.ErrParked, which ends the transaction. The caller then finds the reason in c.aborting.
+// unlessAborted is called at the end of a script or EXEC, whose result is err. Normally it returns err unchanged.
+// If the reply is too large, or c.aborting already holds another reason to abort, it rolls tx back and leaves the
+// reason in c.aborting for the caller to report. It then returns runner.ErrParked, which here only ends the
+// transaction; the client does not block.
 func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
 	if err == engine.ErrRestart {
 		return err

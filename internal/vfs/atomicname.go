@@ -18,9 +18,9 @@ type AtomicName struct {
 // backupSuffix ends the name of the hard link that Replace makes to the old file, for a rollback.
 const backupSuffix = ".before"
 
-// Replace durably renames the given file, which must already be synced, to t.Name. On error it restores the
-// previous file. If that fails too, Rollback and Open try again. On a file system without hard links the previous
-// file cannot be restored, so after an error t.Name may refer to either file.
+// Replace durably renames the given file, which must already be synced, to t.Name. On error it restores the file
+// that t.Name referred to before. If restoring fails too, the next call of Rollback or Open tries again. Restoring
+// needs hard links, so on a file system without them t.Name may refer to either file after an error.
 func (t *AtomicName) Replace(from string) error {
 	if err := t.Rollback(); err != nil {
 		return err

@@ -237,8 +237,8 @@ func (r *Reader) headerFast() (n int64, ok bool) {
 }
 
 // line reads a line and returns it without its CRLF. If the line is too long, it returns a protocol error with the
-// text tooLong. As in Redis, a CRLF after a NUL byte is not recognized, so such a line eventually fails in the same
-// way.
+// text tooLong. As in Redis, a CRLF does not end a line that contains a NUL byte, so line keeps reading until such
+// a line is too long.
 func (r *Reader) line(tooLong string) ([]byte, error) {
 	for {
 		b := r.buf[r.r:r.w]

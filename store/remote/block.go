@@ -12,11 +12,13 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// block sends a blocking command once, and waits at most half of Timeout. The reply is null if the wait times out.
-// A finite wait proves that the server is alive, and lets the next attempt follow a failover or a slot migration.
+// block sends a blocking command once, with a timeout of half of Options.Timeout. The reply is null if the command
+// times out, and the caller may then send it again. Waiting in short steps detects a dead server, and lets the next
+// attempt follow a failover or a slot migration.
 //
-// If the command removes data, canceling ctx does not close the connection, which could lose a reply in transit.
-// block sends CLIENT UNBLOCK instead. Closing the store has the same effect as canceling ctx.
+// If the command removes data, as BLPOP does, canceling ctx does not close the connection, because that could lose
+// an element whose reply is in transit. block sends CLIENT UNBLOCK instead, and waits for the reply. Closing the
+// store has the same effect as canceling ctx.
 func (d *dedicated) block(ctx context.Context, q *command.Request) (reply.Value, error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
@@ -78,10 +80,10 @@ func (d *dedicated) identify(ctx context.Context) error {
 	return err
 }
 
-// unblock tries to wake the blocking command on the connection d, by sending CLIENT UNBLOCK over another
-// connection. If that fails, the command times out by itself. unblock returns true, meaning that the caller should
-// try again, if the server finds the client not blocked: its command has not arrived yet, or has already been
-// answered.
+// unblock tries to end the blocking command on the connection d, by sending CLIENT UNBLOCK over another connection.
+// It returns true if the server finds the client not blocked. The blocking command may not have reached the server
+// yet, so the caller should then try again until that command's reply arrives. unblock returns false after a
+// success, and also after an error, in which case the blocking command times out by itself.
 func (d *dedicated) unblock(ctx context.Context) (again bool) {
 	id, ok := strings.CutPrefix(d.identity, "id=")
 	if !ok || ctx.Err() != nil {

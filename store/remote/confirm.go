@@ -91,8 +91,8 @@ func replicasAt(info reply.Value, offset int64) (n int) {
 }
 
 // requestAcks makes the primary ask its replicas for their replication offsets now; otherwise they report only once
-// a second. The only way to trigger that is a WAIT that blocks. The WAIT may take 100 ms, so it is sent on a
-// separate connection.
+// a second. A primary asks only when a WAIT blocks, so requestAcks sends a WAIT for more replicas than can exist.
+// That WAIT may take 100 ms, so it is sent in the background on a separate connection.
 func (d *dedicated) requestAcks() {
 	s, db, r := d.servers, d.db, route{addr: d.addr}
 	go s.local.Contained("requesting acknowledgements", func() {
@@ -103,9 +103,10 @@ func (d *dedicated) requestAcks() {
 	})()
 }
 
-// replicatedMarker waits for replicas to catch up when the ACL user may not run INFO, and returns how many have.
-// WAIT covers only writes made on its own connection, so this function first sets and deletes a temporary key in
-// the slot of k. It then sends waitCommand.
+// replicatedMarker waits for replicas to catch up with the primary by sending waitCommand, a WAIT, and returns how
+// many have. It is the fallback for an ACL user who may not read the replicas' offsets with INFO. WAIT covers the
+// replication stream only up to the connection's own last write. replicatedMarker therefore first makes a write: it
+// sets and deletes a temporary key in the slot of k.
 func (d *dedicated) replicatedMarker(ctx context.Context, k engine.Key, waitCommand [][]byte) (int, error) {
 	marker := string(k.B) + ":reside-wait"
 	if d.cluster && cluster.KeySlot([]byte(marker)) != cluster.KeySlot(k.B) {

@@ -205,8 +205,10 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	return err
 }
 
-// markCopied reports whether the dumped key name needs to be written to the destination, and if so counts it as
-// copied. It returns false only for a stream whose dump is the same as when it was last copied.
+// markCopied reports whether im, the dump of the named key, needs to be written to the destination, and if so
+// counts the key as copied. The parameter stream is true if the key holds a stream. Streams are dumped again in
+// every round of the copy, so markCopied returns false for a stream whose dump is unchanged. It returns true for
+// all other keys.
 func (c *copier) markCopied(name string, im keyDump, stream bool) bool {
 	var sum [32]byte
 	if stream {

@@ -44,7 +44,8 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 }
 
 // refusal converts text, an error reply to AUTH or to another connection setup command, to a *failure. A rejected
-// login is marked as retryable if the credentials come from Options.Credentials or have been accepted before.
+// login is normally permanent. It is marked as retryable if the credentials come from Options.Credentials or have
+// been accepted before, because the password may then be in the middle of a rotation.
 func (c *conn) refusal(text string) *failure {
 	user, password := "Options.Username", "Options.Password"
 	rotates := c.servers.o.Credentials != nil && !c.kind.toSentinel()

@@ -67,8 +67,8 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 	return v, err
 }
 
-// consumes reports whether q is XREAD, XREADGROUP or XAUTOCLAIM, the commands that the stream iterators
-// Stream.Follow and Group.Messages send.
+// consumes reports whether q is XREAD, XREADGROUP or XAUTOCLAIM. The stream iterators Stream.Follow and
+// Group.Messages send these commands and must outlast an outage, so the caller may retry them without a time limit.
 func consumes(q *command.Request) bool {
 	return q.Info.Name == "xread" || q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim"
 }

@@ -57,8 +57,8 @@ func (s *servers) Near(k engine.Key) bool {
 }
 
 // knownMissing reports whether the client-side cache records that key does not exist. Such a record expires after
-// Near.MaxStale, because no invalidation would arrive if the key's slot moved to another node and the key was
-// created there.
+// Near.MaxStale, because it can become stale unnoticed: if the key's slot moves to another node and the key is
+// created there, no invalidation arrives.
 func (n *near) knownMissing(db int, key []byte) bool {
 	until, ok := n.missing.Load(unsafeString(key))
 	return ok && db == n.o.Database && time.Now().Before(until.(time.Time))

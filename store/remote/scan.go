@@ -70,9 +70,10 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 	}
 }
 
-// receivers returns the nodes that must be scanned again because they may have received keys during a cluster scan.
-// It compares the slot assignments from before and after the scan of the nodes in scanned. For a slot that is still
-// migrating, it returns the destination only once, and records that in covered.
+// receivers returns the nodes that a cluster scan must visit again, because keys may have migrated to them from the
+// nodes in scanned. The parameters before and after are the cluster's slot assignments before and after those nodes
+// were scanned. The destination of a migration that is still in progress is included too, unless that migration is
+// in covered. receivers adds it to covered, so that a long migration does not make the scan repeat forever.
 func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
 	for slot := range cluster.Count {
 		if from, to := before.owner(slot), after.owner(slot); to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {
@@ -93,8 +94,8 @@ type shard struct {
 	addr string
 }
 
-// Do fetches a page of SCAN from this cluster node. If the node has failed and been replaced, Do returns a null
-// page, which ends the scan of this node; servers.Shards then yields the replacement.
+// Do fetches a page of SCAN from this cluster node. If the node has failed and another node has taken its place, Do
+// returns a null reply and no error, which ends the scan of this node. servers.Shards then yields the new node.
 func (s shard) Do(ctx context.Context, q *command.Request) (v reply.Value, err error) {
 	if q.DB != 0 {
 		return v, store.ErrDB

@@ -71,10 +71,11 @@ func (s *servers) attemptChannel(ctx context.Context, q *command.Request, prev *
 	return v, err
 }
 
-// routeChannel chooses the node for a Pub/Sub channel. Any node of a cluster would do, since messages are
-// broadcast, but publishers and subscribers should agree. It prefers the owner of the channel's slot. If the slot
-// is unassigned, or its owner is unreachable and has no replica to take over, it chooses the first reachable
-// primary.
+// routeChannel chooses the cluster node on which to publish or subscribe to a Pub/Sub channel. Any node would do,
+// since messages are broadcast, but publishers and subscribers should choose the same one. routeChannel therefore
+// prefers the owner of the channel's slot. If the slot is unassigned, or its owner is unreachable and has no
+// replica to take over, it chooses the first reachable primary. prev is the failure of the previous attempt, or
+// nil.
 func (s *servers) routeChannel(ctx context.Context, db int, channel []engine.Key, prev *failure) (route, error) {
 	r, err := s.route(ctx, db, channel, prev)
 	l := s.layout.Load()

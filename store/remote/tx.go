@@ -80,7 +80,8 @@ func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitH
 
 // attempt runs the transaction function p.Func once. It then commits the writes or, if the function failed or was
 // read-only, checks that the keys it read are unchanged. result is the function's own error, and is meaningful only
-// if err is nil. err is [store.ErrChanged] after a conflict, and a *failure if the server may be reachable later.
+// if err is nil. err is [store.ErrChanged] after a conflict. After a connection or server error it is a *failure,
+// which says whether another attempt could succeed.
 func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.RemoteTx) (result, err error) {
 	t := txn.New(config, c, c.db, p.ReadOnly)
 	defer t.Close()
@@ -149,9 +150,10 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 	return err
 }
 
-// redirectedKeys returns the keys that the transaction has used if its attempt failed with an ASK redirect, and nil
-// otherwise. The next attempt must access those keys first, because only they are known to have moved to the new
-// node.
+// redirectedKeys returns the keys that the transaction has used if its attempt failed with f, an ASK redirect, and
+// nil otherwise. ASK means that the slot is migrating and that these keys are no longer on the old node, while
+// other keys of the slot may still be there. The next attempt, on the new node, must therefore access these keys
+// first.
 func (c *txConn) redirectedKeys(f *failure) []engine.Key {
 	if c == nil || f == nil || !f.asking {
 		return nil

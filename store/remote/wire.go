@@ -13,8 +13,8 @@ import (
 
 // This file converts commands and replies to and from the types of rueidis.
 
-// build returns a rueidis command for args. It copies args to buf, because rueidis may still send the command after
-// a canceled call has returned.
+// build returns a rueidis command for args. The command holds a copy of args, because rueidis may still send it
+// after a canceled call has returned and the caller has reused args. The copy is stored in buf, which may be nil.
 func (c *conn) build(buf []byte, args [][]byte) rueidis.Completed {
 	size := 0
 	for _, w := range args {

@@ -81,7 +81,7 @@ func withoutArguments(stack []byte) string {
 }
 
 // Inconsistent logs that a store has closed itself because a panic interrupted a write. It does nothing if l is
-// nil, because the panic itself is either logged or propagated to the caller.
+// nil. The panic does not go unnoticed in that case, because it is logged by Panic or propagated to the caller.
 func (l *Log) Inconsistent() {
 	l.Emit("inconsistent", slog.LevelError, "store closed: a panic interrupted a write")
 }

@@ -77,9 +77,10 @@ func (l *backlog) add(r engine.Record) {
 	l.next++
 }
 
-// trim frees the backlog's oldest blocks of records as long as more than minBytes remain. It retains blocks that
-// the slowest sender, which is at position slowest, still needs, unless more than maxBytes would remain. The newest
-// block does not count toward maxBytes, so that one large new record does not get a follower dropped as too slow.
+// trim frees the backlog's oldest blocks of records, but always leaves more than minBytes. The parameter slowest is
+// the position that the slowest sender reads next. trim frees a block that this sender still needs only if the
+// remaining blocks would exceed maxBytes. The newest block does not count toward maxBytes, so that one large new
+// record does not get a follower dropped as too slow.
 func (l *backlog) trim(slowest, minBytes, maxBytes int64) {
 	for len(l.blocks) > 1 {
 		b, newest := l.blocks[0], l.blocks[len(l.blocks)-1]

@@ -58,9 +58,9 @@ func (s *Sink) state() replicate.State {
 // returns replicate.ErrNotFollower if the store is not a follower.
 func (s *Sink) Promote(ctx context.Context) error { return s.detach(ctx, true) }
 
-// Detach stops streams from changing the store and gives it a new history ID, as Promote does, but the store
-// remains a replica. It is used when the store starts to follow a server over PSYNC, because the store then assigns
-// its own positions to the changes.
+// Detach stops streams of package replicate from changing the store, and gives the store a new history ID. Unlike
+// Promote, it leaves the store a replica. It is called when the store starts to follow a server over PSYNC. From
+// then on the store numbers its records itself, so its positions no longer match those of the old history ID.
 func (s *Sink) Detach(ctx context.Context) error { return s.detach(ctx, false) }
 
 func (s *Sink) detach(ctx context.Context, promote bool) error {

@@ -99,9 +99,12 @@ func (w *Writer) streamDeliver(ef *effect.Effect) error {
 	return nil
 }
 
-// streamGive writes the commands that replicate an XREADGROUP, which makes entries pending and advances the
-// consumer group. Before Redis 7.0 no command sets the group's entries-read counter. For such a target version it
-// therefore also writes an XREADGROUP, so that a replica that does have the counter updates it itself.
+// streamGive writes the commands that replicate an XREADGROUP: XCLAIM to make the delivered entries pending, and
+// XGROUP SETID to advance the consumer group and its entries-read counter.
+//
+// Before Redis 7.0, XGROUP SETID cannot set that counter, yet a replica that receives the older commands may be new
+// enough to have one. If the target version is older than 7.0 and entries became pending, streamGive therefore
+// advances the group with an XREADGROUP instead, which makes the replica update the counter itself.
 func (w *Writer) streamGive(ef *effect.Effect) error {
 	n := ef.Ints
 	if len(n) < 4 || len(n)%2 != 0 {

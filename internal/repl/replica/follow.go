@@ -107,8 +107,9 @@ func (c *follower) isFinal(err error) bool {
 	return isFinal(err) || !c.RetryRefused && errors.Is(err, ErrRefused)
 }
 
-// end ends the link permanently with err. unapplied is the failed command that made the last full sync necessary,
-// or nil.
+// end ends the link permanently, with err as the cause. If the link was attempting a full sync to recover from a
+// command that it could not apply, unapplied is that command's error, and is included in the cause. Otherwise
+// unapplied is nil.
 func (c *follower) end(err error, unapplied *CommandError) {
 	if errors.As(err, new(*CommandError)) {
 		c.link.MarkDiverged() // so that the next link does not meet the command again

@@ -29,12 +29,14 @@ func (c *follower) setSocket(socket repl.Socket) {
 	c.link.Update(func(s *repl.LinkState) { s.Socket = socket })
 }
 
-// announceVersion sends REPLCONF version to the primary, for the benefit of Valkey. Redis rejects that option, so
-// it is sent as a separate command and an error reply is ignored.
+// announceVersion sends REPLCONF version to the primary. Without it, Valkey uses an old RDB format, and aborts a
+// full sync at the first hash field with a TTL. Redis rejects the option, so it is sent as a separate command and
+// an error reply is ignored.
 //
-// Valkey's CLUSTER SETSLOT waits for an acknowledgement from every replica that has announced a version, and a
-// replica of only some of the keys never sends one. Such a replica therefore announces a version only after a full
-// sync has failed, and reconnects without announcing it once it has caught up.
+// A partial replica, which holds only some of the keys, avoids announcing a version. Valkey's CLUSTER SETSLOT waits
+// for every replica that has announced one, and a partial replica never acknowledges any offset but 0. It announces
+// a version only if its last full sync failed, since the old RDB format may have been the cause. Once it has caught
+// up, it reconnects without announcing one.
 func (c *follower) announceVersion(s *session) error {
 	partial := !c.link.Part.Whole()
 	if partial && !c.loadFailed {

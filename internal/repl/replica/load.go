@@ -87,8 +87,9 @@ func (f frame) check(rest io.Reader, size int64) error {
 	return err
 }
 
-// streamDB returns the database that is selected in the stream after the RDB file, from its repl-stream-db field.
-// The field is needed because a replica cannot add a SELECT to the stream that it forwards.
+// streamDB returns the database to which the commands after the RDB file apply, until the next SELECT. It reads the
+// file's repl-stream-db field, and defaults to 0. The field is needed when the primary is itself a replica: it
+// forwards the stream unchanged, and so cannot begin it with a SELECT.
 func (c *follower) streamDB(of rdb.Report) (int, error) {
 	db, _ := strconv.Atoi(of.Aux["repl-stream-db"])
 	if db >= c.eng.Databases() {

@@ -18,8 +18,9 @@ type Sentinels struct {
 	next int // index of the sentinel to ask first
 }
 
-// find returns the address of the primary, and then polls the sentinels and ends s if the address changes. Each
-// session starts with a different sentinel, because a partitioned sentinel reports a stale primary indefinitely.
+// find asks the sentinels for the address of the primary and returns it. It also starts polling them in the
+// background, and ends the session s if they report a different address. Each call begins with a different
+// sentinel, so that a partitioned sentinel cannot keep directing the replica to a former primary.
 func (g *Sentinels) find(s *session) (address string, err error) {
 	g.next++
 	if address, err = g.primary(s.ctx); err != nil {

@@ -30,9 +30,9 @@ const (
 	maxBackoff = time.Second
 )
 
-// isTemporary reports whether Accept should retry after err. Operating systems also report errors of single clients
-// or of the network through accept, so only the system errors of a closed listener are permanent. Any other error
-// is temporary only if its Temporary method says so.
+// isTemporary reports whether Accept should retry after err. A system error (syscall.Errno) is temporary unless it
+// means that the listener is closed, because accept(2) also fails for problems of a single client or of the
+// network. Any other error is temporary only if its Temporary method says so.
 func isTemporary(err error) bool {
 	var system syscall.Errno
 	if errors.As(err, &system) {

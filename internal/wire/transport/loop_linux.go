@@ -210,9 +210,9 @@ func serveAlone(sockets []*socket) {
 	}
 }
 
-// handOver starts a new goroutine to run the loop, because the current one is blocked or about to block while
-// serving a connection. The counter value step identifies that call of serve; handOver does nothing if the call has
-// ended or was already handed over.
+// handOver starts a new goroutine to run the loop, because the current goroutine is blocked, or about to block, in
+// a call of l.serve. The parameter step is the value that the counter l.step had during that call. If the counter
+// has changed, the call has ended or the loop was already handed over, and handOver does nothing.
 func (l *loop) handOver(step int64) {
 	if l.step.CompareAndSwap(step, step+1) {
 		go l.run()

@@ -120,7 +120,9 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 }
 
 // claim examines up to maxScanned pending entries, beginning at the ID start, and claims the first that has been
-// idle for minIdle milliseconds. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry.
+// idle for minIdle milliseconds. If the delivery limit tries is positive, it skips entries that have already been
+// delivered that many times. Like XAUTOCLAIM, it returns the next cursor and an array with the claimed entry, if
+// any.
 func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, tries int64) (reply.Value, error) {
 	found, err := d.t.observe(ctx, d.k, Args{d.name, start, []byte("+"), formatInt(maxScanned + 1)})
 	if err != nil {

@@ -68,9 +68,9 @@ func (t *Tx) moveHidden(from, to int) error {
 	return t.err
 }
 
-// hasCopy reports whether the local engine knows the full state of the named key, so that a key absent from the
-// engine really does not exist. If not, it records the key for End to download. It is the engine's
-// [engine.KeyFilter].
+// hasCopy reports whether the local engine can be trusted for the named key: it holds the key's full value, or
+// lacks the key because the key does not exist. If not, hasCopy records the key, so that End downloads it and has
+// the call run again. hasCopy is the local engine's [engine.KeyFilter].
 func (t *Tx) hasCopy(db int, name []byte) bool {
 	if t.local.direct || t.call.prepared {
 		return true

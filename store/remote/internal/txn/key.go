@@ -82,8 +82,9 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 	return keys, err
 }
 
-// introduce registers keys with the connection as used by the transaction, sends commands in one round trip, and
-// returns their replies. The first call also sets the local clock to the server's time.
+// introduce sends commands, which access the given keys, in one round trip and returns their replies. Unlike
+// t.read, it also passes the keys to the connection, which needs them to choose the cluster node. The first call in
+// a transaction also sets the local engine's clock to the server's time.
 func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Args) ([]reply.Value, error) {
 	names := make([]engine.Key, len(keys))
 	for i, k := range keys {
@@ -157,9 +158,10 @@ func (t *Tx) describe(ctx context.Context, keys []*key) error {
 	return err
 }
 
-// describeWithoutScript fetches the type and value of k with plain commands, after the server has rejected a script
-// with the error reply refusal. It returns that error if the value exceeds the download size limit. It does the
-// same for a stream, because only a script can detect changes to consumer groups.
+// describeWithoutScript fetches the type and value of k with plain commands. It is the fallback for a server that
+// has rejected the script that normally does this; the parameter refusal is the server's error reply. Two kinds of
+// key cannot be used without scripts, and for them it returns refusal as an error: a value that exceeds the
+// download size limit, and a stream, because only a script can detect changes to its consumer groups.
 func (t *Tx) describeWithoutScript(ctx context.Context, k *key, refusal reply.Value) (d description, err error) {
 	replies, err := t.roundTrip(ctx, nil, []Args{cmd("TYPE", k.B), append(stringArgs("MEMORY", "USAGE"), k.B)})
 	if err != nil {
