@@ -28,8 +28,9 @@ const (
 	graceTurnovers = 2  // cache turnovers for which an idle entry wins ties; see displaces
 )
 
-// touch records an access to e without locking. The counter of a hot entry soon saturates, after which reads no
-// longer write to it. Of two concurrent accesses, one may be lost.
+// touch records an access to e for the eviction policy, without locking. It writes to e only if the access time or
+// count changes. That is rare for a hot entry, whose count soon reaches its maximum. Of two concurrent accesses,
+// one may go uncounted.
 func (c *Cache[K, V]) touch(e *Entry[K, V]) {
 	was := e.access.Load()
 	if is := tinylfu.Moment(c.moment.Load()).Touch(was, maxFrequency); is != was {
@@ -115,11 +116,13 @@ func (c *Cache[K, V]) score(e *Entry[K, V]) int64 {
 }
 
 // displaces reports whether victim should be evicted to make space for candidate, the entry that has just left the
-// admission window. Normally the entry with the higher eviction score loses.
+// admission window (the queue of the newest keys). Normally it returns true if victim has the higher eviction
+// score.
 //
-// As an exception, a recently used victim wins a tie in frequency. Otherwise a loop over more keys than fit would
-// evict each key just before its next access. Recently means within graceTurnovers turnovers, where a turnover is
-// as many insertions as the cache has keys.
+// As an exception, it returns false if victim was used recently, candidate has not been used for the length of the
+// window, and victim's access count is at least as high. Otherwise a loop over more keys than fit would evict each
+// key just before its next access. Recently means within graceTurnovers turnovers, where a turnover is as many
+// insertions as the cache has keys.
 func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 	u, ours, theirs := &c.policy.freq, candidate.access.Load(), victim.access.Load()
 	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= c.policy.windowTicks && u.Count(ours) <= u.Count(theirs) {
@@ -128,9 +131,11 @@ func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 	return c.score(victim) > c.score(candidate)
 }
 
-// victim returns the best entry to evict among those that it samples with the CLOCK hand. It never chooses the
-// entry with the hash spareHash, and returns nil if there is no other entry. If the previous call's result is still
-// cached, victim compares it with one more group of table slots. Otherwise it samples sampleSize entries.
+// victim chooses an entry to evict: it samples entries at the CLOCK hand and returns the one with the highest
+// eviction score. It never chooses the entry whose hash is spareHash, and returns nil if there is no other entry.
+//
+// If the entry chosen by the previous call has not been removed, victim only compares it with the next group of
+// table slots. Otherwise it samples about sampleSize entries.
 func (c *Cache[K, V]) victim(spareHash uint64) *Entry[K, V] {
 	p := &c.policy
 	worst, left := c.byHash(p.victim, spareHash), 1

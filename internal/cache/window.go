@@ -10,9 +10,10 @@ type window struct {
 	rejected, displaced ghostSet
 }
 
-// push appends the hash of a newly inserted key to the admission window. If that key was evicted recently, push
-// also grows or shrinks the window's target length, whichever would have kept the key. entries is the capacity of
-// the cache.
+// push appends the hash of a newly inserted key to the admission window, the queue of the newest keys. If that key
+// was evicted recently, push also adapts the window's target length to avoid such misses. The window grows if the
+// key was evicted on leaving the window, and shrinks if it was evicted in favor of a key from the window. entries
+// is the capacity of the cache.
 func (w *window) push(hash uint64, entries int) {
 	if want := entries/8 + 1; len(w.rejected) <= want/2 || len(w.rejected) > want*2 {
 		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)

@@ -56,9 +56,10 @@ func (SystemClock) Now() time.Time { return time.Now() }
 // AfterFunc calls time.AfterFunc.
 func (SystemClock) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
 
-// maxTimerDelay returns the longest time, in milliseconds, that a timer may wait before it reads the clock again. A
-// timer counts only the time that the machine is awake, whereas an expiration time is a time of day, and the system
-// clock may jump forward.
+// maxTimerDelay returns the longest time, in milliseconds, that an expiration timer may sleep before it reads the
+// clock c again. For the system clock that is one second, because a longer timer could fire late: timers notice
+// neither that the machine has been suspended nor that the clock has jumped forward. For other clocks, and under
+// testing/synctest, there is no practical limit.
 func maxTimerDelay(c Clock) int64 {
 	const maxDuration, pollInterval = int64(9e12), 1000 // the first is near the largest Duration, in milliseconds
 	if _, ok := c.(SystemClock); !ok || InSynctest() {
@@ -70,8 +71,8 @@ func maxTimerDelay(c Clock) int64 {
 var startTime = time.Now()
 
 // InSynctest reports whether the caller runs in a testing/synctest bubble. It detects that from the bubble's fake
-// clock, which starts far in the past. Timers there need not guard against clock jumps, and should not, because a
-// test may sleep for years.
+// clock, which starts far in the past. In a bubble, timers should not wake periodically to check for clock jumps:
+// there are none, and a test that sleeps for years of fake time would have to run every wakeup.
 func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
 
 // coarseNow returns the time in Unix milliseconds, up to coarseClockMs out of date. It is for hot paths where
@@ -107,8 +108,9 @@ const (
 )
 
 // PauseExpiry suspends expiration and eviction until resume is called, which must happen exactly once. Meanwhile
-// expired keys are only hidden, and MaxMemory may be exceeded. A write still deletes an expired key that it
-// replaces, and expired hash fields are still deleted when they are looked up. (CLIENT PAUSE)
+// reads treat expired keys as missing but do not delete them, and MaxMemory may be exceeded. A write still deletes
+// an expired key that it replaces, and expired hash fields are still deleted when they are looked up. (CLIENT
+// PAUSE)
 func (e *Engine) PauseExpiry() (resume func()) {
 	e.expiryPaused.Add(1)
 	return func() {

@@ -139,8 +139,9 @@ func New(o Options) *Engine {
 }
 
 // Close rejects new calls (see CheckBegin), and waits for running transactions and background work. It does not
-// wait for user code that holds a lease: that transaction is rolled back, and its next call fails with ErrClosed.
-// Methods that skip CheckBegin can still read the data.
+// wait for a transaction that is running user code, such as an Update callback. That transaction is rolled back,
+// and its next call fails with ErrClosed. After Close, the data remains readable through methods that do not call
+// CheckBegin.
 func (e *Engine) Close() {
 	e.markClosed()
 	e.timer.stop()

@@ -16,7 +16,8 @@ import (
 // the limit.
 //
 // If the keys to evict are leased, that is, reserved by a transaction that is running user code, Evict returns nil
-// instead of waiting. A caller that adds data must therefore check [Tx.OverLimit] or use [Engine.AwaitMemory].
+// instead of waiting. A nil result therefore does not guarantee free memory, and a caller that adds data must also
+// check [Tx.OverLimit] or use [Engine.AwaitMemory].
 func (e *Engine) Evict() error {
 	_, err := e.evict()
 	return err
@@ -31,10 +32,12 @@ func (e *Engine) TryEvict() {
 	}
 }
 
-// AwaitMemory evicts keys until the entries fit in MaxMemory, as Evict does, but can wait for keys that are leased
-// (reserved by a transaction that is running user code). It waits only once the small excess over MaxMemory that is
-// allowed for such keys is used up. It returns ctx's error if ctx is done first. The caller must not hold or lease
-// any stripe.
+// AwaitMemory evicts keys until the entries fit in MaxMemory, and returns ErrNoMemory if nothing more can be
+// evicted. The caller must not hold or lease any stripe.
+//
+// A key cannot be evicted while it is leased, that is, reserved by a transaction that is running user code. The
+// store may exceed MaxMemory by a small amount on account of such keys. If that is not enough, AwaitMemory, unlike
+// Evict, waits for a lease to end. It returns ctx's error if ctx is done first.
 func (e *Engine) AwaitMemory(ctx context.Context) error {
 	for {
 		s, err := e.evict()
@@ -84,9 +87,11 @@ func (e *Engine) withinLimit() bool {
 const slackDivisor = 128
 
 // OverLimit reports whether the store is too far above MaxMemory for the transaction to add data. Call it before
-// the first change. Calling Evict beforehand is not enough, because any number of writers can return from Evict
-// together and then use up the freed memory. This check runs under the stripe lock, so only one writer per stripe
-// passes it at a time. O(1).
+// the first change. O(1).
+//
+// Calling Evict before the transaction is not enough, because any number of writers can return from Evict together
+// and then all add data. OverLimit runs under the stripe lock, so at most one writer per stripe can have passed the
+// check without having added its data yet. That bounds the excess.
 func (tx *Tx) OverLimit() bool {
 	c := tx.eng.config.Load()
 	if c.MaxMemory == 0 || tx.eng.expiryPaused.Load() > 0 {
@@ -168,8 +173,9 @@ func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	return nil, nil
 }
 
-// evict deletes the best candidate for eviction, and reports false if there is none. If a transaction has leased
-// the key's stripe, the key stays, and its size is added to the overdraft (the allowed excess over MaxMemory).
+// evict deletes the best candidate for eviction, and reports false if there is none. If a long-running transaction
+// has leased (reserved) the key's stripe, evict cannot delete the key. It then lets the store exceed MaxMemory by
+// the key's size instead, and still reports true.
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	if v.policy != c.Policy {
 		v.policy, v.pool = c.Policy, nil

@@ -139,9 +139,10 @@ func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 	return second
 }
 
-// accessFast returns the access field (eviction metadata) to store when a fast path uses e, or creates the key k if
-// e is nil. If the policy does not track accesses, the result is the parameter second, a Unix time; if that is 0,
-// an existing entry keeps its field.
+// accessFast returns the access field (eviction metadata) to store when a fast path uses the entry e, or creates
+// the key k if e is nil. If the eviction policy tracks accesses, the policy computes the field. Otherwise the field
+// is just the time of the access, which the caller passes in Unix seconds as the parameter second. A time of 0
+// leaves the field of an existing entry unchanged.
 func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	c, chance := s.eng.config.Load(), 0.0
 	switch {

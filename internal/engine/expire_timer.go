@@ -101,7 +101,8 @@ func (t *expiryTimer) start(gen int) bool {
 // maxBackoff is the longest wait, in milliseconds, before a run that panicked is repeated.
 const maxBackoff = 60_000
 
-// expire deletes the expired keys, and returns the time of the next run. After a panic it backs off exponentially.
+// expire deletes the expired keys, and returns the Unix millisecond at which it should run next. If the deletion
+// panics, expire recovers and returns a time for a retry, doubling the delay with each consecutive panic.
 func (t *expiryTimer) expire() (next int64) {
 	if t.eng.Contain("expiration", func() error { next = t.eng.expire(); return nil }) == nil {
 		t.backoff.Store(0)

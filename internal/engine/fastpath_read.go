@@ -101,9 +101,11 @@ const (
 	Present
 )
 
-// ReadOptimistic looks up a packed string without locking. The value may be modified concurrently: the caller must
-// copy it and then call Validate, and must not trust any result before that. It returns NeedsLock if the fast path
-// does not apply, which includes calls that CheckBegin would reject.
+// ReadOptimistic looks up a packed (short) string without locking. seen is Present or Missing, or NeedsLock if the
+// caller must repeat the read with a lock, as it must for any call that CheckBegin would reject.
+//
+// The value may be modified concurrently. The caller must copy it and then pass the other results, which include
+// the stripe's seqlock and its version, to Validate. No result can be trusted until Validate succeeds.
 func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash uint64) (value string, at *Seqlock, version uint64, seen ReadResult) {
 	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return "", nil, 0, NeedsLock

@@ -51,9 +51,10 @@ func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uin
 	return n, ok
 }
 
-// EditBytesFast calls edit to overwrite bytes of a raw-encoded string in place, without a transaction. edit must
-// change nothing if it returns ok == false. If EditBytesFast reports false, the caller must use a transaction. The
-// parameter second is the Unix time to record as the key's last access, or 0 for none.
+// EditBytesFast overwrites bytes of the raw-encoded string at k in place, without a transaction, by calling the
+// callback edit with the string's bytes. The callback returns whether it changed them, and whether it could handle
+// the operation (ok); if it could not, it must change nothing. If EditBytesFast reports false, the caller must use
+// a transaction. The parameter second is the Unix time to record as the key's last access, or 0 for none.
 func (e *Engine) EditBytesFast(ctx context.Context, k *Key, second uint32, edit func(b []byte) (changed, ok bool)) bool {
 	s, ent := e.lockFast(ctx, k, rawString, 0)
 	if s == nil {

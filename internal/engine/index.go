@@ -51,9 +51,11 @@ func (x *index) addObject(b *object) {
 	x.words.Insert(b.hash, objectRef+slab.Ref(b.slot))
 }
 
-// freeSlot returns an unused index of x.objects, taking it from x.free or else growing x.objects. It discards free
-// indexes that compaction has cut off the end. x.objects grows only when x.free is empty, so such an index is never
-// handed out twice.
+// freeSlot returns an unused index of x.objects. It takes one from the free list x.free, or grows x.objects if that
+// list is empty.
+//
+// After compaction has shortened x.objects, the list may hold indexes beyond its end, which freeSlot discards. They
+// are all gone before x.objects grows over them again, so no index is handed out twice.
 func (x *index) freeSlot() uint32 {
 	for len(x.free) > 0 {
 		slot := x.free[len(x.free)-1]

@@ -134,9 +134,9 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	}
 }
 
-// clearPreimage drops b's pointer to its preimage (the old value that a snapshot is reading) after a rename has
-// passed b's value to a new object. b's allocation may live as long as the value, and would otherwise keep the
-// preimage in memory.
+// clearPreimage sets b.preimage to nil after a rename has moved b's value to a new object. The preimage is the old
+// version of the value that a snapshot is reading. b itself may stay in memory for as long as the value, because
+// they can share one allocation, and b must not keep the preimage alive that long. A rollback restores the pointer.
 func (tx *Tx) clearPreimage(b *object) {
 	img := b.preimage
 	if img == nil {

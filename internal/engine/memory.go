@@ -15,8 +15,9 @@ func (e *Engine) meanEntrySize() int64 {
 	return max(e.Memory()/max(keys, 1), 1)
 }
 
-// addMemory adds d bytes, which may be negative, to the accounted memory. It updates the peak only on a decrease,
-// so that inserts do not pay for it.
+// addMemory adds d bytes, which may be negative, to the accounted memory. It records a new peak only when the
+// memory decreases, using the value just before the decrease. That catches every past peak, and saves inserts the
+// cost of checking.
 func (e *Engine) addMemory(d int64) {
 	if before := e.memory.Add(d) - d; d < 0 && before > e.peak.Load() {
 		e.updatePeak(before)
@@ -51,8 +52,9 @@ func (e *Entry) worthLazyFree() bool {
 	return false
 }
 
-// Recount adds up the sizes of all entries, for tests. It also returns the value of Memory at the same instant;
-// a separate call could miss a key that expires in between. The two must be equal.
+// Recount lets tests check the memory accounting. counted is the sum of the sizes of all entries, computed afresh,
+// and accounted is the running total that Memory reports. The two must be equal. Recount reads both in one
+// transaction, so that no key can expire in between.
 func (e *Engine) Recount() (counted, accounted int64) {
 	tx := e.beginAll(false)
 	defer tx.Commit()

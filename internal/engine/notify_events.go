@@ -28,9 +28,11 @@ type Listener func([]Event)
 // none.
 type listeners []*Listener
 
-// Listen registers listener for the events of every transaction that commits after Listen returns, until stop is called.
-// A transaction that is in progress when stop is called may still be delivered. Listen waits, stripe by stripe, for
-// the transactions that began before it. If ctx is done first, it returns an error and registers nothing.
+// Listen registers listener for the events of every transaction that commits after Listen returns, until stop is
+// called. The events of a transaction that is in progress when stop is called may still be delivered.
+//
+// A transaction that began before Listen may not be recording events, so Listen waits for all such transactions to
+// end. If ctx is done first, it returns an error and registers nothing.
 func (e *Engine) Listen(ctx context.Context, listener Listener) (stop func(), err error) {
 	e.changeListeners(func(list listeners) listeners { return append(list, &listener) })
 	stop = func() {

@@ -51,8 +51,9 @@ func (e *Engine) publishEvent(channel string, db int, suffix, payload string) {
 	e.hub.Publish(pubsub.Message{Channel: append(name, suffix...), Payload: []byte(payload)})
 }
 
-// updateNotifier handles a change of notify-keyspace-events. It keeps a no-op listener registered while
-// notifications are enabled, so that transactions record events. configMu must be held.
+// updateNotifier handles a change of notify-keyspace-events; its parameters are the old and the new setting.
+// Transactions record events only if there is a listener, so it keeps a no-op listener registered while
+// notifications are enabled. configMu must be held.
 func (e *Engine) updateNotifier(was, is event.Classes) {
 	if was == 0 {
 		e.replaceListeners(func(list listeners) listeners { return append(list, &e.notifier) })
@@ -67,8 +68,9 @@ func (e *Engine) updateNotifier(was, is event.Classes) {
 	}
 }
 
-// WatchMisses turns event.KeyMiss on or off for one listener; the calls are counted. While any listener has it on,
-// the fast paths are off and every read uses a transaction.
+// WatchMisses increments the number of listeners that want event.KeyMiss if on is true, and decrements it
+// otherwise. Only transactions send that event, so while the number is positive, the fast paths are off and every
+// read uses a transaction.
 func (e *Engine) WatchMisses(on bool) {
 	by := int64(1)
 	if !on {

@@ -110,8 +110,9 @@ func (tx *Tx) replacePrefixes(t *Tracker, prefixes []string) {
 	}
 }
 
-// SetTracker attributes the transaction's later changes to t, which in NoLoop mode is not notified of them. t is
-// nil for a client without tracking.
+// SetTracker records that the transaction's later changes are made by the client whose tracker is t, or by a client
+// without tracking if t is nil. If that client uses CLIENT TRACKING NOLOOP, it receives no invalidations for these
+// changes.
 func (tx *Tx) SetTracker(t *Tracker) { tx.tracker = t }
 
 // invalidateAll notifies every active tracker that all keys may have changed. self is the tracker whose transaction
@@ -141,8 +142,8 @@ func (e *Engine) TrackStats() (st TrackStats) {
 	return st
 }
 
-// stats returns the statistics of client tracking. The caller must hold at least one stripe, because trackers
-// change only under all of them.
+// stats returns the statistics of client tracking. The caller must hold at least one stripe. That keeps the
+// trackers from changing, because a change requires all stripes.
 func (tr *tracking) stats() TrackStats {
 	st := TrackStats{Keys: tr.keys.Load(), Items: tr.items.Load(), Prefixes: len(tr.prefixes)}
 	for t := range tr.known {

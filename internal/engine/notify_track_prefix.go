@@ -88,8 +88,8 @@ func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracke
 	}
 }
 
-// names returns the names of the modified keys. If except is not nil, it omits each key that no client but that
-// tracker's has changed.
+// names returns the names of the given modified keys. If except is not nil, it omits the keys that were changed
+// only by that tracker's client, as CLIENT TRACKING NOLOOP requires.
 func names(keys []broadcastKey, except *Tracker) (list []string) {
 	for _, k := range keys {
 		if except == nil || k.by != except {

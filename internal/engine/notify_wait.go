@@ -147,8 +147,9 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 	}
 }
 
-// attempt retries the blocked command w by calling w.Try. The call uses the locks of tx, but commits with its own
-// sequence number. Unless Try returns ErrEmpty, attempt dequeues and wakes w.
+// attempt retries the blocked command w, such as a BLPOP, by calling w.Try. The retry runs under the locks of tx,
+// but is logged as a separate transaction with its own sequence number. If Try returns ErrEmpty, there is still no
+// data, and w stays blocked. Otherwise attempt dequeues and wakes w.
 func (tx *Tx) attempt(w *Waiter) {
 	tx.reset()
 	tx.tracker, tx.now = nil, 0 // use the current time, however long this transaction took
@@ -168,8 +169,9 @@ func (tx *Tx) holdsKeys(keys []Key) bool {
 	return !slices.ContainsFunc(keys, func(k Key) bool { return !tx.holds(tx.eng.stripe(k.Hash)) })
 }
 
-// serveAsync locks the keys of w and tries to serve it. It runs in its own goroutine after one of the keys has
-// expired or been evicted, because those deletions do not lock the waiter's other keys.
+// serveAsync locks the keys of the blocked command w and retries it. It runs in its own goroutine after one of
+// those keys has expired or been evicted. The transaction that deleted the key cannot retry w itself, as an
+// ordinary write does, because it has not locked w's other keys.
 func (e *Engine) serveAsync(w *Waiter) {
 	tx, err := e.BeginCtx(context.Background(), w.Keys, false, false)
 	if err != nil {

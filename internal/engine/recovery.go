@@ -40,7 +40,7 @@ func (e *Engine) Recover() *Recovery {
 
 // End finishes the recovery and makes the engine available. It must be called even after an error. It fails if a
 // key was only partly loaded. Otherwise it calls onEnd, if not nil, with all stripes held and before keys begin to
-// expire. A journal attached by onEnd therefore misses no change.
+// expire. Nothing can change the data before that call, so onEnd can attach a journal that misses no change.
 func (r *Recovery) End(onEnd func(tx *Tx)) error {
 	r.lockAll()
 	err := r.checkComplete()

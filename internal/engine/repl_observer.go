@@ -32,8 +32,8 @@ func (e *Engine) Followers() (f Followers, kept bool) {
 }
 
 // followers returns the state of the engine's followers, as reported by j.observer, which feeds them. kept is false
-// if there is no observer. The caller must hold at least one stripe, because j.observer changes only under all of
-// them.
+// if there is no observer. The caller must hold at least one stripe. That keeps j.observer from changing, because a
+// change requires all stripes.
 func (j *journal) followers() (f Followers, kept bool) {
 	if o := j.observer; o != nil {
 		return o.Followers(), true

@@ -34,8 +34,9 @@ func (e *Engine) Propagator(create func() Propagator) Propagator {
 	return *e.propagator.Load()
 }
 
-// SetBehind records whether a replica has data that this engine has lost. While that is so, reads and writes are
-// rejected: e.Behind returns ErrBehind, and the fast paths are off.
+// SetBehind records whether this engine is behind one of its own replicas, that is, whether it has lost data that
+// the replica still has. While that is so, reads and writes are rejected: e.Behind returns ErrBehind, and the fast
+// paths are off.
 func (e *Engine) SetBehind(behind bool) {
 	switch {
 	case e.behind.Load() == behind, e.behind.Swap(behind) == behind:
@@ -89,9 +90,10 @@ func (tx *Tx) appliesExpiration(deadline int64) bool {
 	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
 }
 
-// onlyPropagated reports whether a write may use the fast path while Redis-protocol replication is on. That requires
-// that nothing can reject or delay the write, and that no Journal or Observer needs its record. The caller must
-// hold a stripe, and must pass the write to the Propagator itself.
+// onlyPropagated reports whether a write may use the fast path while Redis-protocol replication is on. It may if
+// nothing can reject or delay the write, and the Propagator, which feeds those replicas, is the only receiver of
+// its log record. The caller must hold a stripe. If it then writes on the fast path, the caller is responsible for
+// passing the write to the Propagator.
 func (e *Engine) onlyPropagated() bool {
 	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
 }

@@ -52,8 +52,9 @@ func (tx *Tx) Demoted() bool {
 	return tx.eng.demoted && (tx.serving || !tx.replaying) && !tx.eng.finishing && tx.eng.readOnly()
 }
 
-// Finish calls f and lets it write to the end, even if f turns the engine from a primary into a read-only replica
-// on the way. The transaction must hold all stripes, and f must not end it.
+// Finish calls f, and lets f keep writing even if f itself turns the engine from a primary into a read-only
+// replica. Such writes would otherwise fail with ErrReplica. The transaction must hold all stripes, and f must not
+// end it.
 func (tx *Tx) Finish(f func() error) error {
 	e := tx.eng
 	e.finishing = !e.replica.Load()

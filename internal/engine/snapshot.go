@@ -335,9 +335,10 @@ func (c *spaceSnapshot) end(s *stripe) {
 	s.needsCompaction = s.needsCompaction || s.sparse(c.space) // compaction was deferred during the snapshot
 }
 
-// read reads the next batch of keys of the snapshot, and reports whether more remain. It returns copies of the
-// packed (short) strings. For other values it appends a preimage, which reads the value as of the snapshot, to
-// p.preimages. The stripe must be locked.
+// read reads the next batch of keys from c, the snapshot of one database, and reports whether more remain. It
+// returns copies of the batch's packed (short) strings. It does not copy collections and long strings. For each of
+// those it appends to p.preimages a reader that later yields the value as it was when the snapshot was taken. The
+// stripe must be locked.
 func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	if strings, more = c.strings.Next(p.used, batchEntries); !more {
 		more = c.readObjects(p)

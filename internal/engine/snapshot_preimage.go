@@ -67,9 +67,9 @@ func (b *object) reader() reader {
 	return &stringReader{str: b.str}
 }
 
-// lock locks the stripe that holds the live value from which img still reads, and returns a function that unlocks
-// it. It locks nothing if img has its own copy. It retries if a concurrent RENAME moves the value to another
-// stripe.
+// lock acquires the lock needed to read img, a snapshot's version of a value, and returns a function that releases
+// it. While img still reads from the live value, that is the lock of the value's stripe; lock retries if a
+// concurrent RENAME moves the value to another stripe. If img has its own copy of the value, lock locks nothing.
 func (img *preimage) lock() (unlock func()) {
 	for {
 		s := img.home.Load()

@@ -196,9 +196,9 @@ func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 	tx.tracker, tx.phase = by, was
 }
 
-// CanWriteBack reports whether a read command may cache a computed result in the value, as PFCOUNT does. That is
-// not allowed under a shared lock, while writes are paused, delayed or rejected, or on a replica unless it is
-// replaying its primary.
+// CanWriteBack reports whether a read command may cache a computed result in the value, as PFCOUNT does. A
+// transaction that replays a primary's commands always may. Any other transaction may not if it holds a shared
+// lock, if the engine is a replica, or while writes are paused, delayed, or rejected because of a disk error.
 func (tx *Tx) CanWriteBack() bool {
 	e := tx.eng
 	return tx.replaying || tx.shared == nil && !e.replica.Load() && e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()

@@ -54,8 +54,8 @@ func (tx *Tx) addModified(s *stripe, k Key) {
 	}
 }
 
-// justSignaled reports whether the last item of tx.modified already covers this change to k, so that no new item is
-// needed.
+// justSignaled reports whether the last item of tx.modified, the list of keys whose clients are notified at commit,
+// is already a change to k by the same client. A further change to k then needs no new item.
 func (tx *Tx) justSignaled(k Key) bool {
 	if len(tx.modified) == 0 || tx.serving || tx.flushed {
 		return false
@@ -143,8 +143,8 @@ func (tx *Tx) Rollback() (m CommitPoint) {
 }
 
 // undoAll reverts the transaction's changes by running the undo log in reverse. That also restores expired keys
-// that the transaction deleted; the next lookup deletes them again. If the transaction has no undo log, the
-// deletions of expired keys are committed instead.
+// that the transaction deleted; the next lookup deletes them again. A transaction without an undo log must have
+// made no changes except such deletions. They cannot be reverted, so undoAll commits them.
 func (tx *Tx) undoAll() {
 	if tx.eng.failed.Load() { // the undo log may not match the data
 		tx.reset()

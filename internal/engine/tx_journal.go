@@ -99,7 +99,9 @@ func (tx *Tx) assignSeq() {
 }
 
 // commitPoint returns the commit point that AwaitCommit must wait for before the transaction's results are exposed.
-// It covers the last change in every held stripe, even a change to a key that the transaction did not access.
+// Sequence numbers are recorded per stripe, not per key, so it is the latest change in any stripe that the
+// transaction holds, even a change to a key that it did not access. wrote says whether the transaction itself
+// changed data.
 func (tx *Tx) commitPoint(wrote bool) CommitPoint {
 	m := CommitPoint{Wrote: wrote}
 	for _, s := range tx.held {
@@ -281,8 +283,9 @@ func (t *tap) MustWait(CommitPoint) bool                      { return false }
 // MarkFlushAll records that the transaction deletes all keys of all databases. See [Engine.OnFlushAll].
 func (tx *Tx) MarkFlushAll() { tx.flushAll = true }
 
-// OnFlushAll sets a function that AwaitCommit calls for a transaction that deleted all keys. Persistence uses it to
-// keep the deleted data from returning after a restart.
+// OnFlushAll sets a function that AwaitCommit calls for a transaction that deleted all keys (FLUSHALL). A store
+// that has snapshots but no log uses it to take a snapshot, because a restart would otherwise load the deleted keys
+// from the previous one.
 func (e *Engine) OnFlushAll(f func(ctx context.Context) error) { e.onFlushAll.Store(&f) }
 
 // OnChange arranges for f to be called once, in its own goroutine, after the next transaction that changes data. It

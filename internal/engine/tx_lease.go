@@ -67,8 +67,9 @@ func (e *Engine) InTx(ctx context.Context) bool {
 }
 
 // CheckBegin returns an error if a new operation must not start. That is so if the engine is closed or disabled, or
-// if ctx belongs to a running transaction, as when a handle is used inside Update without In(tx). In the common case
-// it costs one atomic load.
+// if ctx comes from the callback of a transaction that is still running. The latter happens when code inside Update
+// uses a key's handle without binding it to the transaction with In(tx). In the common case CheckBegin costs one
+// atomic load.
 func (e *Engine) CheckBegin(ctx context.Context) error {
 	if e.slowPath.Load() == 0 {
 		return nil
@@ -252,9 +253,9 @@ func (l *Lease) check() error {
 // Leave unlocks the lease after Enter.
 func (l *Lease) Leave() { l.mu.Unlock() }
 
-// grow adds s to the lease's transaction, or returns ErrRestart if another lease holds s and waiting is not
-// allowed. To keep the lock order, grow waits only if s has a higher index than all held stripes. It never waits
-// for a slow script (a LongTx), because that lease could be revoked meanwhile.
+// grow leases the stripe s and adds it to l's transaction. If another lease holds s, grow either waits for it or
+// returns ErrRestart. It waits only if s has a higher index than all stripes that l holds, which keeps the lock
+// order, and l's own transaction is not running a slow script (a LongTx).
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
 	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {

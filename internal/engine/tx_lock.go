@@ -125,8 +125,9 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, all, undo bool) (*
 	return beginHeld(set, all, undo), nil
 }
 
-// beginAfterLease is the slow path of beginSet, for when a stripe is leased. It collects the stripes under a
-// temporary lease of its own, so that it holds no locks while it waits.
+// beginAfterLease starts a transaction on the stripes in set when a long-running transaction has leased (reserved)
+// one of them. It is the slow path of beginSet. To avoid holding stripe locks during a long wait, it reserves the
+// stripes with a temporary lease of its own, and converts that into locks once it has them all.
 func (e *Engine) beginAfterLease(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
 	l := e.newLease(ctx)
 	defer l.End()

@@ -45,7 +45,8 @@ func (tx *Tx) onUndo(f func()) {
 	tx.retained += undoRecordSize
 }
 
-// needsUndo reports whether a change to k needs a record in the undo log.
+// needsUndo reports whether a change to k needs a record in the undo log. It does not if the transaction has no
+// undo log, or if the log already holds k's whole earlier value.
 func (tx *Tx) needsUndo(k Key) bool {
 	return tx.keepUndo && (tx.undoKeys == nil || !tx.saved(k))
 }
@@ -53,7 +54,9 @@ func (tx *Tx) needsUndo(k Key) bool {
 func (tx *Tx) saved(k Key) bool { return tx.undoKeys[keyID{k.DB, string(k.B)}] == keySaved }
 
 // tracksUndo reports whether the transaction counts the size of its undo records for each key, in tx.undoKeys.
-// Counting starts, and tracksUndo creates that map, once the undo log retains trackUndoFrom bytes.
+// prepareUndo uses those sizes to decide when a copy of a value would be smaller than its records. To keep small
+// transactions cheap, tracksUndo creates the map, and so starts the counting, only once the undo log retains
+// trackUndoFrom bytes.
 func (tx *Tx) tracksUndo() bool {
 	if tx.undoKeys == nil && tx.retained >= trackUndoFrom {
 		tx.undoKeys = map[keyID]int{}

@@ -152,8 +152,9 @@ func (tx *Tx) hashPut(k Key, op effect.Op, pairs [][]byte) (int, error) {
 	return added, nil
 }
 
-// recordDeadlines logs an effect for each field in pairs that has kept its TTL. Redis 7.4 has no command that sets
-// a field and preserves its TTL, so its replicas need the expiration time again.
+// recordDeadlines logs a HashDeadline effect for each field in pairs that still has a TTL after its value was set.
+// pairs alternates fields and values. Redis 7.4 has no command that sets a field and preserves its TTL, so a Redis
+// replica loses the TTL when it applies the new value, and this effect restores it.
 func (tx *Tx) recordDeadlines(k Key, h *hash.Hash, pairs [][]byte) {
 	for i := 0; i < len(pairs); i += 2 {
 		if at := h.Deadline(pairs[i]); at != 0 {

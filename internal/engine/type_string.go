@@ -39,8 +39,9 @@ func (tx *Tx) CopyString(k Key, src *Entry) error {
 }
 
 // BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It produces the string by
-// calling write for each consecutive piece, with a buffer to fill and the piece's offset. During that call, the
-// key's old bytes from that offset onward are still intact. (BITOP)
+// calling the callback write for each consecutive piece, with a buffer to fill and the piece's offset. The new
+// string may reuse the memory of k's old value, but the old bytes from that offset onward are intact during the
+// call, so k can also be an input. (BITOP)
 func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error {
 	s, e, err := tx.edit(k, None)
 	if err != nil {

@@ -143,8 +143,9 @@ func (r *reader) form(c byte) (h head, err error) {
 	return h, nil
 }
 
-// checkLength returns an error if the length in h exceeds the remaining input. Every element takes at least one
-// byte, so the lengths of all arrays and maps together must not exceed the input either.
+// checkLength returns an error if the length declared in the header h exceeds the remaining input. It also keeps a
+// running total of the elements declared by all arrays and maps so far, and returns an error if that exceeds the
+// size of the whole input, because every element takes at least one byte.
 func (r *reader) checkLength(h head) error {
 	switch h.kind {
 	case dict:

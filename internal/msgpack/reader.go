@@ -111,9 +111,10 @@ func (r *reader) enterFor(n int) error {
 	return r.enter()
 }
 
-// checkPrealloc guards against forged lengths. Call it before allocating space for elements that have not been read
-// yet; memory is the size in bytes. Once such allocations total more than twice the size of the input, which is
-// rare, it validates the entire input.
+// checkPrealloc guards against forged lengths that would cause huge allocations. Call it before allocating space
+// for elements that have not been read yet; memory is the size in bytes. Once such allocations total more than
+// twice the size of the input, which is rare, it scans the entire input once, and returns an error unless all
+// declared elements are really present.
 func (r *reader) checkPrealloc(memory int64) error {
 	const little = 256
 	if r.preallocated += memory; r.checked || r.preallocated <= little+2*int64(len(r.b)) {

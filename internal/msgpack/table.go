@@ -22,8 +22,8 @@ func (k *state) table(t reflect.Type) *table {
 // item is addressable scratch space for a map key and its value.
 type item struct{ key, value reflect.Value }
 
-// item returns a scratch key and value for encoding or decoding one map entry. It reuses the cached pair, unless an
-// enclosing map of the same type is using that.
+// item returns a scratch key and value for encoding or decoding one map entry. It takes the pair cached in c.spare
+// if that is available. Otherwise, as when a map is nested in another of the same type, it allocates a new pair.
 func (c *table) item() *item {
 	if one := c.spare; one != nil {
 		c.spare = nil

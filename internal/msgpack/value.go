@@ -8,9 +8,9 @@ type slot[T any] struct {
 	at    *T
 }
 
-// Value decodes b as a T and does not retain b. It normally allocates only the memory that the result points to. If
-// T contains a type that has pointers and an unmarshal method, Value also allocates that method's input and
-// receiver on the heap, because the method may retain them.
+// Value decodes b as a T and does not retain b. Normally it allocates only the memory that the result points to.
+// The exception is a T that contains a type with both pointers and an unmarshal method. Such a method may retain
+// its input or its receiver, so Value cannot reuse their memory and allocates them for each call.
 func Value[T any](b []byte) (v T, err error) {
 	k := statePool.Get().(*state)
 	defer k.release(&err)

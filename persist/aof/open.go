@@ -107,8 +107,9 @@ func openAll(from vfs.FS, links []manifestEntry) (files []file, err error) {
 	return files, nil
 }
 
-// openOne opens the file l. An empty command file is valid, but an empty .rdb file is reported as corrupt, because
-// it means that its writer ran out of disk space. (Redis continues without the data.)
+// openOne opens the file that the manifest entry l names. An empty command file is valid. An empty .rdb file is
+// reported as corrupt, because its writer probably ran out of disk space. Redis, by contrast, starts without that
+// file's data.
 func openOne(from vfs.FS, l manifestEntry) (file, error) {
 	f, err := from.Open(l.name)
 	if errors.Is(err, fs.ErrNotExist) {

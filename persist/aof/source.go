@@ -78,9 +78,10 @@ func (s *source) number(mark byte, limit int64) (int64, error) {
 	return parseNumber(b, mark, limit, err)
 }
 
-// parseNumber parses the line b, which must consist of the byte mark followed by a decimal number no greater than
-// limit. For a line that was cut short, the caller passes the read error as torn. parseNumber then returns that
-// error if b could be the start of a valid line.
+// parseNumber returns the number in the line b, which must consist of the prefix byte mark, such as '*' or '$',
+// followed by a decimal number no greater than limit. torn is nil for a complete line, and otherwise the read error
+// that cut the line short. In that case parseNumber returns torn if b could be the start of a valid line, and a
+// syntax error if it could not.
 func parseNumber(b []byte, mark byte, limit int64, torn error) (n int64, err error) {
 	if len(b) == 0 || b[0] != mark {
 		return 0, malformed("expected a line that starts with " + string(mark))

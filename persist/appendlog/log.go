@@ -195,7 +195,9 @@ func (l *Log) begin(p position, contiguous bool) error {
 	return nil
 }
 
-// nextNumber allocates an unused segment number that is greater than the given log position.
+// nextNumber allocates the number of a new segment that starts at the given log position. The number is greater
+// than all earlier ones. It is also greater than the position, so that numbers keep increasing even if the log
+// moves to another directory.
 func (l *Log) nextNumber(at int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -111,8 +111,10 @@ func (l *Log) listAgain() error {
 	return l.list()
 }
 
-// recordReplay saves the position that Replay reached. It also notes which replayed records may not be durable, so
-// that Begin can write them again in the new segment.
+// recordReplay saves the position that Replay reached. It also notes which replayed records are not known to have
+// been synced, so that Begin can make them durable by writing them again in the new segment. end says where reading
+// the segments in chain stopped, and kept holds the records recovered after that from the tail buffer, the
+// memory-mapped file of recent records.
 func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery, kept []tailEntry) {
 	l.known = position{found.History, found.Position}
 	l.tail = nil

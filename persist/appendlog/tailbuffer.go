@@ -126,8 +126,9 @@ func (m *tailBuffer) put(r *persist.Record) bool {
 	return true
 }
 
-// nextBlock switches to a free block for an entry of size bytes, and reports whether it succeeded. It picks the
-// most recently freed block, which may still be in the CPU cache.
+// nextBlock makes a free block of the tail buffer the one being filled, so that an entry of size bytes can be
+// stored. It reports false if no block is free or the entry is larger than a block. It picks the most recently
+// freed block, which may still be in the CPU cache.
 func (m *tailBuffer) nextBlock(size int) bool {
 	if size > tailBlockSize {
 		return false

@@ -8,9 +8,12 @@ import (
 	"github.com/residedb/reside/persist"
 )
 
-// tailBufferName returns the name of the memory-mapped file of recent records for the given history ID. The name is
-// that of a temporary file for segment number 0, which no real segment uses. Releases that predate this file
-// therefore delete it on open. That is intended, because they continue the log without the buffered records.
+// tailBufferName returns the name of the tail buffer, the memory-mapped file of recent records, for the given
+// history ID. It is the name that a temporary file for segment number 0 would have; no real segment has that
+// number.
+//
+// Older releases, which do not know tail buffers, thus take the file for a leftover and delete it. That is
+// intended: they continue the log without the buffered records, which must then never be replayed.
 func tailBufferName(history string) string { return fileName{history: history}.String() + tempSuffix }
 
 func isTailBuffer(n fileName, suffix string) bool { return n.number == 0 && suffix == tempSuffix }

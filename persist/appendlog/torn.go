@@ -32,12 +32,13 @@ type search struct {
 	budget int64 // bytes that may still be checksummed
 }
 
-// findDurabilityProof looks for evidence that an unreadable record had been synced, and so is corrupt rather than
-// incompletely written. It scans the rest of the file for a record that was written after that sync, and returns
-// its offset and a description. why is "" if there is no such record.
+// findDurabilityProof looks for evidence that the unreadable record at r.offset had been synced, and so is corrupt
+// rather than incompletely written. Each record states the position that was durable when it was written, so the
+// evidence is a later record whose durable position includes the unreadable one. findDurabilityProof returns that
+// record's offset and a description. why is "" if there is no such record.
 //
-// The scan visits each byte once and checksums at most 16 times as many bytes. Only data crafted to resemble
-// records exceeds that budget, and it is treated as corruption.
+// The scan visits each remaining byte of the file once and checksums at most 16 times as many bytes. Only data
+// crafted to resemble records exceeds that budget, and it is treated as corruption.
 func (r *reader) findDurabilityProof() (at int64, why string, err error) {
 	left := r.size - r.offset
 	memory := make([]byte, 2*min(blockSize, left))

@@ -225,7 +225,8 @@ func (p snapshotFixture) find(s persist.Snapshotter, want content) error {
 }
 
 // nextOf returns a function that reads the next chunk from r. If r is a persist.IntoReader, the function calls
-// NextInto and recycles every other buffer, which checks that the reader leaves the remaining buffers alone.
+// NextInto. It hands the buffer of every second chunk back to r for reuse and retains the others, so that the test
+// fails if r overwrites a buffer that it was not given.
 func nextOf(r persist.SnapshotReader) func() (persist.Chunk, error) {
 	into, ok := r.(persist.IntoReader)
 	if !ok {

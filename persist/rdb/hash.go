@@ -120,9 +120,12 @@ func (v *value) field(f, value []byte, due int64) {
 	v.put(v.parts[:3]...)
 }
 
-// hashEncoding chooses the RDB encoding of a hash according to whether its fields have TTLs. If the slice first
-// holds all the fields, it sets k.minExpiry to their earliest expiration time. If later fields may have TTLs, it
-// leaves k.minExpiry unchanged, as a lower bound.
+// hashEncoding chooses the RDB encoding of a hash according to whether its fields have TTLs. The slice first holds
+// the hash's initial fields, and form is nonzero if any field of the hash may have a TTL.
+//
+// The encoding with TTLs stores them relative to k.minExpiry, which must not be later than any of them. If all
+// fields are known, hashEncoding sets it to their earliest expiration time. If fields with TTLs may still follow,
+// it leaves k.minExpiry unchanged, as a lower bound.
 func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	whole := int64(len(first)/3) == k.left
 	if k.timed = !whole && form != 0; !k.timed {

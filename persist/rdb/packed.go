@@ -80,8 +80,9 @@ func walkZipmap(b []byte, emit func([]byte)) string {
 	return ""
 }
 
-// zipmapString decodes the zipmap field or value at the start of b. ok is false unless at least one byte follows
-// it.
+// zipmapString decodes the zipmap field at the start of b, or the value if isValue is true, and returns it with the
+// bytes that follow it. ok is false if it is malformed or truncated. A zipmap ends with a terminator, so ok is also
+// false if no byte follows.
 func zipmapString(b []byte, isValue bool) (s, rest []byte, ok bool) {
 	n, head := uint64(b[0]), 1
 	switch {

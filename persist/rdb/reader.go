@@ -355,8 +355,9 @@ func (r *Reader) takeBuffer() []byte {
 	return buf
 }
 
-// endKey updates the report after a value has been read. If the key spanned several snapshot chunks, it also ends
-// the current chunk.
+// endKey counts a key in the report after its value has been read. If the key spanned several snapshot chunks,
+// endKey also emits the last of them at once. A Writer blocks all other keys while one is incomplete, so it could
+// not otherwise accept the chunks in the order in which the Reader returns them.
 func (r *Reader) endKey() {
 	switch {
 	case r.in.err != nil || r.value.to == discard{}:

@@ -180,9 +180,10 @@ func (in *input) millis() uint64 {
 	return 0
 }
 
-// consumer reads one consumer of a stream group. In the slice all, the group's pending entries, it sets the owner
-// of the consumer's entries to number, the consumer's index. It returns a function that passes the consumer to v's
-// destination.
+// consumer reads one consumer of a stream group, including the IDs of its pending entries. It finds each ID in the
+// slice all, which holds the group's pending entries, and records the parameter number, the consumer's index in the
+// group, as that entry's owner. It returns a function that the caller can use later to emit the consumer as part of
+// the value v.
 func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put func()) {
 	name, seen := slices.Clone(v.in.str()), v.in.millis()
 	active := seen

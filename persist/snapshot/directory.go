@@ -182,10 +182,12 @@ func (d *Directory) publish(temp string, position int64) error {
 	return nil
 }
 
-// nameFor returns a file name for a new snapshot at position that sorts after all other snapshot names. Normally
-// the name has a new sequence number. After a failed commit it reuses that commit's number, provided that the
-// higher position alone makes the name sort last. The order matters because a power failure may bring the failed
-// file back, and a later process does not know which commits failed.
+// nameFor returns a file name for a new snapshot at position. Names sort by sequence number and then by position,
+// and the new one must sort last. That includes sorting after the name of a failed commit: a power failure may
+// bring that file back, and a later process opens whichever name sorts last.
+//
+// Normally the name gets a new sequence number. If the last commit failed and had a lower position, nameFor reuses
+// that commit's number, since the position then decides the order.
 func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	number := d.next(older)
 	if _, failed := d.refused[d.last.String()]; failed && position > d.last.position {

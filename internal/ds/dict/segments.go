@@ -191,8 +191,9 @@ func (x *segments) each(fn func(s *segment) bool) {
 	}
 }
 
-// stride returns the number of slot numbers reserved for each segment when all slots of the index are numbered
-// consecutively, as they are for wordAt. It is the same for every segment.
+// stride returns how many slot numbers each segment takes up when the slots of the whole index are numbered
+// consecutively, as they are for wordAt. Every segment takes up the same amount, enough for the largest segment and
+// its overflow list.
 func (x *segments) stride() int {
 	if x.bits == 0 {
 		return len(x.one.words) + x.maxOverflow

@@ -34,7 +34,8 @@ func Box(center Point, width, height, unit float64) Area {
 // withMargin returns degrees plus a small margin for rounding errors.
 func withMargin(degrees float64) float64 { return degrees*(1+1e-9) + 1e-9 }
 
-// narrow sets the bounds a.lat and a.lon to enclose a circle of radius meters around the center.
+// narrow sets a.lat and a.lon, the greatest differences in latitude and longitude that a point may have from the
+// area's center, so that they enclose a circle of radius meters.
 func (a *Area) narrow(radius float64) {
 	a.lat = withMargin(degrees(radius / earthRadius))
 	a.lon = 360
@@ -44,7 +45,8 @@ func (a *Area) narrow(radius float64) {
 }
 
 // Narrow tightens the area's bounds so that Find cheaply rejects most points that are more than radius meters from
-// the center. A search calls it once it has found enough nearer points.
+// the center. A search for the nearest N points calls it once it has N points within radius, because more distant
+// points can then no longer be in the result.
 func (a *Area) Narrow(radius float64) {
 	b := *a
 	if b.narrow(radius); b.lat < a.lat {

@@ -185,8 +185,8 @@ func (s *Seq) Expect(n, bytes, longest int) {
 }
 
 // Resize moves the sequence to a new buffer of at least size bytes, which must be enough to hold it. The free space
-// goes at the back if back is true, and otherwise at the front. n is the expected length of the elements that will
-// fill that space.
+// goes at the back if back is true, and otherwise at the front. n is the expected length in bytes of each future
+// element. It determines how the free space is divided between element data and length fields.
 func (s *Seq) Resize(back bool, size, n int) {
 	old := *s
 	*s = Seq{wide: old.wide || n > math.MaxUint8}

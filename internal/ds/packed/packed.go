@@ -101,8 +101,8 @@ func (s *Seq) sum(i, j int) (n int) {
 	return sumBytes(s.mem()[s.end(j):s.end(i)])
 }
 
-// sumBytes returns the sum of the bytes of b. It adds eight bytes at a time in four 16-bit lanes (SWAR), which
-// cannot overflow within 64 rounds of two words.
+// sumBytes returns the sum of the bytes of b. It adds 16 bytes at a time into the four 16-bit lanes of a uint64
+// (SWAR), and empties the lanes every 1024 bytes, before they can overflow.
 func sumBytes(b []byte) (n int) {
 	const odd = 0x00ff00ff00ff00ff
 	for len(b) >= 16 {

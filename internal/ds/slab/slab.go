@@ -311,10 +311,12 @@ func (h *Heap) Sparse() bool {
 	return !h.Compacting() && h.reserved > smallHeap && h.used < h.reserved/4
 }
 
-// Fragmented reports whether the owner should compact the heap, using a lower threshold than NeedsCompaction. It is
-// true if the free blocks exceed a sixth of the used ones, or a compaction is already in progress. It is always
-// false during a snapshot iteration. Compacting at this threshold copies at most six bytes for each byte that was
-// freed and not reused.
+// Fragmented reports whether the owner should compact the heap. It is an alternative to NeedsCompaction that
+// tolerates less unused memory: it returns true once the free blocks take more than a sixth as many bytes as the
+// used ones, or if a compaction is already in progress. It always returns false during a snapshot iteration.
+//
+// A compaction copies all used blocks, so at this threshold it copies at most six bytes for each free byte that it
+// reclaims.
 func (h *Heap) Fragmented() bool {
 	if h.Compacting() {
 		return !h.Visited()

@@ -197,8 +197,9 @@ func (b *block) markDeleted(e *entry) {
 	b.deleted++
 }
 
-// trimDeleted removes the tombstones at the end of the block. An entry added later may have a smaller ID than they
-// do, and would otherwise be out of order. The block must not be shared with a clone.
+// trimDeleted removes the tombstones (deleted entries) at the end of the block. It is needed when XSETID lowers the
+// stream's last ID: a new entry could then have a smaller ID than the tombstones before it, which would break the
+// block's order. The block must not be shared with a clone.
 func (b *block) trimDeleted() {
 	end, deleted, elements := int(b.entries), 0, int(b.fields)+2
 	for at, n, all := end, 0, elements; at < len(b.data); {

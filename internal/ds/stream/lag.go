@@ -18,9 +18,10 @@ func (s *Stream) deletedSince(id ID) bool {
 	return !s.state.MaxDeleted.Before(first)
 }
 
-// Distance returns the number of entries ever added to the stream up to and including id, or Unknown. As in Redis,
-// the number is known only if id is the last ID, or if id is at or before the first entry and no later entry was
-// deleted.
+// Distance returns the number of entries ever added to the stream with IDs up to and including id, or Unknown if
+// that cannot be determined. As in Redis, it can be determined if id is the stream's last ID, or if id is at or
+// before the first remaining entry and no entry after that one was deleted. For an empty stream, it can be
+// determined for any id up to the last ID.
 func (s *Stream) Distance(id ID) int64 {
 	first, _ := s.First()
 	return s.state.Distance(id, first, int64(s.length))

@@ -89,8 +89,8 @@ func (s *Stream) Restore(string) {}
 // State returns the stream's metadata.
 func (s *Stream) State() State { return s.state }
 
-// SetState replaces the stream's metadata, as XSETID does. No entry may have an ID greater than to.Last. It records
-// the change in u, which may be nil.
+// SetState replaces the stream's metadata, as XSETID does. No entry may have an ID greater than state.Last. It
+// records the change in the undo record u, which may be nil.
 func (s *Stream) SetState(state State, u *Undo) {
 	s.state = state
 	if s.tail == nil || !state.Last.Before(s.tail.last) {

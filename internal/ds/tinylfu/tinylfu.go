@@ -54,8 +54,8 @@ type Moment uint32
 func (u *Frequency) Now() Moment { return Moment(u.tick()) }
 
 // Touch records one access at time m. It takes a key's access field, which packs the last access time and the
-// access count, and returns the updated field, with the count capped at limit. A field that is slightly newer than
-// m is returned unchanged.
+// access count, and returns the updated field, with the count capped at limit. If the field's time is slightly
+// later than m, then m is out of date, and Touch returns the field unchanged.
 func (m Moment) Touch(access, limit uint32) uint32 {
 	if ahead := (access>>8 - uint32(m)) & tickMask; ahead != 0 && ahead < turnover {
 		return access
@@ -85,8 +85,9 @@ func (u *Frequency) Age(access uint32) uint32 {
 	return age
 }
 
-// foreign reports whether a key's access field was written by an eviction policy other than TinyLFU. It assumes so
-// if the field's time is further in the future than any TinyLFU clock can be.
+// foreign reports whether a key's access field (its eviction metadata) appears to have been written by an eviction
+// policy other than TinyLFU. That is the case if the field's time is too far ahead of u's logical clock to have
+// come from any TinyLFU clock.
 func (u *Frequency) foreign(access uint32) bool {
 	ahead := (access>>8 - u.tick()) & tickMask
 	return ahead > 1<<halvingTick && ahead <= tickMask/2

@@ -67,10 +67,10 @@ func (b *branch) moveChildren(start int, dst *branch) {
 	b.n = int32(start)
 }
 
-// splitAt chooses where to split a full B+tree branch that needs a new child at the given index. Normally it
-// returns the middle. At the left or right edge of the tree it returns the insertion point, so that sequential
-// insertions leave full branches. first is true for an insertion at the left edge, and inner is true if the branch
-// is not on the right edge.
+// splitAt returns the index at which to split a full B+tree branch in order to insert a child at the given index.
+// Normally that is the middle. If the child will be the first or last of its level in the whole tree, it is the
+// insertion index, so that ascending or descending insertions leave full branches. The parameter first is true if
+// the child will be the first of its level, and inner is true if the branch is not the last of its level.
 func splitAt(at int, first, inner bool) int {
 	if first || at == fanout && !inner {
 		return at

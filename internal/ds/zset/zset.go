@@ -28,9 +28,9 @@ type Entry struct {
 	Member []byte
 }
 
-// New returns an empty sorted set for n members, none of which is longer than longest bytes. If they will not all
-// fit the small encoding, the set starts in the large one. Converting later would lose a score of -0, which the
-// small encoding cannot store.
+// New returns an empty sorted set that is prepared for n members, the longest of which has the given length in
+// bytes. If they will not all fit the small encoding, the set uses the large one from the start. That matters for a
+// score of -0, which the small encoding would turn into 0 before the set is converted.
 func New(n, longest int, lim Limits) *ZSet {
 	z := new(ZSet)
 	if n > lim.Packed || longest > lim.MaxSize {

@@ -27,8 +27,9 @@ type Gate struct {
 	open atomic.Pointer[Readers] // nil while the gate is closed; written under mu
 }
 
-// Lock blocks until the caller has exclusive access. If the gate was open (in shared mode), Lock closes it, waits
-// for its readers to leave, and returns their counters. Otherwise it returns nil.
+// Lock blocks until the caller has exclusive access. If the gate was in shared mode, Lock ends that mode, waits for
+// the active readers to leave, and returns the Readers, which holds their hit and miss counts. Otherwise it returns
+// nil.
 func (g *Gate) Lock() *Readers {
 	g.mu.Lock()
 	if g.open.Load() == nil {
@@ -37,8 +38,9 @@ func (g *Gate) Lock() *Readers {
 	return g.Revoke()
 }
 
-// TryLock is like Lock, but reports false instead of waiting for another exclusive holder. It is therefore safe to
-// call while holding other gates. It does wait for shared readers, but they never block.
+// TryLock acquires exclusive access as Lock does, but returns ok == false instead of waiting for another exclusive
+// holder. out is the result that Lock would return. TryLock does wait for shared readers to leave, but they never
+// block while they hold the gate. It therefore cannot deadlock, even if the caller holds other gates.
 func (g *Gate) TryLock() (out *Readers, ok bool) {
 	if !g.mu.TryLock() {
 		return nil, false
@@ -78,10 +80,10 @@ func (g *Gate) UnlockOpen() {
 
 // RLockSlow locks the gate for a reader that found the mutex held. It first waits for the mutex. If the gate is
 // then in shared mode, or d shows enough contention to switch to it, RLockSlow takes a shared lock and returns the
-// Readers to unlock. Otherwise it returns nil, and the caller holds the gate exclusively.
+// Readers on which to call RUnlock. Otherwise it returns nil, and the caller holds the gate exclusively.
 //
-// mayOpen is called with the mutex held. It returns the number of lookups made under exclusive locks so far, and
-// whether shared mode is allowed.
+// Before switching, RLockSlow calls mayOpen with the mutex held. mayOpen must return the number of key lookups made
+// under exclusive locks so far, against which contention is measured, and whether shared mode is allowed.
 func (g *Gate) RLockSlow(d *Contention, mayOpen func() (lookups int64, ok bool)) *Readers {
 	d.waiting.Add(1)
 	g.mu.Lock()
@@ -150,9 +152,10 @@ func newReaders() *Readers {
 }
 
 // shouldRevoke reports whether the gate should leave shared mode. Every 32nd reader calls it with the new value of
-// r.count, and it decides once per roundLength readers. It returns true if few of those readers overlapped, because
-// an uncontended read is slightly faster under the mutex. It also returns true when the total number of readers
-// reaches maxArrivals.
+// r.count, and it notes whether another reader is active at that moment. Once per roundLength readers it makes a
+// decision; all other calls return false. The decision is true if readers were rarely active together, because an
+// uncontended read is slightly faster under the mutex. It is also true once the total number of readers has reached
+// maxArrivals.
 func (r *Readers) shouldRevoke(count uint64) bool {
 	met := r.overlaps.Load()
 	if count&activeMask != 1 {
@@ -177,9 +180,12 @@ func (r *Readers) RUnlock(g *Gate, hits, misses int64) {
 	r.release(g, 1)
 }
 
-// release subtracts n from r.count, and wakes the waiting writer if the caller was the last active reader. n is 1
-// for a reader that held the lock. For a reader that failed to get it, n is arrival+1, which also removes it from
-// the total number of readers.
+// release removes a reader from r.count by subtracting n. If that was the last active reader and the gate has left
+// shared mode, release wakes the waiting writer.
+//
+// r.count packs two counters: the active readers, and the total readers so far in units of the constant arrival. A
+// reader that held the lock passes 1, and stays in the total. A reader that failed to get the lock passes
+// arrival+1, to leave both counters.
 func (r *Readers) release(g *Gate, n uint64) {
 	if r.count.Add(-n)&activeMask == 0 && g.open.Load() != r {
 		r.mu.Lock()
@@ -255,8 +261,9 @@ func (d *Contention) recordWait(queued bool, lookups int64) bool {
 	return true
 }
 
-// RecordReaders adjusts the contention threshold for switching the gate to shared mode. n is the number of readers
-// that the last period in shared mode served.
+// RecordReaders adjusts how much contention it takes to switch the gate to shared mode again. n is the number of
+// readers that the last period in shared mode served. If they were too few to be worth the switch, the threshold
+// doubles, up to maxThreshold. Otherwise it is reset.
 func (d *Contention) RecordReaders(n int64) {
 	if n >= minUsefulReaders {
 		d.threshold = 0

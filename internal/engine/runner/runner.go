@@ -108,8 +108,9 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	return run(ctx, tx, work)
 }
 
-// ensureMemory checks, for work that adds data, that other writers have not used up the memory that Admit freed. If
-// they have, it evicts again and returns a new transaction in place of tx.
+// ensureMemory returns a transaction in which work with the requirements n can run within MaxMemory. Normally that
+// is tx. But if the work adds data, and other writers have used up the memory that Admit freed, it ends tx, evicts
+// again, and returns a new transaction on the same stripes.
 func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, error) {
 	if !n.Has(Grows) || !tx.OverLimit() {
 		return tx, nil

@@ -112,7 +112,7 @@ func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 }
 
 // begin starts the lease's transaction on p.Keys. Unless the transaction is read-only, it first evicts keys to get
-// within MaxMemory. full is true if that was not possible.
+// within MaxMemory. If nothing more can be evicted, it starts the transaction anyway and returns full == true.
 func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Options) (full bool, err error) {
 	if p.ReadOnly {
 		return false, lease.Begin(p.Keys, false)
