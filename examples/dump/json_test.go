@@ -55,7 +55,7 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 		`{"key":"a","type":"list","value":["x",null]}`:                          "got null",
 		`{"key":"a","type":"string","value":"x","remarks":""}`:                  `key "a": remarks: unknown`,
 		`{"type":"string","value":"x"}`:                                         `line 1: missing "key"`,
-		`{"key":"a","key":"b","type":"string","value":"x"}`:                     `line 1: duplicate object member name`,
+		`{"key":"a","key":"b","type":"string","value":"x"}`:                     `line 1: duplicate JSON field`,
 		`{"key":"a","type":"string","value":"\ud800"}`:                          "line 1: invalid surrogate pair",
 		`{"key":"a","type":"string","value":"x","expires":1767225600}`:          `such as "2026-01-01T00:00:00Z", not a number`,
 		`{"key":"a","type":"string","value":"x","db":1.5}`:                      "db: unexpected 1.5",

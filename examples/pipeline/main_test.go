@@ -36,7 +36,7 @@ func TestRun(t *testing.T) {
 		require.NoError(t, run(t.Context(), s, &out))
 		require.Equal(t, wantSummary, sortedSummary(out.String()))
 		require.Equal(t, 3, strings.Count(out.String(), " fails at order 1: invalid number of pieces: 0\n"))
-		left := regexp.MustCompile(`worker-2 fails at (order \d+): the worker dies\n`).FindStringSubmatch(out.String())
+		left := regexp.MustCompile(`worker-2 fails at (order \d+): simulated crash of the worker\n`).FindStringSubmatch(out.String())
 		require.NotNil(t, left, out.String())
 		require.Contains(t, out.String(), "worker-1 has done "+left[1]+"\n")
 		require.Equal(t, orders-1, strings.Count(out.String(), " has done "))
