@@ -93,7 +93,7 @@ func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 }
 
 // HSetFast is the fast path of HSET. It returns the number of new fields. If ok is false, the caller must run the
-// op.
+// command in a transaction instead.
 func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, pairs ...[]byte) (added int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
@@ -166,7 +166,7 @@ func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 }
 
 // AcquireField is the fast path of HGET. The value is nil if the field does not exist, and is valid until the
-// caller releases l. If ok is false, the caller must run the op.
+// caller releases l. If ok is false, the caller must run the command in a transaction instead.
 func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.Hash, 0)
 	if obj == nil {
@@ -287,7 +287,7 @@ func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 }
 
 // HDelFast is the fast path of HDEL. It returns the number of deleted fields. If ok is false, the caller must run
-// the op.
+// the command in a transaction instead.
 func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, fields ...[]byte) (removed int64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.Hash, accessTime)
 	if obj == nil {

@@ -65,7 +65,7 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 }
 
 // PushFast is the fast path of LPUSH or, if back is true, RPUSH. It returns the new length. If ok is false, the
-// caller must run the op.
+// caller must run the command in a transaction instead.
 func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, elements ...[]byte) (length int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.List, accessTime)
 	if obj == nil {
@@ -153,7 +153,7 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 }
 
 // PopFast is the fast path of LPOP or, if back is true, RPOP without a count. The element v is valid until the
-// caller releases c. If v is nil, the caller must run the op.
+// caller releases c. If v is nil, the caller must run the command in a transaction instead.
 func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool) (v []byte, c engine.WriteGuard) {
 	c, obj := e.AcquireWrite(ctx, k, engine.List, accessTime)
 	if obj == nil {
@@ -304,7 +304,7 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 }
 
 // AcquireRange is the fast path of LRANGE. The span is valid until the caller releases l. If ok is false, the
-// caller must run the op.
+// caller must run the command in a transaction instead.
 func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.List, 0)
 	if obj == nil {

@@ -58,7 +58,7 @@ var (
 )
 
 // SAddFast is the fast path of SADD. It returns the number of new members. If ok is false, the caller must run the
-// op.
+// command in a transaction instead.
 func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (added int64, ok bool) {
 	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, accessTime)
 	if obj == nil {
@@ -84,7 +84,7 @@ func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime 
 }
 
 // SRemFast is the fast path of SREM. It returns the number of removed members. If ok is false, the caller must run
-// the op.
+// the command in a transaction instead.
 func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.Set, accessTime)
 	if obj == nil {
@@ -140,7 +140,7 @@ var SIsMember = withFastPath(define(Info{Name: "sismember", Group: "set", Since:
 	}, &reply.Flag), sisMemberFast)
 
 // AcquireMember is the fast path of SISMEMBER. If ok is true, the caller must release l; otherwise it must run the
-// op.
+// command in a transaction instead.
 func AcquireMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.Set, 0)
 	if obj == nil {

@@ -165,7 +165,7 @@ func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 }
 
 // ZAddFast is the fast path of ZADD without options. The scores must not be NaN. If ok is false, the caller must
-// run the op.
+// run the command in a transaction instead.
 func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...Scored) (r ZAddResult, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
@@ -245,7 +245,7 @@ var ZIncrBy = withFastPath(define(Info{Name: "zincrby", Group: "sorted_set", Sin
 	}, &reply.Double), zincrByFast)
 
 // ZIncrByFast is the fast path of ZINCRBY. It returns the new score. If ok is false, as it is whenever the command
-// would fail, the caller must run the op.
+// would fail, the caller must run the command in a transaction instead.
 func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte, by float64) (score float64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
@@ -285,7 +285,7 @@ var ZRem = withFastPath(define(Info{Name: "zrem", Group: "sorted_set", Since: "1
 	}, &reply.Int), zremFast)
 
 // ZRemFast is the fast path of ZREM. It returns the number of removed members. If ok is false, the caller must run
-// the op.
+// the command in a transaction instead.
 func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
 	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
 	if obj == nil {
@@ -330,7 +330,8 @@ var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Fl
 		return reply.MaybeDouble{F: score, OK: ok}, nil
 	}, &reply.DoubleOrNull)
 
-// AcquireScore is the fast path of ZSCORE. If ok is true, the caller must release l; otherwise it must run the op.
+// AcquireScore is the fast path of ZSCORE. If ok is true, the caller must release l; otherwise it must run the
+// command in a transaction instead.
 func AcquireScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, k, engine.ZSet, 0)
 	if obj == nil {

@@ -319,7 +319,8 @@ type Entry = zset.Entry
 const MaxFastRange = 32
 
 // AcquireZRange is the fast path of ZRANGE, for a range that fits in the spare capacity of list. It appends the
-// entries to list; they are valid until the caller releases l. If ok is false, the caller must run the op.
+// entries to list; they are valid until the caller releases l. If ok is false, the caller must run the command in a
+// transaction instead.
 func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.ReadGuard, ok bool) {
 	l, obj := e.Acquire(ctx, &a.Key, engine.ZSet, 0)
 	if obj == nil {

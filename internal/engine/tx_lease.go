@@ -255,7 +255,8 @@ func (l *Lease) Leave() { l.mu.Unlock() }
 
 // grow leases the stripe s and adds it to l's transaction. If another lease holds s, grow either waits for it or
 // returns ErrRestart. It waits only if s has a higher index than all stripes that l holds, which keeps the lock
-// order, and l's own transaction is not running a slow script (a LongTx).
+// order, and l's own transaction is not running a slow script (a LongTx). A slow script must not wait, because its
+// lease could be revoked in the meantime.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
 	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {

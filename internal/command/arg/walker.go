@@ -73,8 +73,8 @@ func (w *Walker) Err() error {
 	return w.err
 }
 
-// Decoding reports whether w is decoding and has not failed. A command's walk method uses it to validate arguments
-// only after decoding them.
+// Decoding reports whether w is in decode mode, rather than encoding or describing the arguments, and has had no
+// error. A command's walk method runs in every mode, and validates its arguments only if Decoding is true.
 func (w *Walker) Decoding() bool { return w.mode == decoding && w.err == nil }
 
 // Describing reports whether w is collecting a description of the arguments for COMMAND, rather than decoding or
