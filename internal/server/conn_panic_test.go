@@ -97,7 +97,7 @@ func TestPanicEndsOnlyItsConnection(t *testing.T) {
 }
 
 func TestPanicInWriteClosesStore(t *testing.T) {
-	const refusal = "-ERR reside: the store is closed: a panic interrupted a write, so its data may be inconsistent; open it again\r\n"
+	const refusal = "-ERR reside: the store is closed: a panic interrupted a write, so the data in memory may be inconsistent; call Close and reopen the store\r\n"
 	for name, send := range map[string]string{
 		"transaction": "PANIC-WRITING k",
 		"fast path":   "PANIC-FAST k",

@@ -83,7 +83,7 @@ var replicaMetrics = []metricDef[psync.Status]{
 var linkMetrics = []metricDef[psync.Status]{
 	{Metric{"reside.replication.link.up", Gauge, "", "1 while the replica's link to its primary is up."},
 		func(s psync.Status) float64 { return boolValue(s.Phase == psync.Following) }},
-	{Metric{"reside.replication.link.lag", Gauge, Seconds, "Time since the replica last finished applying all data received from its primary."},
+	{Metric{"reside.replication.link.lag", Gauge, Seconds, "Time since the replica was last caught up with its primary. It also grows between the pings of an idle primary."},
 		func(s psync.Status) float64 { return s.Lag.Seconds() }},
 }
 
