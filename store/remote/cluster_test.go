@@ -128,7 +128,7 @@ func TestOnACluster(t *testing.T) {
 	t.Run("there and back", func(t *testing.T) {
 		here, back := local(t), local(t)
 		must(types.NewCounter(s, "left over").Incr(ctx))
-		require.ErrorContains(t, remote.Copy(ctx, s, here, remote.CopyOptions{}), "Replace is not set")
+		require.ErrorContains(t, remote.Copy(ctx, s, here, remote.CopyOptions{}), "set CopyOptions.Replace")
 		copyWhileWritten(t, s, here)
 		copyWhileWritten(t, back, s)
 	})

@@ -63,7 +63,7 @@ func TestWaitCoversAWriteThatChangesNothing(t *testing.T) {
 			}
 			d.replicas[0].Must("CLIENT PAUSE 600000 WRITE")
 			d.primary.Must("SADD paid order")
-			require.ErrorContains(t, add(2*time.Second), "0 of 1 replicas")
+			require.ErrorContains(t, add(2*time.Second), "only 0 of the 1 required replicas")
 			d.replicas[0].Must("CLIENT UNPAUSE")
 			require.NoError(t, add(time.Minute))
 			require.Equal(t, "1", d.primary.Must("DBSIZE"))
