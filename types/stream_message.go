@@ -65,8 +65,8 @@ func (g Group[T]) claimArgs(consumer string) command.ClaimArgs {
 // An entry that cannot be decoded is yielded with ErrDecode and can be acknowledged; the iteration continues. Any
 // other error ends it: the context's error, ErrClosed or ErrNoGroup.
 //
-// On a remote store the iteration survives lost connections, restarts and failovers. A message whose delivery too
-// few replicas have confirmed is yielded with remote.ErrUnknown, and the iteration continues.
+// On a remote store the iteration survives lost connections, restarts and failovers. If too few replicas confirm a
+// message's delivery, the message is yielded with remote.ErrUnknown, and the iteration continues.
 //
 // Redis: XREADGROUP, XAUTOCLAIM
 func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Message[T], error] {

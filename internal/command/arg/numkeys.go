@@ -2,9 +2,8 @@ package arg
 
 import "github.com/residedb/reside/internal/engine"
 
-// NumKeys decodes, encodes or describes a key count followed by that many keys. It fails with notInt if the count
-// is not an integer, with tooSmall if it is less than 1, and with tooMany if it exceeds the number of remaining
-// arguments.
+// NumKeys declares a key count followed by that many keys. It fails with notInt if the count is not an integer,
+// with tooSmall if it is less than 1, and with tooMany if it exceeds the number of remaining arguments.
 func (w *Walker) NumKeys(keys *[]engine.Key, f KeyFlags, notInt, tooSmall, tooMany error) {
 	w.numKeys(keys, f, 1, notInt, tooSmall, tooMany)
 }

@@ -68,7 +68,7 @@ func equalFold(b []byte, token string) bool {
 	return len(b) == len(token) && bytes.EqualFold(b, []byte(token))
 }
 
-// Flag decodes, encodes or describes an option without a value. *set records whether the option is present.
+// Flag declares an option without a value. *set records whether the option is present.
 func (w *Walker) Flag(token string, set *bool) {
 	switch w.mode {
 	case decoding:
@@ -84,8 +84,8 @@ func (w *Walker) Flag(token string, set *bool) {
 	}
 }
 
-// Option decodes, encodes or describes the token of an option that has a value, such as COUNT. It reports whether
-// the caller must process that value next. *set records whether the option is present.
+// Option declares the token of an option that has a value, such as COUNT. It reports whether the caller must
+// process that value next. *set records whether the option is present.
 func (w *Walker) Option(token string, set *bool) bool {
 	switch w.mode {
 	case decoding:
@@ -104,8 +104,8 @@ func (w *Walker) Option(token string, set *bool) bool {
 	return true
 }
 
-// Choice decodes, encodes or describes at most one of the mutually exclusive tokens. *choice holds its 1-based
-// index, or 0 if there is none. Two different tokens are a syntax error.
+// Choice declares at most one of the mutually exclusive tokens. *choice holds its 1-based index, or 0 if there is
+// none. Two different tokens are a syntax error.
 func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	switch w.mode {
 	case decoding:
@@ -130,8 +130,8 @@ func (w *Walker) Choice(name string, choice *uint8, tokens ...string) {
 	}
 }
 
-// Word decodes, encodes or describes a required argument that must be one of tokens. *choice holds its 1-based
-// index. Any other argument is a syntax error.
+// Word declares a required argument that must be one of tokens. *choice holds its 1-based index. Any other argument
+// is a syntax error.
 func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	if w.mode != decoding {
 		w.Choice(name, choice, tokens...)
@@ -148,7 +148,7 @@ func (w *Walker) Word(name string, choice *uint8, tokens ...string) {
 	}
 }
 
-// Token decodes, encodes or describes a required literal token.
+// Token declares a keyword that must appear at this position of the command.
 func (w *Walker) Token(token string) {
 	switch w.mode {
 	case decoding:
@@ -179,8 +179,7 @@ func (w *Walker) At(tokens ...string) bool {
 	return false
 }
 
-// OptionalWord decodes, encodes or describes an optional argument that is one of tokens. *choice holds the token's
-// 1-based index.
+// OptionalWord declares an optional argument that is one of tokens. *choice holds the token's 1-based index.
 func (w *Walker) OptionalWord(name string, choice *uint8, tokens ...string) {
 	if w.mode == decoding && !w.At(tokens...) {
 		return
@@ -232,8 +231,8 @@ func (w *Walker) OptionN(token string, n int, set *bool) bool {
 	return w.Option(token, set)
 }
 
-// WordOr decodes, encodes or describes a required argument that must be one of tokens. *choice holds the token's
-// 1-based index. Any other argument fails with the error bad.
+// WordOr declares a required argument that must be one of tokens. *choice holds the token's 1-based index. Any
+// other argument fails with the error bad.
 func (w *Walker) WordOr(name string, choice *uint8, bad error, tokens ...string) {
 	if w.mode == decoding && w.err == nil && !w.At(tokens...) {
 		w.Fail(bad)

@@ -2,9 +2,9 @@ package arg
 
 import "github.com/residedb/reside/internal/engine"
 
-// Streams decodes, encodes or describes the remaining arguments: the STREAMS token, keys, and one ID per key. It
-// fails with errUneven if the numbers of keys and IDs differ. searchStart is the argument index from which the
-// command's key spec searches for STREAMS.
+// Streams declares the remaining arguments: the STREAMS token, keys, and one ID per key. It fails with errUneven if
+// the numbers of keys and IDs differ. searchStart is the argument index from which the command's key spec searches
+// for STREAMS.
 func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, searchStart int, errUneven error) {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Begin: searchStart, Last: -1, Step: 1, Keyword: "STREAMS", Limit: 2})
@@ -31,8 +31,7 @@ func (w *Walker) Streams(keys *[]engine.Key, ids *[][]byte, f KeyFlags, searchSt
 	w.List("id", ids)
 }
 
-// KeysOption decodes, encodes or describes an option after which all arguments are keys, and reports whether it is
-// present.
+// KeysOption declares an option after which all arguments are keys, and reports whether it is present.
 func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: -2, Last: -1, Step: 1})
@@ -52,7 +51,7 @@ func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *b
 	return true
 }
 
-// While decodes, encodes or describes consecutive arguments for which match returns true.
+// While declares consecutive arguments for which match returns true.
 func (w *Walker) While(name string, list *[][]byte, match func(token []byte) bool) {
 	switch w.mode {
 	case decoding:

@@ -133,7 +133,7 @@ func (w *Walker) putInt(n int64) {
 	w.put(w.text[at:len(w.text):len(w.text)])
 }
 
-// Key decodes, encodes or describes one key.
+// Key declares one key argument.
 func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	switch w.mode {
 	case decoding:
@@ -148,8 +148,8 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	}
 }
 
-// KeyOption decodes, encodes or describes an option whose value is a key, and reports whether it is present. When
-// encoding, set specifies whether to write the option.
+// KeyOption declares an option whose value is a key, and reports whether it is present. When encoding, set
+// specifies whether to write the option.
 func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bool {
 	if w.mode == describing {
 		w.spec.Keys = append(w.spec.Keys, KeySpec{Flags: f, Keyword: token, Begin: w.spec.nameLen + w.spec.min, Step: 1})
@@ -172,7 +172,7 @@ func (w *Walker) addKey(b []byte) engine.Key {
 	return k
 }
 
-// Keys2 decodes, encodes or describes two keys that COMMAND describes as one range, as in LCS.
+// Keys2 declares two keys that COMMAND describes as one range, as in LCS.
 func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 	if w.mode == describing {
 		w.spec.keyRange(1, 1, f)
@@ -184,8 +184,8 @@ func (w *Walker) Keys2(a, b *engine.Key, f KeyFlags) {
 	w.Key(b, f)
 }
 
-// KeyList decodes, encodes or describes one or more keys. The keys take up all remaining arguments except the last
-// few, whose number is given by trailing.
+// KeyList declares one or more keys. The keys take up all remaining arguments except the last few, whose number is
+// given by trailing.
 func (w *Walker) KeyList(keys *[]engine.Key, f KeyFlags, trailing int) {
 	switch w.mode {
 	case decoding:
@@ -215,8 +215,8 @@ func (w *Walker) takeKeys(n int) []engine.Key {
 // A Pair is a key and a value.
 type Pair = engine.Pair
 
-// KeyValues decodes, encodes or describes the remaining arguments as key-value pairs, as in MSET. A key without a
-// value is an arity error for the named command.
+// KeyValues declares the remaining arguments as key-value pairs, as in MSET. A key without a value is an arity
+// error for the named command.
 func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 	switch w.mode {
 	case decoding:
@@ -253,7 +253,7 @@ func (w *Walker) UnknownKeys(f KeyFlags) {
 	}
 }
 
-// Bytes decodes, encodes or describes one string argument. The decoded value aliases the input.
+// Bytes declares one string argument. The decoded value aliases the input.
 func (w *Walker) Bytes(name string, b *[]byte) {
 	switch w.mode {
 	case decoding:
@@ -267,8 +267,8 @@ func (w *Walker) Bytes(name string, b *[]byte) {
 	}
 }
 
-// Payload decodes, encodes or describes one string argument that, unlike with Bytes, may exceed the maximum string
-// length. It is for data that is not stored verbatim.
+// Payload declares one string argument that, unlike with Bytes, may exceed the maximum string length. It is for
+// data that is not stored verbatim.
 func (w *Walker) Payload(name string, b *[]byte) {
 	if w.mode != decoding {
 		w.Bytes(name, b)
@@ -279,8 +279,7 @@ func (w *Walker) Payload(name string, b *[]byte) {
 	}
 }
 
-// List decodes, encodes or describes all remaining arguments, of which there must be at least one. The decoded list
-// aliases the input.
+// List declares all remaining arguments, of which there must be at least one. The decoded list aliases the input.
 func (w *Walker) List(name string, list *[][]byte) {
 	switch w.mode {
 	case decoding:
@@ -304,7 +303,7 @@ func (w *Walker) List(name string, list *[][]byte) {
 	}
 }
 
-// AnyList decodes, encodes or describes all remaining arguments. Unlike List, it allows there to be none.
+// AnyList declares all remaining arguments. Unlike List, it allows there to be none.
 func (w *Walker) AnyList(name string, list *[][]byte) {
 	switch {
 	case w.mode == describing:
@@ -315,9 +314,8 @@ func (w *Walker) AnyList(name string, list *[][]byte) {
 	}
 }
 
-// Tuples decodes, encodes or describes the remaining arguments as one or more groups of len(names) arguments, such
-// as field-value pairs. *list holds the groups flattened. It fails with errUneven if there is no group or the last
-// one is incomplete.
+// Tuples declares the remaining arguments as one or more groups of len(names) arguments, such as field-value pairs.
+// *list holds the groups flattened. It fails with errUneven if there is no group or the last one is incomplete.
 func (w *Walker) Tuples(names []string, list *[][]byte, errUneven error) {
 	switch w.mode {
 	case decoding:
@@ -343,11 +341,10 @@ func (w *Walker) Tuples(names []string, list *[][]byte, errUneven error) {
 	}
 }
 
-// Int decodes, encodes or describes an integer.
+// Int declares an integer argument.
 func (w *Walker) Int(name string, n *int64) { w.IntOr(name, n, ErrNotInt) }
 
-// IntOr decodes, encodes or describes an integer argument. Decoding fails with the error bad if the argument is not
-// an integer.
+// IntOr declares an integer argument. Decoding fails with the error bad if the argument is not an integer.
 func (w *Walker) IntOr(name string, n *int64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -366,8 +363,8 @@ func (w *Walker) IntOr(name string, n *int64, bad error) {
 	}
 }
 
-// Int32 decodes, encodes or describes an integer argument. Decoding fails with notInt if the argument is not an
-// integer, and with tooBig if it does not fit in 32 bits.
+// Int32 declares an integer argument. Decoding fails with notInt if the argument is not an integer, and with tooBig
+// if it does not fit in 32 bits.
 func (w *Walker) Int32(name string, n *int64, notInt, tooBig error) {
 	w.IntOr(name, n, notInt)
 	if w.Decoding() && *n != int64(int32(*n)) {
@@ -375,12 +372,11 @@ func (w *Walker) Int32(name string, n *int64, notInt, tooBig error) {
 	}
 }
 
-// LateInt decodes, encodes or describes an integer argument. A parse error is reported only if all other arguments
-// are valid.
+// LateInt declares an integer argument. A parse error is reported only if all other arguments are valid.
 func (w *Walker) LateInt(name string, n *int64) { w.LateIntOr(name, n, ErrNotInt) }
 
-// LateIntOr decodes, encodes or describes an integer argument. If it is not an integer, decoding fails with the
-// error bad, but only if all other arguments are valid.
+// LateIntOr declares an integer argument. If it is not an integer, decoding fails with the error bad, but only if
+// all other arguments are valid.
 func (w *Walker) LateIntOr(name string, n *int64, bad error) {
 	if w.mode != decoding {
 		w.Int(name, n)
@@ -395,8 +391,7 @@ func (w *Walker) LateIntOr(name string, n *int64, bad error) {
 	}
 }
 
-// Ints decodes, encodes or describes all remaining arguments as integers. It fails with the error bad if one is not
-// an integer.
+// Ints declares all remaining arguments as integers. It fails with the error bad if one is not an integer.
 func (w *Walker) Ints(name string, list *[]int64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -416,11 +411,10 @@ func (w *Walker) Ints(name string, list *[]int64, bad error) {
 	}
 }
 
-// Float decodes, encodes or describes a floating-point number.
+// Float declares a floating-point argument.
 func (w *Walker) Float(name string, f *float64) { w.FloatOr(name, f, ErrNotFloat) }
 
-// FloatOr decodes, encodes or describes a floating-point argument. Decoding fails with the error bad if the
-// argument is not a number.
+// FloatOr declares a floating-point argument. Decoding fails with the error bad if the argument is not a number.
 func (w *Walker) FloatOr(name string, f *float64, bad error) {
 	switch w.mode {
 	case decoding:
@@ -441,8 +435,8 @@ func (w *Walker) FloatOr(name string, f *float64, bad error) {
 	}
 }
 
-// FloatRange decodes, encodes or describes a floating-point argument whose range the caller checks. A number that
-// overflows float64 is decoded as an infinity. Decoding fails with the error bad if the argument is not a number.
+// FloatRange declares a floating-point argument whose range the caller checks. A number that overflows float64 is
+// decoded as an infinity. Decoding fails with the error bad if the argument is not a number.
 func (w *Walker) FloatRange(name string, f *float64, bad error) {
 	if w.mode != decoding {
 		w.FloatOr(name, f, bad)
@@ -460,8 +454,8 @@ func (w *Walker) FloatRange(name string, f *float64, bad error) {
 	}
 }
 
-// LazyInt decodes, encodes or describes an integer argument. A parse error is stored in *bad instead of failing the
-// command immediately, so that the op can report errors about its key first.
+// LazyInt declares an integer argument. A parse error is stored in *bad instead of failing the command immediately,
+// so that the op can report errors about its key first.
 func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	if w.mode != decoding {
 		w.Int(name, n)
@@ -474,8 +468,8 @@ func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	}
 }
 
-// KeyUnlisted decodes, encodes or describes a key whose position COMMAND cannot report, such as the destination of
-// SORT STORE. The key is linked to the key spec that the last call of UnknownKeys declared.
+// KeyUnlisted declares a key whose position COMMAND cannot report, such as the destination of SORT STORE. The key
+// is linked to the key spec that the last call of UnknownKeys declared.
 func (w *Walker) KeyUnlisted(k *engine.Key) {
 	if w.mode == describing {
 		w.add(Argument{Name: "destination", Type: "key", KeySpec: len(w.spec.Keys) - 1})
