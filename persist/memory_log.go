@@ -23,7 +23,7 @@ type MemoryLog struct {
 // Errors for calls made in the wrong order.
 var (
 	errNotBegun = errors.New("persist: log is not ready for writes: call Begin first, and again after an error")
-	errOrder    = errors.New("persist: position is out of sequence with the last log record")
+	errOrder    = errors.New("persist: position does not directly follow the last log record: positions must be consecutive")
 )
 
 // Replay implements [Log] by calling apply with a copy of each record after the given position.
@@ -54,7 +54,7 @@ func (m *MemoryLog) find(history string, after int64, found *Recovery) ([]Record
 	case history != "" && history != m.history:
 		return nil, fmt.Errorf("%w: the log's history ID is %s, but the snapshot's is %s, so the log does not continue the snapshot", ErrHistory, m.history, history)
 	case after < m.base:
-		return nil, fmt.Errorf("%w: log starts after position %d, but replay must start after %d", ErrGap, m.base, after)
+		return nil, fmt.Errorf("%w: the log has no records up to position %d, but replay needs every record after position %d", ErrGap, m.base, after)
 	}
 	found.History = m.history
 	return m.records[min(after-m.base, int64(len(m.records))):], nil

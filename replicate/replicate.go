@@ -127,11 +127,11 @@ type Backlog struct {
 var (
 	// ErrTooSlow is returned when a follower falls more than Backlog.Lag behind, or a call to it exceeds
 	// Options.Patience.
-	ErrTooSlow = errors.New("replicate: follower is too slow: it exceeded Backlog.Lag or Options.Patience")
+	ErrTooSlow = errors.New("replicate: follower is too slow: it fell more than Backlog.Lag behind, or a call to it took longer than Options.Patience")
 	// ErrGap is returned by a follower when records do not directly follow its position.
 	ErrGap = errors.New("replicate: records do not continue from the follower's position")
 	// ErrSuperseded is returned when a newer stream has taken over the follower.
-	ErrSuperseded = errors.New("replicate: a newer stream has taken over the follower")
+	ErrSuperseded = errors.New("replicate: this replication stream has ended because a newer stream to the same follower replaced it")
 	// ErrNotFollower is returned when the store was not created as a follower, or has been promoted.
 	ErrNotFollower = errors.New("replicate: store is not a follower: it was promoted, or created without Options.Follower")
 )

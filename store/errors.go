@@ -89,7 +89,7 @@ var (
 	// ErrCount is returned for a negative count, and for a count of 0 in a pop that waits or uses several keys.
 	ErrCount = errors.New("reside: count must not be negative, and must be positive when popping from several keys or waiting")
 	// ErrInvalidLocation is returned when coordinates are out of range, or the size of an area is negative or NaN.
-	ErrInvalidLocation = errors.New("reside: invalid location: longitude must be within ±180, latitude within ±85.05, and a size must not be negative or NaN")
+	ErrInvalidLocation = errors.New("reside: invalid location: longitude must be within ±180, latitude within ±85.05, and a search radius, width or height must not be negative or NaN")
 	// ErrNoKeys is returned when an operation on several keys is given no key.
 	ErrNoKeys = errors.New("reside: operation requires at least one key")
 	// ErrIndex is returned when an index is outside the list.

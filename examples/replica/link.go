@@ -140,7 +140,7 @@ func Serve(ctx context.Context, conn net.Conn, f replicate.Follower) error {
 	}
 }
 
-var errNoSnapshot = errors.New("no snapshot in progress")
+var errNoSnapshot = errors.New("request continues a snapshot, but no snapshot has been started")
 
 // serve applies one request to the follower f. *w holds the writer of the snapshot that is being received, or nil
 // if there is none. It returns the follower's state for a "state" request, and the zero State for all others.

@@ -61,7 +61,7 @@ type RemoteTx struct {
 
 // ErrLocal is returned by the [Remote] of a transaction for a request that must run on the transaction's local
 // copies.
-var ErrLocal = errors.New("reside: call cannot be sent to the server; it must run on the transaction's downloaded copies of its keys")
+var ErrLocal = errors.New("reside: internal signal: run this call on the transaction's local copies of its keys, not on the server")
 
 // A RemoteWatch is a set of watched keys on a remote server.
 type RemoteWatch interface {

@@ -9,7 +9,7 @@ import (
 )
 
 // errNotEmpty means that the engine already has keys or function libraries.
-var errNotEmpty = errors.New("durable: cannot swap in merged data: the store is not empty")
+var errNotEmpty = errors.New("durable: internal signal: the store is not empty, so the snapshot must be merged into its data instead of replacing it")
 
 // Merge reads and verifies a complete snapshot, and then adds its keys to e. A key that already exists is
 // overwritten or, if keepExisting is set, counted in skipped. onProgress is called with the number of keys in each

@@ -96,7 +96,7 @@ func (m *Manager) saveReplaced(ctx context.Context) error {
 }
 
 // errRetry means that records were added concurrently, and the operation must be retried.
-var errRetry = errors.New("durable: cannot replace data: the log has unflushed records")
+var errRetry = errors.New("durable: internal signal: retry replacing the data, because log records were added concurrently")
 
 // rebase prepares the log for a replacement of all the engine's data. It returns the position of the new data,
 // which is the next position, and passes it to the journal. It returns errRetry if records still have to be

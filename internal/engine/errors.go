@@ -15,7 +15,7 @@ var (
 	ErrWrongType = errors.New("reside: key holds a value of another type")
 	// ErrRestart is returned when the transaction cannot take a lock that it needs. The caller must pass it up and
 	// call Tx.Restart.
-	ErrRestart = errors.New("reside: transaction must restart to lock more keys")
+	ErrRestart = errors.New("reside: internal signal: the transaction cannot take a lock that it needs; return this error so that it restarts")
 	// ErrEmpty is returned when a blocking operation finds no element. The caller may wait for one.
 	ErrEmpty = errors.New("reside: no element is available, and a call inside a transaction cannot block")
 	// ErrSnapshotInProgress is returned when another snapshot is open.
@@ -56,7 +56,7 @@ var (
 	// ErrTooLong is returned when a string, key or element is longer than MaxString.
 	ErrTooLong = effect.ErrTooLong
 	// ErrMalformed is returned when an effect is invalid for its operation or for the current data.
-	ErrMalformed = errors.New("reside: malformed effect in a log record or snapshot")
+	ErrMalformed = errors.New("reside: log record or snapshot contains a malformed or inapplicable change")
 )
 
 // WrongTypeRemedy is the advice that ends the message of a wrong-type error.

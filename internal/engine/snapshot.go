@@ -418,7 +418,7 @@ func (c *Snapshot) Export(ctx context.Context, part int, emit func(keys int, eff
 
 // ErrChunkRetained is returned by the emit function of Export to take ownership of a chunk. Export then continues
 // with a new buffer.
-var ErrChunkRetained = errors.New("engine: snapshot chunk was retained by the emit function")
+var ErrChunkRetained = errors.New("engine: internal signal: the emit function took ownership of the chunk, so Export must continue with a new buffer")
 
 // exporter is a Visitor that encodes effects.
 type exporter struct{ effect.Chunks }

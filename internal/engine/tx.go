@@ -209,7 +209,7 @@ func (tx *Tx) CanWriteBack() bool {
 // undo. It returns the stripe and the entry, which is nil if the key does not exist.
 func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if invariants.Enabled && tx.shared != nil {
-		panic("engine: mutator called in a shared read-only transaction")
+		panic("engine: attempt to modify a key in a shared read-only transaction")
 	}
 	tx.event, tx.nextEvent = tx.nextEvent, event.None
 	tx.phase |= editing

@@ -36,7 +36,7 @@ var stateNames = [...]*str{newStr("suspended"), newStr("running"), newStr("norma
 // maxThreads is the number of coroutines that may exist at once. Each has a goroutine.
 const maxThreads = 5000
 
-var errStopped = errors.New("lua: the script has ended")
+var errStopped = errors.New("lua: execution stopped because the script has ended or was aborted")
 
 func coroutineLibrary() library {
 	return library{"create": coCreate, "resume": coResume, "running": coRunning, "status": coStatus, "wrap": coWrap, "yield": coYield}

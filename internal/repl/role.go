@@ -75,7 +75,7 @@ func (n *Node) Promote(ctx context.Context, tx *engine.Tx) error {
 	return nil
 }
 
-var errInTx = errors.New("cannot promote a follower of Store.Replicate inside a transaction")
+var errInTx = errors.New("cannot promote the store inside a transaction while it follows a primary through Store.Replicate; promote it outside the transaction")
 
 // Promoted implements engine.Propagator. It ends the link to the primary, generates a new replication ID, and
 // disconnects the replicas so that they learn it.

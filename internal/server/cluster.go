@@ -53,7 +53,7 @@ func (c *Cluster) layout() (*cluster.Map, error) {
 		case host == "" || checkHost(host) != nil || port < 1 || port >= 1<<16:
 			return nil, fmt.Errorf("node %s: invalid address %q: want host:port", n.ID, n.Addr)
 		case slices.ContainsFunc(c.Nodes[:i], func(o ClusterNode) bool { return o.ID == n.ID || o.Addr == n.Addr }):
-			return nil, fmt.Errorf("node %s: duplicate ID or address", n.ID)
+			return nil, fmt.Errorf("node %s: duplicate ID or address: each node must have its own", n.ID)
 		case n.ReplicaOf != "" && primary == cluster.None:
 			return nil, fmt.Errorf("node %s: ReplicaOf %q is not the ID of a primary", n.ID, n.ReplicaOf)
 		case n.ReplicaOf != "" && len(n.Slots) > 0:
@@ -72,7 +72,7 @@ func (c *Cluster) assign(m *cluster.Map) (*cluster.Map, error) {
 	for i, n := range c.Nodes {
 		for _, r := range n.Slots {
 			if r.First < 0 || r.First > r.Last || r.Last >= cluster.Count {
-				return nil, fmt.Errorf("node %s: invalid slot range %d-%d", n.ID, r.First, r.Last)
+				return nil, fmt.Errorf("node %s: invalid slot range %d-%d: want 0 <= First <= Last <= 16383", n.ID, r.First, r.Last)
 			}
 			for slot := r.First; slot <= r.Last; slot++ {
 				if other := m.Owner(slot); other != cluster.None {

@@ -85,7 +85,7 @@ func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 }
 
 // ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT. The server keeps serving.
-var ErrShutdownAborted = errors.New("server: shutdown aborted")
+var ErrShutdownAborted = errors.New("server: shutdown aborted by SHUTDOWN ABORT; the server keeps serving")
 
 // Terminate shuts the server down as SIGTERM does Redis. While a replica lags, it pauses writes and serves reads,
 // for up to shutdown-timeout. Clients then have the grace period to read their last replies.

@@ -97,7 +97,7 @@ func storeIfChanged(dst *atomic.Int64, n int) {
 }
 
 // errNoInput is returned by a read that would block on a connection that can go idle.
-var errNoInput = errors.New("server: no input is available yet")
+var errNoInput = errors.New("server: internal signal: the read would block, so the connection can go idle until the client sends more")
 
 // read reads available input into p. If there is none, it returns errNoInput if the connection can go idle, and
 // blocks otherwise.

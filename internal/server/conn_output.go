@@ -105,7 +105,7 @@ func (c *conn) addCommitPoint(m engine.CommitPoint) {
 }
 
 // errLater is returned by a read when the replies are deferred until the event loop has served other clients.
-var errLater = errors.New("server: replies cannot be sent yet")
+var errLater = errors.New("server: internal signal: defer this client's replies until the event loop has served other clients")
 
 // turn returns the phase of the event loop's iteration in which the client's buffered replies should be sent.
 //

@@ -204,7 +204,7 @@ func unfinished(err error, multi bool) (what string) {
 }
 
 // errLater signals a timestamp annotation later than Options.Until.
-var errLater = errors.New("aof: timestamp is later than Options.Until")
+var errLater = errors.New("aof: internal signal: stop reading, because the next timestamp is later than Options.Until")
 
 // item reads one command into r.batch. If it reads an annotation or a blank line instead, found is false.
 func (r *Reader) item() (found bool, err error) {

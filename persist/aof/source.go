@@ -23,7 +23,7 @@ var (
 	// errTorn signals that the file ends in the middle of a line or command.
 	errTorn = errors.New("aof: unexpected end of file")
 	// errZeros signals that the rest of the file consists of zero bytes.
-	errZeros = errors.New("aof: file has trailing NUL bytes")
+	errZeros = errors.New("aof: file has only NUL bytes where more data was expected")
 )
 
 // malformed is a syntax error in a command.

@@ -22,7 +22,7 @@ func chainOf(names []fileName, history string, after int64) (chain []link, err e
 		return nil, nil
 	}
 	if kept[0].position > after {
-		return nil, fmt.Errorf("%w: log starts after position %d, but replay must start after %d", persist.ErrGap, kept[0].position, after)
+		return nil, fmt.Errorf("%w: the log has no records up to position %d, but replay needs every record after position %d", persist.ErrGap, kept[0].position, after)
 	}
 	for i, n := range kept {
 		limit := int64(math.MaxInt64)

@@ -113,7 +113,7 @@ func sizeOf(from files, name string) (int64, error) {
 // hexadecimal digits, or if the log is known to have later records with that history ID.
 func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
-		return fmt.Errorf("%w: cannot begin a log segment at position %d with history ID %q", ErrInvalid, at, history)
+		return fmt.Errorf("%w: cannot begin a log segment at position %d with history ID %q: want a non-negative position and an ID of 32 lower-case hexadecimal digits", ErrInvalid, at, history)
 	}
 	if err := errors.Join(l.list(), l.checkSyncError()); err != nil {
 		return err

@@ -27,7 +27,7 @@ type prefetcher struct {
 const prefetchBlocks = 4
 
 // errQuit signals that the consumer has stopped reading.
-var errQuit = errors.New("appendlog: read-ahead was canceled")
+var errQuit = errors.New("appendlog: internal signal: stop reading ahead, because replay needs no more records")
 
 // readChain calls apply for each record after the given position in the log segments listed in chain, and returns
 // where reading stopped. A record is valid only during the call. readChain stops early if apply fails or ctx is

@@ -23,7 +23,7 @@ type Range struct {
 }
 
 // errBeyond stops replay at the end of the requested range.
-var errBeyond = errors.New("appendlog: record is past the end of the requested range")
+var errBeyond = errors.New("appendlog: internal signal: stop replay, because it has reached the end of the requested range")
 
 // ReplayRange calls apply for each record in the given range, in order. A record is valid only during the call.
 // Segments are read from one or more file systems, such as an archive and the log's directory, which may overlap.

@@ -23,7 +23,7 @@ func emptyLog(p *logFixture) error {
 	for _, history := range []string{"", oneHistory} {
 		l := p.open()
 		found, err := l.Replay(p.ctx, history, 7, func(r persist.Record) error {
-			return fmt.Errorf("an empty log has record %d", r.Position)
+			return fmt.Errorf("Replay of an empty log applied record %d, want no records", r.Position)
 		})
 		if err = errors.Join(err, l.Close()); err != nil {
 			return err
@@ -156,7 +156,7 @@ func applyFails(p *logFixture) error {
 		return nil
 	})
 	if !errors.Is(err, errNo) || n != 3 {
-		return fmt.Errorf("apply failed in its third call, but Replay called it %d times and returned %w", n, errors.Join(err, l.Close()))
+		return fmt.Errorf("Replay called apply %d times and returned %w, want it to stop with the error of apply's third call", n, errors.Join(err, l.Close()))
 	}
 	return errors.Join(l.Close(), p.verify())
 }
@@ -194,7 +194,7 @@ func sizes(p *logFixture) error {
 		close(end)
 		asking.Wait()
 		if grown := l.Size() - before; grown < 100_000/2 {
-			return errors.Join(err, fmt.Errorf("Size grew by %d after 100000 bytes were appended", grown))
+			return errors.Join(err, fmt.Errorf("Size grew by %d after 100000 bytes were appended, want at least 50000", grown))
 		}
 		return errors.Join(err, l.Sync())
 	})

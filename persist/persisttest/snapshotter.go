@@ -255,7 +255,7 @@ func (c content) differs(want content) (err error) {
 		}
 	}
 	if err != nil && !maps.EqualFunc(c.made(), want.made(), bytes.Equal) {
-		return fmt.Errorf("%w; the keys that the chunks produce also differ", err)
+		return fmt.Errorf("%w; the keys decoded from the chunks also differ from the keys written", err)
 	}
 	return nil
 }

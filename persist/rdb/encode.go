@@ -106,7 +106,7 @@ func (e *encoder) effect(ef *effect.Effect) error {
 		e.library(ef.Blobs[0])
 		return nil
 	}
-	return fmt.Errorf("%w: effect %s does not create a key", ErrInvalid, ef.Op)
+	return fmt.Errorf("%w: cannot encode operation %s: an RDB file holds only whole keys and function libraries", ErrInvalid, ef.Op)
 }
 
 // library encodes the function library with the given source. It omits the library if the key filter Options.Keep
@@ -182,7 +182,7 @@ const unknownCount = math.MaxInt64
 func (e *encoder) extend(blobs [][]byte) error {
 	k, each := e.key, e.key.typ.parts
 	if len(blobs)%each != 0 {
-		return fmt.Errorf("%w: incomplete collection element", ErrInvalid)
+		return fmt.Errorf("%w: collection element is missing a part, such as a field's value or a member's score", ErrInvalid)
 	}
 	switch {
 	case k.open && len(blobs) == 0:

@@ -168,7 +168,7 @@ func (in *input) tooLong(n, storedSize uint64) {
 	}
 	err := fmt.Errorf("rdb: %s has a string of %d bytes at offset %d%s: %w", in.name, n, in.offset(), in.errorContext(), effect.ErrTooLong)
 	if in.skip(storedSize); in.err != nil {
-		err = fmt.Errorf("%w; the length may instead be corrupt: %w", err, in.err)
+		err = fmt.Errorf("%w; the declared length may be corrupt, because skipping the string also failed: %w", err, in.err)
 	}
 	in.err = err
 }

@@ -46,7 +46,7 @@ func (r *Report) skipped(s Skipped) {
 }
 
 // ErrUnsupported matches every *UnsupportedError. Test for it with errors.Is.
-var ErrUnsupported = errors.New("rdb: not supported")
+var ErrUnsupported = errors.New("rdb: not supported by Reside")
 
 // UnsupportedError describes data in an RDB file that this package does not support.
 type UnsupportedError struct {

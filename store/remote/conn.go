@@ -72,7 +72,7 @@ type conn struct {
 }
 
 var (
-	errRetired    = errors.New("remote: connection closed by the client")
+	errRetired    = errors.New("remote: connection is no longer usable: this client has closed it")
 	errSilent     = errors.New("remote: connection closed after a timeout or an invalid reply")
 	errTimeout    = fmt.Errorf("no reply within Options.Timeout: %w", os.ErrDeadlineExceeded)
 	errNotPrimary = errors.New("remote: the server that the sentinels report as primary is not a primary")

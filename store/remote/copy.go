@@ -132,7 +132,7 @@ func (c *copier) run(ctx context.Context) error {
 func (c *copier) sameNodes(ctx context.Context) error {
 	now, err := c.from.survey(ctx)
 	if err == nil && !slices.Equal(now.nodes(), c.nodes) {
-		err = errors.New("remote: the source's primaries have changed during the copy")
+		err = errors.New("remote: copy may be incomplete: the source's set of primary nodes changed while it was running")
 	}
 	return err
 }

@@ -75,7 +75,7 @@ var (
 )
 
 // ErrReplaced is returned by Run if the function's library was replaced or deleted after the function was looked up.
-var ErrReplaced = errors.New("function library was replaced before the call")
+var ErrReplaced = errors.New("function was not run: its library was replaced or deleted after the function was looked up")
 
 var errKilled = errors.New("script was killed by a client")
 

@@ -37,7 +37,7 @@ func (n Needs) Has(x Needs) bool { return n&x != 0 }
 type Work func(tx *engine.Tx) error
 
 // ErrParked is returned by work that has ended its transaction itself by calling [engine.Tx.Park].
-var ErrParked = errors.New("runner: transaction ended early because the command is blocked on a key")
+var ErrParked = errors.New("runner: internal signal: the command has ended its transaction to wait for a key")
 
 // Admit waits until an operation with the requirements n may start. It returns an error if ctx is done, the engine
 // is closed or has lost data that a replica has, the caller is already in a transaction, or memory is exhausted.

@@ -163,7 +163,7 @@ func (s *Sink) rename(ctx context.Context, at replicate.State) error {
 	now := s.state()
 	switch {
 	case !s.known || at.Position != now.Position:
-		return fmt.Errorf("%w: cannot continue from position %d, the follower is at %d", replicate.ErrGap, at.Position, now.Position)
+		return fmt.Errorf("%w: the stream resumes at position %d, but the follower is at position %d or has no snapshot yet", replicate.ErrGap, at.Position, now.Position)
 	case !replicate.IsHistory(at.History):
 		return fmt.Errorf("%w: %q is not a history ID from replicate.NewHistory", persist.ErrHistory, at.History)
 	case at == now:
@@ -183,14 +183,14 @@ func (i *sinkFollower) Append(ctx context.Context, records []persist.Record) err
 
 func (s *Sink) append(ctx context.Context, records []persist.Record) error {
 	if !s.known || len(records) > 0 && records[0].Position != s.position+1 {
-		return fmt.Errorf("%w: got record %d, the follower is at %d", replicate.ErrGap, firstOf(records), s.position)
+		return fmt.Errorf("%w: got record %d, but the follower needs a snapshot or the record directly after %d", replicate.ErrGap, firstOf(records), s.position)
 	}
 	if err := s.eng.AdmitRecord(ctx); err != nil {
 		return err
 	}
 	for _, r := range records {
 		if r.Position != s.position+1 {
-			return fmt.Errorf("%w: got record %d after record %d", replicate.ErrGap, r.Position, s.position)
+			return fmt.Errorf("%w: got record %d after record %d, but positions must be consecutive", replicate.ErrGap, r.Position, s.position)
 		}
 		if err := s.apply.Apply(engine.Record{Seq: r.Position, Clock: r.Clock, Effects: r.Effects}); err != nil {
 			return err

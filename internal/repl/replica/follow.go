@@ -116,7 +116,7 @@ func (c *follower) end(err error, unapplied *CommandError) {
 	}
 	c.logEnd(err)
 	if unapplied != nil && !errors.Is(err, engine.ErrClosed) {
-		err = fmt.Errorf("%w; the resync failed: %w", unapplied, err)
+		err = fmt.Errorf("%w; the full sync to recover from this also failed: %w", unapplied, err)
 	}
 	c.link.End(err)
 }

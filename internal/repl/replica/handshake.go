@@ -51,4 +51,4 @@ func (c *follower) announceVersion(s *session) error {
 }
 
 // errCaughtUp ends a session in which a partial replica has announced its version; see announceVersion.
-var errCaughtUp = asynclog.Errorf("psync: partial replica has caught up; reconnecting without announcing a version to the primary")
+var errCaughtUp = asynclog.Errorf("psync: planned reconnect: the partial replica has caught up and drops its REPLCONF version, so that Valkey's CLUSTER SETSLOT does not wait for it")

@@ -138,7 +138,7 @@ func split(w Args) (pieces []Args, err error) {
 	case name == "zadd" || name == "geoadd":
 		header = len(w) - len(skipFlags(w[2:]))
 	case !slices.Contains([]string{"hset", "hdel", "sadd", "srem", "zrem", "lpush", "rpush", "lpushx", "rpushx", "xdel"}, name):
-		return nil, fmt.Errorf("%w: %s with %d arguments, in a transaction that uses a consumer group", command.ErrRemoteUnsupported, w[0], len(w)-1)
+		return nil, fmt.Errorf("%w: %s has %d arguments, too many for the Lua script that commits a transaction that uses a consumer group", command.ErrRemoteUnsupported, w[0], len(w)-1)
 	}
 	for args := range slices.Chunk(w[header:], maxScriptArgs-2) { // a multiple of 2 and 3 keeps pairs and triples whole
 		pieces = append(pieces, slices.Concat(w[:header], args))

@@ -34,7 +34,7 @@ type Config struct {
 var ErrTooLarge = errors.New("remote: key too large for a transaction")
 
 // errNeedsCopy reports that a call cannot be served without a whole copy of its keys.
-var errNeedsCopy = errors.New("txn: this call needs the key's value, which has not been fetched from the server yet")
+var errNeedsCopy = errors.New("txn: internal signal: fetch whole copies of the call's keys from the server before running the call")
 
 // A Tx is one attempt of a transaction. It is the [command.Remote] and the [runner.Draft] of the handles that join it.
 // It is not safe for concurrent use.
