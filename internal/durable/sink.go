@@ -87,7 +87,8 @@ func (o *snapshotSink) begin(f func() error) *ctxcall.Call {
 	})
 }
 
-// write calls f with the snapshot writer in a new goroutine, after the backend's Create has succeeded.
+// write starts a goroutine that waits for the backend's Create and, if that succeeds, calls f with the snapshot
+// writer.
 func (o *snapshotSink) write(f func(persist.SnapshotWriter) error) *ctxcall.Call {
 	return o.begin(func() error {
 		<-o.created.Done()

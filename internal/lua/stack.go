@@ -59,8 +59,8 @@ func (in *Interp) grow(size int) []value {
 	return in.chunks[next][:size]
 }
 
-// needStack checks that the script may use n more bytes of Go stack than the calls in progress do, and charges them
-// to its memory. Every recursion whose depth a script controls must call it.
+// needStack charges n bytes of Go stack to the script's memory, in addition to the stack that the active calls use.
+// It raises a Lua error if that exceeds a limit. Every recursion whose depth a script controls must call it.
 func (in *Interp) needStack(n int) {
 	if in.stackBytes+n > in.peak {
 		in.growStack(in.stackBytes + n)

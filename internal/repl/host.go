@@ -54,7 +54,7 @@ func (n *Node) RemoveHost(h Host) {
 	n.hosts.all = slices.DeleteFunc(n.hosts.all, func(other Host) bool { return other == h })
 }
 
-// Hosts returns the servers of the store, oldest first.
+// Hosts returns the RESP servers in this process that serve the store, oldest first.
 func (n *Node) Hosts() []Host {
 	n.hosts.mu.Lock()
 	defer n.hosts.mu.Unlock()
