@@ -364,7 +364,7 @@ type task struct {
 	over   chan struct{}
 }
 
-var errAborted = errors.New("pending failover or shutdown was aborted by a client")
+var errAborted = errors.New("failover was aborted by a client")
 
 // begin marks the task as running and returns its context. It returns nil if the task is already running.
 func (t *task) begin(ctx context.Context) context.Context {
