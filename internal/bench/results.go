@@ -112,7 +112,8 @@ func (r results) config(key string) string {
 	return "?"
 }
 
-// pick returns the values for unit of the samples that match keys, in run order.
+// pick finds the samples that match keys, and returns each one's measurement in the given unit, such as "ns/op".
+// The results are in run order.
 func (r results) pick(unit string, keys ...keyValue) (found []float64) {
 	for _, s := range r.samples {
 		if v := s.value(unit); s.is(keys...) && !math.IsNaN(v) {

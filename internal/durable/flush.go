@@ -267,8 +267,8 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 }
 
 // rebase tells the journal that the store's data is being replaced by data with the given history ID and position.
-// Unless the history ID changes, position is after all records so far. Nothing is written to the log until a
-// snapshot of the new data is durable.
+// If history is the current history ID, the caller must pass a position greater than that of every earlier record.
+// Nothing is written to the log until a snapshot of the new data is durable.
 //
 // rebase returns false, and does nothing, if earlier records still have to be flushed. The whole store must be
 // locked.

@@ -93,8 +93,8 @@ func (s *stripe) takeData(src *stripe) {
 	}
 }
 
-// copyFrequencies copies the TinyLFU state of src to e, when e takes over src's keys. The keys' access times are
-// meaningful only with src's logical clocks.
+// copyFrequencies copies the TinyLFU state of src to e, when e takes over src's keys. The state includes src's
+// logical clocks, which e needs because the access times stored with those keys are relative to them.
 func (e *Engine) copyFrequencies(src *Engine) {
 	own, uses := e.config.Load().frequencies, src.config.Load().frequencies
 	if own != nil && uses != nil {

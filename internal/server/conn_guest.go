@@ -118,7 +118,8 @@ func (g *Guest) EndScript() { g.c.script.Kill() }
 // that is using those stripes.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
-// hasUsers reports whether g is non-nil and its Host defines users, who then replace the server's password.
+// hasUsers reports whether g is non-nil and its Host defines users. If so, clients must authenticate as one of
+// those users, and the server's password is not used.
 func (g *Guest) hasUsers() bool { return g != nil && len(g.host.Users()) > 0 }
 
 func (g *Guest) authenticated() bool { return g.loggedIn || !g.hasUsers() }

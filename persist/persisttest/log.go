@@ -182,6 +182,6 @@ func sameRecord(got, want persist.Record) error {
 	if got.Position == want.Position && got.Clock == want.Clock && bytes.Equal(got.Effects, want.Effects) {
 		return nil
 	}
-	return fmt.Errorf("record %d has clock %d and %s, want %d with clock %d and %s", got.Position, got.Clock,
+	return fmt.Errorf("got record at position %d (clock %d, effects %s), want position %d (clock %d, effects %s)", got.Position, got.Clock,
 		abridged(got.Effects), want.Position, want.Clock, abridged(want.Effects))
 }
