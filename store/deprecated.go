@@ -15,12 +15,13 @@ import (
 // The functions in this file expose internal types. They remain exported because released versions had them.
 // Reside's other packages call them only through package internal/bridge.
 
-// Target returns the target of a handle created on db, and the number of its database.
+// Target returns the command.Target of db, which tells a typed handle where to run its commands, and the number of
+// the selected database.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func Target(db DB) (command.Target, int) { return *db.target(), db.target().DB }
 
-// At returns the target of a handle created on db.
+// At returns the command.Target of db, which tells a typed handle where to run its commands.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func At(db DB) *command.Target { return db.target() }
@@ -57,7 +58,8 @@ func Keeper(s *Store) *durable.Manager {
 // Deprecated: It is for Reside's own packages, not for programs.
 func Relay(s *Store) *repl.Node { return s.repl }
 
-// Far returns a store that sends its commands to a server.
+// Far returns a store that sends its commands to a remote server through the client far, with database db selected.
+// The engine named copies holds the near cache (the client-side cache).
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func Far(far command.Remote, copies *engine.Engine, db int) *Store {
@@ -101,7 +103,8 @@ func ExpireAt(ctx context.Context, at command.Target, key engine.Key, t time.Tim
 	return command.ExpireAtTime(ctx, &at, key, t, conds)
 }
 
-// KeyOf returns the hashed key of database 0. It aliases the string's bytes.
+// KeyOf returns key in the engine's form, which includes its hash, for database 0. The result aliases the bytes of
+// key.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func KeyOf(key string) (k engine.Key) { return engine.StringKey(key) }

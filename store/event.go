@@ -133,7 +133,7 @@ type GapError struct {
 	Lost int64 // the number dropped for a slow subscriber; 0 after an interrupted connection, where it is unknown
 }
 
-// Error names the cause, and the number lost if it is known.
+// Error returns a message that says why events or messages were lost, and how many if that is known.
 func (e *GapError) Error() string {
 	if e.Lost == 0 {
 		return "reside: messages may have been lost: the connection to the server was interrupted"

@@ -114,8 +114,8 @@ func (l *Log) replayPart(ctx context.Context, p part, found *persist.Recovery, a
 	return nil
 }
 
-// Begin prepares the log for appending the records after position. history is the ID of the sequence of
-// transactions that they belong to.
+// Begin prepares the log for Append. position is the position of the last existing transaction, so the next record
+// will have a greater one. history is the ID of the sequence of transactions that the records belong to.
 func (l *Log) Begin(history string, position int64) error {
 	if !l.begun {
 		if err := l.list(context.Background()); err != nil {

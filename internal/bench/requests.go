@@ -76,7 +76,8 @@ return 1`),
 }
 
 // scripted returns a benchmark request that runs the Lua script source with EVALSHA on a random key. Each script
-// has its own set of keys. The usual number of requests in a run is divided by share.
+// has its own set of keys. The parameter share is a divisor that shortens the test: a run sends 1/share of the
+// usual number of requests.
 func scripted(name string, share int, source string) request {
 	sum := sha1.Sum([]byte(source))
 	digest := hex.EncodeToString(sum[:])

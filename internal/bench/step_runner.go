@@ -36,8 +36,9 @@ func (c *stepRunner) startStep(step int) {
 	}
 }
 
-// seek runs the workload up to the given step. If that step has already processed all its elements, seek starts
-// over with an empty instance.
+// seek prepares for timing the given step of the workload, by running all earlier steps. If the given step has
+// already processed all its elements, or a later step has begun, seek first starts over with an empty instance of
+// the implementation.
 func (c *stepRunner) seek(step int) {
 	if c.end != nil && c.at == step && len(c.left) > 0 {
 		return
@@ -62,9 +63,12 @@ func (c *stepRunner) has(step int) bool {
 	return c.steps[step].do != nil
 }
 
-// take returns the indexes of up to n elements that the given workload step has not processed yet, for the caller
-// to process. If the step has no elements left, take first restarts the workload and runs it up to that step. A
-// read-only step that covers a whole collection can be repeated, so it never uses up its elements.
+// take returns the indexes of up to n elements that the given workload step has not processed yet, and marks them
+// as processed; the caller must then run the step on them. If the step has no elements left, take first restarts
+// the workload and runs it up to that step.
+//
+// A step that reads a whole collection is an exception. It changes nothing and can be repeated, so take does not
+// mark its elements as processed.
 func (c *stepRunner) take(step, n int) []int32 {
 	c.seek(step)
 	part := c.left[:min(n, len(c.left))]

@@ -70,7 +70,8 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	return have>>shift&1 == 1, err
 }
 
-// setBitFast is the fast path of SETBIT, for an offset within the existing string.
+// setBitFast is the fast path of SETBIT, for an offset within the existing string. It writes the reply to out. If
+// ok is false, the caller must run the command in a transaction instead. m is always zero.
 func setBitFast(ctx context.Context, e *engine.Engine, a *SetBitArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
 		at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)

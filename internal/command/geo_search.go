@@ -70,9 +70,9 @@ func (a *GeoSearchArgs) center(w *arg.Walker) {
 	w.End()
 }
 
-// excluded reports whether the caller must not try to decode a GEOSEARCH option. conflict is true if a mutually
-// exclusive option has already been seen, such as BYBOX for BYRADIUS. excluded returns conflict while w is
-// decoding, and false otherwise.
+// excluded reports whether a GEOSEARCH option must not be accepted because it conflicts with an earlier one, as
+// BYRADIUS does after BYBOX. The caller passes true for conflict if such an earlier option is set. Conflicts matter
+// only in a client's input, so excluded returns false unless w is decoding.
 func excluded(w *arg.Walker, conflict bool) bool { return w.Decoding() && conflict }
 
 var (
@@ -184,8 +184,9 @@ func (a *GeoSearchArgs) walk(w *arg.Walker, name string, minArgs int) {
 	w.AtLeast(minArgs)
 }
 
-// check fails the decoding if the search options conflict or a required option is missing. Error texts refer to the
-// command as name, except that storeName is used if a WITH option is combined with storing the result.
+// check fails the decoding if the search options conflict or a required option is missing. name and storeName are
+// used only in error texts. storeName is for the error that a WITH option cannot be combined with storing the
+// result, and name is the command name for the other errors.
 func (a *GeoSearchArgs) check(w *arg.Walker, name, storeName string) {
 	switch {
 	case a.Stores && (a.WithCoord || a.WithDist || a.WithHash):

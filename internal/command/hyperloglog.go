@@ -82,7 +82,8 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	return true, putSketch(tx, event.PFAdd, a.Key, e, s)
 }
 
-// pfAddFast is the fast path of PFADD, for an existing HyperLogLog in the dense encoding.
+// pfAddFast is the fast path of PFADD, for an existing HyperLogLog in the dense encoding. It writes the reply to
+// out. If ok is false, the caller must run the command in a transaction instead. m is always zero.
 func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
 		s, ok := hyperloglog.Of(b)
@@ -131,8 +132,9 @@ func cacheEstimate(tx *engine.Tx, k engine.Key, n uint64) error {
 	return err
 }
 
-// putSketch stores s at k, whose current entry e may be nil. Unless s is shorter than the old value, it writes only
-// the range of bytes that differs.
+// putSketch stores the HyperLogLog s at key k, and reports the change as the keyspace event ev. e is the key's
+// current entry, or nil if the key does not exist. If s is at least as long as the old value, putSketch writes only
+// the range of bytes that differs; otherwise it replaces the whole value.
 func putSketch(tx *engine.Tx, ev event.Name, k engine.Key, e *engine.Entry, s hyperloglog.Sketch) error {
 	if e == nil {
 		return tx.As(ev).PutRaw(k, s, 0)

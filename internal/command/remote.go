@@ -171,9 +171,9 @@ func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []eng
 	return remoteError(err, &r.untyped.Info, keys)
 }
 
-// beginRemote handles a call to a remote store that needs no request: it rejects a call that is not allowed, and
-// serves a cacheable read from the near cache (the client-side cache). done is false if the call must be sent to
-// the server.
+// beginRemote tries to finish a call to a remote store without sending the command to the server. It fails a call
+// that is not allowed, and serves a cacheable read from the near cache (the client-side cache) by calling work. In
+// both cases done is true and err is the call's outcome. If done is false, the caller must still run the command.
 func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
 	switch {
 	case t.Tx != nil:

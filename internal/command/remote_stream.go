@@ -82,8 +82,8 @@ var ackOwnedScript = NewLua(`local p = redis.pcall('XPENDING', KEYS[1], ARGV[1],
 if p[1] or p.err then return redis.call('XACK', KEYS[1], ARGV[1], ARGV[3]) end
 return 0`)
 
-// remote runs XCLAIM on a remote server. It supports only the case that a.OwnedOnly is set and there is a single
-// entry ID.
+// remote emulates XCLAIM on a remote server with a script that claims an entry only if it is already pending for
+// a.Consumer. The caller must have set a.OwnedOnly and exactly one entry ID; other forms are not supported.
 func (a *XClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil))
 	return Claimed{Entries: reply.Each(func(v reply.Value) stream.Entry { return stream.Entry{ID: getID(v)} })(v)}, err

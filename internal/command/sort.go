@@ -107,8 +107,10 @@ var (
 		Message: "cannot sort numerically: an element or weight is not a number; set SortOptions.Alpha"}
 )
 
-// tooLargeToStore reports whether rows, the result of SORT, is larger than both the maximum string size and the
-// whole dataset. GET patterns can repeat a large value so often that storing copies would exhaust memory.
+// tooLargeToStore reports whether SORT STORE must refuse to store rows, its result, because their total size
+// exceeds both the maximum string size and the size of the whole dataset. This can happen if GET patterns select
+// one large value many times; storing that many copies could exhaust memory. It always returns false while a log is
+// being replayed.
 func tooLargeToStore(tx *engine.Tx, rows [][]byte) bool {
 	size := int64(0)
 	for _, r := range rows {
@@ -212,7 +214,8 @@ func eachElement(e *engine.Entry, skip int, back bool, fn func(v []byte) bool) {
 	}
 }
 
-// loadWeights sets the sort key of each item, from the element itself or through the BY pattern.
+// loadWeights sets the weight by which each item is sorted. The weight is the element itself or, with BY, the value
+// that the pattern selects for it. Unless ALPHA is set, loadWeights returns an error if a weight is not a number.
 func (a *SortArgs) loadWeights(tx *engine.Tx, items []sortItem) (bad error) {
 	for i := range items {
 		by := items[i].v

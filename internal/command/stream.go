@@ -171,7 +171,8 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	return r, err
 }
 
-// xaddFast is the fast path of XADD, for an existing stream and no trimming options.
+// xaddFast is the fast path of XADD, for an existing stream and no trimming options. It writes the reply to out. If
+// ok is false, the caller must run the command in a transaction instead. m is always zero.
 func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.ByLen || a.ByID || a.tooLarge() {
 		return m, false

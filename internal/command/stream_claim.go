@@ -138,7 +138,9 @@ func (a *XClaimArgs) rest(w *arg.Walker) {
 	}
 }
 
-// number decodes or encodes an XCLAIM option with an integer value, and reports whether it decoded one.
+// number decodes or encodes the XCLAIM option with the token word, whose value is an integer. *has records whether
+// the option is present, and *n holds the value, which COMMAND DOCS calls name. number reports whether it has just
+// decoded the option successfully.
 func (a *XClaimArgs) number(w *arg.Walker, word, name string, has *bool, n *int64) (found bool) {
 	if !w.OptionN(word, 1, has) {
 		return false

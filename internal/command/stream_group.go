@@ -292,7 +292,8 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	return int64(n), err
 }
 
-// xackFast is the fast path of XACK, for a single ID.
+// xackFast is the fast path of XACK, for a single ID. It writes the reply to out. If ok is false, the caller must
+// run the command in a transaction instead. m is always zero.
 func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.IDs) != 1 || a.Consumer != nil {
 		return m, false

@@ -189,8 +189,8 @@ func zunion(a *ZAlgebraArgs, list []source) *zset.ZSet {
 
 func zinter(a *ZAlgebraArgs, list []source) *zset.ZSet { return zinterN(a, list, 0) }
 
-// zinterN returns the intersection of the sources, limited to n members unless n is 0. It looks up the members of
-// the smallest source in the others.
+// zinterN returns the intersection of the sets in list, limited to n members unless n is 0. It iterates over the
+// smallest set and looks up each member in the others.
 func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 	sortBySize(list)
 	common := new(zset.ZSet)

@@ -338,7 +338,8 @@ func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []
 	return z.Append(list, from, n, !a.Rev), l, true
 }
 
-// fromScore appends the first a.Count members of the score range to list, without computing ranks.
+// fromScore appends to list up to a.Count members of z that lie in a's score range, starting at the range's lower
+// bound, or at its upper bound if a.Rev is set. It seeks directly to that score, so it need not compute ranks.
 func (a *ZRangeArgs) fromScore(z *zset.ZSet, list []zset.Entry) []zset.Entry {
 	near, far := a.r.score[0], a.r.score[1]
 	if a.Rev {

@@ -130,9 +130,9 @@ func (b *buffer) packTable(t *table, level int) {
 	}
 }
 
-// msgUnpack decodes up to limit MessagePack values from the first argument, starting at offset. It returns the next
-// offset, or -1 at the end, followed by the values. If limit and offset are both 0, it returns all values and no
-// offset.
+// msgUnpack decodes up to limit MessagePack values from the string args[0], starting at the given byte offset. Its
+// first result is the offset of the next value, or -1 if the string is exhausted; the decoded values follow. As a
+// special case, if limit and offset are both 0, it decodes all values and returns only those.
 func (in *Interp) msgUnpack(args []value, limit, offset int) []value {
 	s := in.checkText(args, 1)
 	switch {

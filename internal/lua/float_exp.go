@@ -12,7 +12,7 @@ var (
 	atanhSeries = newSeries(5, 15, func(i int) float64 { return float64(2*i + 1) }) // atanh(x)/x, in x²
 )
 
-// wideLog returns the logarithm of a positive, finite x.
+// wideLog returns the natural logarithm of a positive, finite x, in double-double precision.
 func wideLog(x float64) wide {
 	m, k := math.Frexp(x)
 	if m < math.Sqrt2/2 {
@@ -23,7 +23,7 @@ func wideLog(x float64) wide {
 	return ln2.times(float64(k)).add(wide{2 * half.hi, 2 * half.lo})
 }
 
-// roundedExp returns e^x.
+// roundedExp returns e^x for the double-double number x, rounded to a float64.
 func roundedExp(x wide) float64 {
 	switch {
 	case x.hi > 710:

@@ -101,8 +101,9 @@ func tan(x float64) float64 {
 	return odd(x, func(r wide, quadrant int) wide { return wideSin(r, quadrant).div(wideSin(r, quadrant+1)) })
 }
 
-// angle returns the angle of the point (x, y), which has y >= 0 and a distance of about 1 from the
-// origin. It improves Go's result by one step of Newton's method.
+// angle returns atan2(y, x), the angle of the point (x, y). The caller must ensure that y >= 0 and that the point
+// is at a distance of about 1 from the origin. angle refines the result of math.Atan2 by one step of Newton's
+// method.
 func angle(y, x wide) float64 {
 	a := math.Atan2(y.hi, x.hi)
 	r, quadrant := reduceAngle(a)

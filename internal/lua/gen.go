@@ -59,8 +59,9 @@ func (c *compiler) function(tree *funcTree, outer int) *proto {
 	return p
 }
 
-// upvalue returns the location of the captured variable v in the enclosing function: a register or one of its
-// upvalues.
+// upvalue tells where a closure of the function being compiled finds v, a variable that it captures. The result is
+// a register of the enclosing function if that function declares v, and otherwise one of the enclosing function's
+// own upvalues.
 func (g *gen) upvalue(v *variable) upvalue {
 	if v.fn == g.tree.parent {
 		return upvalue{true, v.slot}

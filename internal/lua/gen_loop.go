@@ -94,8 +94,10 @@ func (g *gen) forIn(s *stat) exec {
 	}
 }
 
-// step calls the iterator of a generic for loop and stores its results in vars. It returns false when the loop
-// ends. The iterators of pairs and ipairs are inlined as a fast path.
+// step runs one iteration step of a generic for loop: it calls the iterator function and stores the results in
+// vars. state holds the iterator function and its two arguments, and pos is the source position for errors. step
+// returns false when the loop ends. The iterators of pairs and ipairs are inlined as a fast path; for pairs, c
+// remembers the position in the table.
 func (f *frame) step(c *cursor, state, vars []value, pos *site) (ok bool) {
 	f.at = pos
 	if fn := state[0]; state[1].n == kindTable && (fn == f.in.next || fn == f.in.inext) {

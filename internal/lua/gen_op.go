@@ -53,8 +53,9 @@ func (g *gen) arith(e *exp) eval {
 	}
 }
 
-// arithConst compiles a fast path for +, - or % with a number literal on the right; a is the compiled left operand.
-// It returns nil for other operators.
+// arithConst compiles a fast path for e, a +, - or % expression whose right operand is a number literal. It returns
+// nil for other operators. The parameter a is the compiled left operand, and sa and sb describe the two operands
+// for error messages.
 func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 	y := e.b.num
 	switch e.op {

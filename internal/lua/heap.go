@@ -50,8 +50,9 @@ func (in *Interp) SetMemory(limit int) {
 // script's context.
 func (in *Interp) Live() int { return in.heap.live }
 
-// Retained estimates the bytes that the loaded libraries keep between calls. It must not be called while a script
-// is running. To amortize the cost, it measures again only after enough allocation.
+// Retained estimates the bytes of memory that the loaded function libraries keep between calls. Measuring is
+// expensive, so Retained returns its previous result unless scripts have allocated a significant amount since then.
+// It must not be called while a script is running.
 func (in *Interp) Retained() int {
 	const least = 64 << 10
 	if h := in.heap; h.live > 0 || h.used-h.retained > max(least, h.retained/4) {

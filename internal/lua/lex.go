@@ -100,7 +100,8 @@ func (l *lexer) peek(n int) byte {
 
 func (l *lexer) skipWhile(f func(byte) bool) { l.at += l.span(l.src[l.at:], f) }
 
-// count charges n tokens, or equivalent work, against the limits on tokens, time and memory.
+// count records that the lexer has read n more tokens, or done equivalent work. It raises an error if the source
+// exceeds maxTokens. It also counts the tokens toward the next cancellation check and the memory limit.
 func (l *lexer) count(n int) {
 	if l.tokens += n; l.tokens > maxTokens {
 		l.fail(fmt.Sprintf("chunk has more than %d tokens", maxTokens), "")

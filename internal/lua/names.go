@@ -16,7 +16,8 @@ var constants = func() map[string]*str {
 	return m
 }()
 
-// constant returns the interned string for s if there is one, and otherwise a new shared string.
+// constant returns s as an immutable Lua string that interpreters can share. If s is in the table of predefined
+// constants, it returns that instance instead of allocating a new one.
 func constant(s string) *str {
 	if c := constants[s]; c != nil {
 		return c

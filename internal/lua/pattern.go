@@ -283,7 +283,8 @@ func (m *matcher) singleMatch(c byte, p, end int) bool {
 	return m.pat[p] == c
 }
 
-// inSet reports whether c is in the set between the brackets at p and end.
+// inSet reports whether the byte c matches a character set of the pattern, such as [a-z]. p and end are the offsets
+// in m.pat of the set's opening and closing brackets.
 func (m *matcher) inSet(c byte, p, end int) bool {
 	in := true
 	if m.pat[p+1] == '^' {

@@ -14,10 +14,11 @@ const (
 	smallResult = 256 << 10
 )
 
-// writeResult writes the script result v to w as a reply.
+// writeResult writes the script result v to w as a RESP reply.
 //
-// A few tables that refer to each other can expand to a reply of any size. A large result is therefore measured
-// first, in time proportional to the size of the tables, and counts against the memory limit.
+// A few tables that refer to each other many times can expand to a huge reply. If the reply turns out not to be
+// small, writeResult therefore computes its size before writing it, and charges that size against the script's
+// memory limit. This takes time proportional to the size of the tables, not of the reply.
 func (in *Interp) writeResult(w *wire.Writer, v value) {
 	from := len(w.Buf)
 	r := resultWriter{in: in, w: w, end: from + smallResult}

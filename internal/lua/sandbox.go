@@ -69,8 +69,8 @@ func (in *Interp) add(t *table, name string, l library) {
 	t.setStr(constant(name), tableOf(in.addLibrary(in.newTable(0, len(l)), l)))
 }
 
-// redisAPI returns a new Lua table for the global "redis" that holds only its constants. These are available even
-// while a library is loading.
+// redisAPI returns a new Lua table for the global "redis". The table holds only the constants, such as
+// redis.LOG_DEBUG, which are available even while a function library is loading. It has no functions yet.
 func (in *Interp) redisAPI() *table {
 	t := in.newTable(0, 32)
 	for i, name := range []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"} {

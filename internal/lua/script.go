@@ -124,7 +124,8 @@ func (in *Interp) end() {
 	in.ctx, in.host = nil, nil
 }
 
-// resetStack empties the stack of the script, and keeps a small one for the next run.
+// resetStack clears the call frames and the value stack after a script has run. It keeps a limited amount of their
+// memory allocated for the next run.
 func (in *Interp) resetStack() {
 	in.stackBytes, in.peak, in.top, in.nested = 0, baseStackBytes, 0, 0
 	for in.frame.prev != nil {

@@ -34,8 +34,9 @@ func (m *meter) hash(s *str) {
 	s.h, s.hashed = hashBytes(h, rest), true
 }
 
-// text returns s as a Lua string, without copying it. s must not be a substring of a longer string, which it would
-// keep alive without being charged for it.
+// text returns s as a Lua string, without copying it, and charges len(s) bytes to the script's memory. The caller
+// must not pass a substring of a longer string: the result would keep the whole string alive, while only the
+// substring is charged.
 func (in *Interp) text(s string) value {
 	in.heap.charge(textSize + len(s))
 	in.spend(len(s) / bytesPerStep)

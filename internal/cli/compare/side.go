@@ -59,9 +59,10 @@ func (s *side) wrapError(err error) error {
 	return fmt.Errorf("%s: %w", s.address, err)
 }
 
-// enqueue queues the command in args and calls onReply with its reply. Error replies caused by a concurrent change
-// of the key, such as WRONGTYPE, are ignored. The value being read then stays incomplete, so it compares as
-// different and is read again later.
+// enqueue queues the command in args, which reads part of a key's value, and calls onReply with the reply if the
+// command succeeds. An error reply fails the comparison, unless it means that the key was changed concurrently, as
+// WRONGTYPE does. Such a reply is ignored, which leaves the value incomplete. The key then appears to differ
+// between the servers, and is read again when differing keys are rechecked.
 func (s *side) enqueue(onReply func(client.Reply), args ...any) {
 	s.Queue(func(r client.Reply) error {
 		switch {
@@ -86,8 +87,9 @@ func (s *side) selectDB(ctx context.Context, db int) error {
 	return s.wrapError(err)
 }
 
-// scan runs SCAN with the pattern match, and calls onPage for every page of keys. The callback's second argument
-// estimates how many keys the server examined for that page.
+// scan iterates over the server's keys with SCAN, and calls onPage for every page of keys. The parameter match is
+// the MATCH pattern, or "" for all keys. The callback's second argument estimates how many keys the server examined
+// for that page, including those that did not match.
 func (s *side) scan(ctx context.Context, match string, onPage func(keys []string, passed int) error) error {
 	for cursor, more := "0", !s.absent; more; more = cursor != "0" {
 		r, err := s.Do(ctx, "SCAN", cursor, "COUNT", pageSize, "MATCH", cmp.Or(match, "*"))

@@ -43,9 +43,9 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 	return s, err
 }
 
-// base finds the snapshot from which recovery to the given point starts: the newest one that is not after that
-// point. It returns the snapshot's name and header, or an empty name if there is none. It also returns, in later,
-// the log position of the oldest snapshot that is after the point, or 0 if there is none.
+// base finds the snapshot from which recovery to the point at starts: the newest one that is not after that point.
+// It returns the snapshot's file name and its header, or an empty name if there is no such snapshot. The result
+// named later is the log position of the oldest snapshot that is after the point, or 0 if there is none.
 func (v *View) base(at store.Point) (name string, about persist.Snapshot, later int64, err error) {
 	for _, name := range slices.Backward(v.Names(Snapshots)) {
 		r, err := snapshot.NewReader(v.Reader(name), snapshot.Options{Name: name})

@@ -94,10 +94,12 @@ func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
 	return nil, ctx.Err()
 }
 
-// pin opens the named file in dir and adds it to v. One kind of file needs more: a running store overwrites its
-// memory-mapped buffer of recent log records in place. For that file, pin reads the contents into memory, so that
-// they cannot change while v is in use. It caches them by file name in the map copies, and reuses an entry that is
-// already there.
+// pin opens the named file in dir and adds it to the view v.
+//
+// If the file is a tail buffer (the memory-mapped file that holds a store's newest log records), a running store
+// may overwrite it in place. pin therefore reads such a file into memory, so that its contents cannot change while
+// v is in use. The map copies caches these contents by file name; if it already has the file, pin does not read it
+// again.
 func (v *View) pin(dir, name string, copies map[string][]byte) error {
 	f, err := os.Open(filepath.Join(dir, name))
 	if err != nil {

@@ -96,8 +96,9 @@ func (m *merger) mergeStore(ctx context.Context, src *store.Store, name string) 
 	return nil
 }
 
-// mergeKey copies key from src to the merged store. If the key already exists there with a different value,
-// mergeKey prints the conflict and resolves it by the merger's conflict rule.
+// mergeKey copies key from src, database db of the input file called name, to the merged store. If the key already
+// exists there with a different value, mergeKey prints the conflict, and overwrites the existing value only if the
+// conflict rule is Last.
 func (m *merger) mergeKey(ctx context.Context, name string, db int, src *store.Store, key string) error {
 	to := m.all.Select(db)
 	why, err := differs(ctx, db, to, src, key)

@@ -43,7 +43,8 @@ func (p *parser) next() (l record, at int, err error) {
 	return l, at, err
 }
 
-// atBracket reports whether the next token opens an array of records or must close the current one.
+// atBracket reports whether the parser must read a bracket next, rather than a record. Outside a JSON array of
+// records, that is the case if the next token is "[". Inside one, it is the case if the array has no more elements.
 func (p *parser) atBracket() bool {
 	if more := p.json.More(); p.inArray {
 		return !more

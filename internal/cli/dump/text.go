@@ -57,8 +57,8 @@ func (m timestamp) MarshalJSON() ([]byte, error) {
 	return m.UTC().MarshalJSON()
 }
 
-// UnmarshalJSON decodes either form of a timestamp. It rejects a number for a time up to the year 9999, which might
-// be meant as seconds.
+// UnmarshalJSON decodes a timestamp from an RFC 3339 string or, for a time after the year 9999, from a number of
+// Unix milliseconds. It rejects smaller numbers, because their author might have meant seconds.
 func (m *timestamp) UnmarshalJSON(b []byte) error {
 	millis, err := strconv.ParseInt(string(b), 10, 64)
 	if err != nil {

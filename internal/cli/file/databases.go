@@ -15,12 +15,13 @@ const MaxDatabases = 1 << 14
 // DefaultDatabases is the default number of databases of a store.
 const DefaultDatabases = 16
 
-// OpenSized opens a store whose number of databases is not known in advance. It first calls open with
-// DefaultDatabases. If that fails, it opens the store with MaxDatabases to see how many the keys need, and reopens
-// it with that number, doubling it until open succeeds. It returns the store from the last call.
+// OpenSized opens a store whose number of databases is not known in advance, by calling open with different
+// numbers. It first tries DefaultDatabases. If that fails, it opens the store with MaxDatabases, only to see how
+// many databases the keys need. It then tries that number, and doubles it until open succeeds. It returns the store
+// from the last call of open.
 //
-// OpenSized does not simply keep MaxDatabases, because a backup of the result could then be restored only into a
-// store with that many databases.
+// OpenSized does not simply return the store with MaxDatabases, because a backup of that store could be restored
+// only into a store with equally many databases.
 func OpenSized(ctx context.Context, open func(databases int) (*store.Store, error)) (*store.Store, error) {
 	s, err := open(DefaultDatabases)
 	if err == nil || ctx.Err() != nil {

@@ -58,8 +58,8 @@ func (o *Options) listen() (listeners []net.Listener, err error) {
 // unadvertisedListener is a listener whose port the server does not announce to other servers.
 type unadvertisedListener struct{ net.Listener }
 
-// Addrs returns nil. The server takes the port that it announces to other servers from its listeners' Addrs
-// methods, so it never announces this listener's port.
+// Addrs returns nil, which hides this listener's port from other servers. The server chooses the port that it
+// announces to them from the addresses that its listeners' Addrs methods return.
 func (unadvertisedListener) Addrs() []net.Addr { return nil }
 
 func closeAll(listeners []net.Listener) {

@@ -131,8 +131,9 @@ func (p *Plan) setParams(srv *server.Server) (err error) {
 	return err
 }
 
-// planStore sets the persistence options and the data directory. If nothing is persisted, it does not use the
-// working directory, so that several servers can run there.
+// planStore sets the persistence options and the data directory in p. It plans an in-memory store, without a
+// directory, if no dir is configured, the log and snapshots are disabled, and the working directory holds no store.
+// Several such servers can thus run in one working directory.
 func (p *Plan) planStore() {
 	d := &p.Store.Durability
 	if d.NoLog = !p.appendOnly; d.Save == nil {

@@ -87,9 +87,9 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 	return at, true
 }
 
-// afterKeyword locates the argument that follows the first k.Keyword in argv, searching from index k.Begin. It
-// returns that argument's index as a one-element slice, the form in which Find returns key indexes. It returns nil
-// if the keyword is absent or is the last argument.
+// afterKeyword finds a key that is introduced by a keyword, such as the key after STORE. It searches argv for
+// k.Keyword, starting at index k.Begin, and returns a slice with one element: the index of the argument after the
+// first match. It returns nil if the keyword is absent or is the last argument.
 func (k *KeySpec) afterKeyword(argv [][]byte) []int {
 	for i := k.Begin; i+1 < len(argv); i++ {
 		if equalFold(argv[i], k.Keyword) {
@@ -99,9 +99,10 @@ func (k *KeySpec) afterKeyword(argv [][]byte) []int {
 	return nil
 }
 
-// KeyOfOption returns the index in argv of the last key that is the value of an option, such as SORT's STORE, and
-// belongs to key spec i. It returns 0 if there is none. argv need not be valid: the scan only recognizes option
-// tokens and skips their values.
+// KeyOfOption locates a key that is given as the value of an option, such as the key after SORT's STORE. It
+// considers only options whose key is described by the key spec s.Keys[i]. It returns the key's index in argv, or 0
+// if there is no such option. If the option is repeated, the last one counts. argv need not be a valid command,
+// because KeyOfOption only looks for option tokens and skips their values.
 func (s *Spec) KeyOfOption(i int, argv [][]byte) (at int) {
 	for pos := s.nameLen + s.min; pos < len(argv); pos++ {
 		a := s.option(argv[pos])
@@ -211,7 +212,8 @@ func (w *Walker) As(typ string) {
 }
 
 // AsKeyPattern declares, for COMMAND DOCS, that the next argument is a pattern for key names, as in SORT BY. The
-// argument is linked to the key spec that the first call of UnknownKeys declared.
+// command must already have called UnknownKeys: COMMAND DOCS reports the key spec from the first such call as the
+// one that covers this argument.
 func (w *Walker) AsKeyPattern() {
 	if w.mode == describing {
 		w.spec.next.Type = "pattern"
@@ -219,8 +221,8 @@ func (w *Walker) AsKeyPattern() {
 	}
 }
 
-// RoutingKeys declares that the next argument is not a key but is hashed like one to select a cluster node. If last
-// is -1, this applies to all remaining arguments.
+// RoutingKeys declares, for COMMAND, that the next argument is not a key but is hashed like one to select a cluster
+// node. The parameter last is 0 to declare only that argument, or -1 to declare all remaining arguments.
 func (w *Walker) RoutingKeys(last int) {
 	if w.mode == describing {
 		w.spec.keyRange(last, 1, NotKey)

@@ -51,7 +51,8 @@ func (w *Walker) KeysOption(token string, keys *[]engine.Key, f KeyFlags, set *b
 	return true
 }
 
-// While declares consecutive arguments for which match returns true.
+// While declares a list of consecutive arguments, which are held in *list. Decoding consumes arguments as long as
+// the callback match returns true for them. name is the list's name in COMMAND DOCS.
 func (w *Walker) While(name string, list *[][]byte, match func(token []byte) bool) {
 	switch w.mode {
 	case decoding:

@@ -468,8 +468,9 @@ func (w *Walker) LazyInt(name string, n *int64, bad *error) {
 	}
 }
 
-// KeyUnlisted declares a key whose position COMMAND cannot report, such as the destination of SORT STORE. The key
-// is linked to the key spec that the last call of UnknownKeys declared.
+// KeyUnlisted declares a key argument whose position COMMAND cannot report, such as the destination of SORT STORE.
+// The command must call UnknownKeys just before: COMMAND DOCS reports the key spec from that call as the one that
+// covers this argument.
 func (w *Walker) KeyUnlisted(k *engine.Key) {
 	if w.mode == describing {
 		w.add(Argument{Name: "destination", Type: "key", KeySpec: len(w.spec.Keys) - 1})

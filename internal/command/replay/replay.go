@@ -160,7 +160,8 @@ func stripLimit(argv [][]byte) [][]byte {
 	return argv
 }
 
-// runInTx runs call in tx with the transaction's clock set to now, and then restores the real time.
+// runInTx runs the command call in tx, with the transaction's clock set to the timestamp now. Afterwards it
+// switches tx back to the real time.
 func (r *Runner) runInTx(tx *engine.Tx, call command.Keyed, now int64) error {
 	tx.SetReplaying()
 	tx.SetNow(now)

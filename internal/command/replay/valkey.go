@@ -17,9 +17,10 @@ import (
 // This file translates the commands and options that Valkey propagates and Redis does not have. A server propagates a
 // conditional write only if its condition held, so conditions are dropped.
 
-// Expands reports whether the command in argv is MSETEX or CLUSTER, which Runner.Do replays as zero or more simpler
-// commands. A caller that needs such a command to be atomic must pass its own transaction to Do. The Runner.Before
-// hook is not called for the original command.
+// Expands reports whether the command in argv is MSETEX or CLUSTER. Runner.Do does not run these directly, but
+// expands them into zero or more simpler commands. This has two consequences. The simpler commands are atomic as a
+// group only if the caller passes its own transaction to Do, and the Runner.Before hook is not called for the
+// original command.
 func Expands(argv [][]byte) bool {
 	return len(argv) > 0 && (Is(argv[0], "msetex") || Is(argv[0], "cluster"))
 }

@@ -35,7 +35,8 @@ func (s *runState) end() { s.And(^uint64(flagMask)) }
 
 func (s *runState) has(bits uint64) bool { return s.Load()&bits == bits }
 
-// beginWrite makes the script unkillable. It reports false if the script was already killed.
+// beginWrite records that the script is about to write, after which SCRIPT KILL and FUNCTION KILL can no longer
+// stop it. It returns false if the script has already been killed, in which case it must not write.
 func (s *runState) beginWrite() bool { return s.has(hasWritten) || s.Or(hasWritten)&isKilled == 0 }
 
 // kill marks the running script or function as killed. kind is runsScript or runsFunction. If no code of that kind
@@ -74,8 +75,8 @@ var (
 )
 
 // KillAll implements SCRIPT KILL, or FUNCTION KILL if functions is true. It stops the scripts (or functions) that
-// the given clients are running, and returns an error if there is none or if it reaches one that has already
-// written.
+// the given clients are running, and returns an error if none is running. A script that has already written cannot
+// be stopped: on reaching one, KillAll returns an error and leaves the remaining clients alone.
 //
 // Redis runs one script at a time, and accepts these commands only after the script has exceeded
 // busy-reply-threshold. Here several scripts can run at once, and KillAll stops them however briefly they have run.

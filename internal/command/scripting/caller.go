@@ -60,8 +60,9 @@ func (c *Caller) Release() {
 	c.pool.Put(c)
 }
 
-// Run runs a script and returns its reply in RESP2. It uses t's transaction if there is one.
-// On error the script's changes are rolled back, at the latest when that transaction ends.
+// Run runs the script s and returns its reply in RESP2. If t has a transaction, the script runs in it; otherwise it
+// runs in a new one. If Run returns an error, the script's changes are rolled back, although in t's transaction
+// that may not happen until the transaction ends.
 func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (reply []byte, err error) {
 	c.db, c.client.remote, c.ctx = t.DB, t.Remote != nil, callerContext{ctx, t.Engine}
 	c.session.BeginBatch()

@@ -79,8 +79,10 @@ var ErrReplaced = errors.New("function was not run: its library was replaced or 
 
 var errKilled = errors.New("script was killed by a client")
 
-// Admit returns an error if the script may not start. A script that does not declare its flags is admitted,
-// and fails when it calls a command that is not allowed.
+// Admit returns an error if the script may not start, for example because it may write and the store is a replica
+// or out of memory. Whether a script may write is known in advance only if it declares its flags, as functions and
+// scripts with a shebang line do. Admit skips the write checks for other scripts, which instead fail when they call
+// a command that is not allowed.
 func (e *Evaluator) Admit() error {
 	if e.session.Stale() && !e.HasFlag(lua.AllowStale) {
 		return ErrStale
@@ -226,7 +228,9 @@ func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 // replyLimit returns the maximum size of a called command's reply.
 func (e *Evaluator) replyLimit() int { return int(e.rt.eng.ScriptMemory()) }
 
-// call looks up a command and executes it. The returned command is nil if it was rejected.
+// call runs the command in argv for the script, and returns the command's definition and its error. The definition
+// is nil if the command was rejected without being run, for example because it is unknown or not allowed in
+// scripts.
 func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
 	cmd, n := e.rt.table.FindCalled(argv)
 	if cmd == nil {

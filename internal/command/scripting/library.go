@@ -239,8 +239,8 @@ func (l *Library) measure(e *Evaluator) (grown bool) {
 	return grown
 }
 
-// compileLibrary runs the source of a library, which registers its functions.
-// On error it also returns the library, without functions.
+// compileLibrary runs the source of a function library and returns a Library with the functions that the source
+// registered. If that fails, it returns the error together with a non-nil Library that has no functions.
 func compileLibrary(eng *engine.Engine, source *engine.Library) (*Library, error) {
 	l := &Library{Library: source}
 	e, err := l.newEvaluator(eng)

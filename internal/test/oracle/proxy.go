@@ -81,8 +81,9 @@ type proxyWriter struct {
 
 func (g proxyWriter) Write(b []byte) (int, error) { return g.out.Write(b[:g.admit(len(b), g.counted)]) }
 
-// admit blocks while the proxy is stalled, then returns how many of the next n bytes may be forwarded. If counted
-// is true, the bytes count toward the limit set by CutAfter.
+// admit is called before the proxy forwards n bytes. It blocks while the proxy is stalled, and then returns how
+// many of the bytes may be forwarded. That is n, unless counted is true and the bytes would exceed the limit set by
+// CutAfter.
 func (p *Proxy) admit(n int, counted bool) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

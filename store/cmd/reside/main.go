@@ -71,8 +71,11 @@ func (a *app) exitCode(err error) int {
 }
 
 // corruptionAsAnswer converts a corruption error to a console.AnswerError, which makes the program exit with code
-// 1, meaning "no". It returns other errors unchanged. Only the commands that look for corruption use it. In other
-// commands, code 1 can mean that a key is missing, so corruption exits with code 3 there.
+// 1. It returns other errors unchanged.
+//
+// Exit code 1 means that the answer to the command's question is "no", so only the commands that check whether data
+// is intact use this function. For the other commands, "no" means something else, such as a missing key, and
+// corruption is a failure with exit code 3.
 func corruptionAsAnswer(err error) error {
 	if datadir.IsCorruption(err) {
 		return console.AnswerError(err.Error())
