@@ -134,8 +134,11 @@ func listBackups(dir vfs.FS) (files []backupFile, err error) {
 }
 
 // expendable returns the index of the backup file to delete when there are too many. files must be sorted oldest
-// first. It never picks the newest or the largest file. It goes through the other files in order, starting with the
-// oldest as its candidate. A later file replaces the candidate if it is less than half the candidate's size.
+// first. The newest and the largest file are never chosen.
+//
+// Among the other files it prefers old and small ones. The oldest is the first candidate, and each later file
+// becomes the candidate if it is less than half the size of the current candidate. The last candidate is the
+// result.
 func expendable(files []backupFile) int {
 	largest, victim := 0, -1
 	for i, f := range files {

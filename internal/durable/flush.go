@@ -267,11 +267,11 @@ func (j *journal) open(log persist.Log, history string, position int64) {
 }
 
 // rebase tells the journal that the store's data is being replaced by data with the given history ID and position.
-// If history is the current history ID, the caller must pass a position greater than that of every earlier record.
-// Nothing is written to the log until a snapshot of the new data is durable.
+// It suspends the log: nothing is written to it until a snapshot of the new data is durable. If earlier records
+// still have to be flushed, rebase does nothing and returns false.
 //
-// rebase returns false, and does nothing, if earlier records still have to be flushed. The whole store must be
-// locked.
+// The caller must have locked the whole store. If the history ID stays the same, the caller must also pass a
+// position greater than that of every earlier record.
 func (j *journal) rebase(history string, position int64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

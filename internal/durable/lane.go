@@ -79,10 +79,11 @@ func (l *lane) end(err error) error {
 	return err
 }
 
-// await waits for the current write to the snapshot backend, and returns true with the write's error. If another
-// snapshot is waiting to start, await may return false before the write has finished. With a nil error, it has then
-// reserved size bytes, so that the caller can buffer its next snapshot chunk and continue. With ErrTooSlow, it has
-// given up on a stalled backend.
+// await waits for the current write to the snapshot backend. Normally it returns true and the write's error.
+//
+// If another snapshot is waiting to start, await may instead return false while the write is still running. A nil
+// error then means that it has reserved size bytes, so that the caller can buffer its next snapshot chunk and
+// continue. ErrTooSlow means that the buffer is full and the backend has stalled.
 func (l *lane) await(size int64) (done bool, err error) {
 	for {
 		select {

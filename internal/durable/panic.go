@@ -44,7 +44,8 @@ func (m *Manager) takeContained(ctx context.Context, t *snapshotJob) (about pers
 	return about, err
 }
 
-// refuseAfterPanic refuses writes because a snapshot panicked, and retries until a snapshot succeeds.
+// refuseAfterPanic handles err, a panic during a snapshot. It makes the engine reject writes, and schedules new
+// snapshots in the background until one succeeds. It does nothing if IgnoreSaveErrors is set.
 func (m *Manager) refuseAfterPanic(err error) {
 	if m.Config().IgnoreSaveErrors {
 		return

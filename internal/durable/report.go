@@ -33,8 +33,8 @@ func (h *health) record(err error) {
 	}
 }
 
-// Reporting wraps the archive a so that its failures and recoveries are logged to the given logger. It returns a
-// unwrapped if either argument is nil.
+// Reporting returns an archive that forwards its calls to the given one, and logs when that archive fails or
+// recovers. If the archive or the logger is nil, Reporting returns the given archive itself.
 func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
 	if a == nil || to == nil {
 		return a

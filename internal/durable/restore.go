@@ -98,9 +98,9 @@ func (m *Manager) saveReplaced(ctx context.Context) error {
 // errRetry means that records were added concurrently, and the operation must be retried.
 var errRetry = errors.New("durable: internal signal: retry replacing the data, because log records were added concurrently")
 
-// rebase prepares the log for a replacement of all the engine's data. It returns the position of the new data,
-// which is the next position, and passes it to the journal. It returns errRetry if records still have to be
-// flushed.
+// rebase prepares the log for a replacement of all the engine's data. It assigns the new data the engine's current
+// position plus one, tells the journal, and returns that position. It returns errRetry if earlier records still
+// have to be flushed.
 func (m *Manager) rebase(tx *engine.Tx) (position int64, err error) {
 	position = tx.Position() + 1
 	if !m.journal.rebase(m.History(), position) {

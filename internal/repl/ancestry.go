@@ -94,8 +94,8 @@ func (a Ancestry) contains(w Write) bool {
 	return known && w.Offset <= min(f.reached(), a.Offset)
 }
 
-// lost reports whether the ancestry shows that its node once had the write w and lost it in a restart. w must be a
-// write that a replica received from that node.
+// lost reports whether the node that the ancestry describes once had the write w and lost it in a restart. The
+// caller must know that the node had w, because a replica received w from it.
 func (a Ancestry) lost(w Write) bool {
 	f, known := a.find(w.ID)
 	switch {

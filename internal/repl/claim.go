@@ -31,10 +31,12 @@ const (
 	Copying                  // by psync.Follow
 )
 
-// inheritClaim decides whether the new link l inherits the store's claim: the last write received from a primary,
-// which a replica reports so that the primary can detect lost data (see Link.Claim). The claim is kept only if l
-// leads to the same primary. Even then it is dropped if psync.Follow made the link, or if a command made it while
-// the store had no link. n.mu must be held.
+// inheritClaim keeps or drops the store's claim when l becomes its link to a primary. The claim is the last write
+// that the store received from a primary. A replica reports it in the handshake, so that the primary can detect
+// that it has lost data (see Link.Claim).
+//
+// The claim is dropped if l leads to a different primary, if psync.Follow created l, or if a command such as
+// REPLICAOF created l while the store had no link. origin says what created l. n.mu must be held.
 func (n *Node) inheritClaim(l *Link, origin Origin) {
 	same := strings.EqualFold(n.ids.Source, l.Address)
 	if !same || origin == Copying || origin == Commanded && n.link == nil {
@@ -68,10 +70,12 @@ func (l *Link) joined(primary Ancestry) {
 	n.releaseGuard() // a refused replica asks again, and is judged by the new data
 }
 
-// Refused records that the primary answered PSYNC with err. It acts only if err says that the primary has lost
-// data. If another replica has that data, this replica is for a while marked as unfit for promotion by Sentinel. If
-// this replica has the data, Refused clears that mark and resets the link's downtime, because Sentinel does not
-// promote a replica whose link has been down for long.
+// Refused handles err, the primary's error reply to PSYNC. It does nothing unless err says that the primary has
+// lost writes which a replica still has. In that case it steers Sentinel toward promoting that replica.
+//
+// If another replica has the writes, Refused marks this one as unfit for promotion for a while. If this replica has
+// them, Refused clears that mark. It also resets the link's reported downtime, because Sentinel skips a replica
+// whose link has been down for long.
 func (l *Link) Refused(err error) {
 	l.Update(func(s *LinkState) {
 		switch GuardRefusal(err.Error()) {
@@ -100,9 +104,11 @@ func isEmpty(e *engine.Engine) bool {
 }
 
 // backUp saves the store's data to a backup file before a full sync replaces it with newData. It does so only if
-// the store is persistent and the sync may lose writes. If the backup fails, backUp returns an error, and the sync
-// must not proceed. A failed backup is only logged if the data-loss guard is off, if Confirm has waived the backup,
-// or if riskOf classifies the data as diverged.
+// the store is persistent, replicates all keys, and may lose writes in the sync.
+//
+// If the backup fails, backUp normally returns an error, and the sync must not proceed. In three cases it logs the
+// failure and returns nil instead: the guard against data loss is off, Confirm has waived the backup, or riskOf
+// classifies the data as diverged.
 func (l *Link) backUp(newData *engine.Engine, primary Ancestry) error {
 	n := l.node
 	if n.manager == nil || !n.manager.Persists() || isEmpty(n.eng) {

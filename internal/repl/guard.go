@@ -112,8 +112,9 @@ func (n *Node) checkGuard(q Request) error {
 	return nil
 }
 
-// engageGuard disconnects all replicas and makes the node reject reads and writes, because the replica at address
-// has data that the node lost. n.mu must be held.
+// engageGuard takes the node out of service, because the replica at address has writes that the node has lost. It
+// disconnects all replicas, so that none discards its data in a sync, and makes the node reject reads and writes.
+// n.mu must be held.
 func (n *Node) engageGuard(address string) {
 	n.eng.Log().Emit("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
@@ -182,9 +183,10 @@ func (n *Node) Confirm() {
 	}
 }
 
-// persistConfirmation makes Confirm survive a restart on a persistent primary that has no replication stream. The
-// confirmation is stored with the replication IDs, so it generates a new ID and schedules the IDs to be written to
-// the log. It does nothing if a stream is active. n.mu must be held.
+// persistConfirmation saves the fact that Confirm has accepted the node's data, so that it survives a restart. That
+// fact is stored with the replication IDs, so persistConfirmation generates a new ID and schedules the IDs to be
+// written to the log. It does nothing if the store is not persistent or its replication stream is active. n.mu must
+// be held.
 func (n *Node) persistConfirmation() {
 	if n.on || n.manager == nil {
 		return

@@ -107,13 +107,15 @@ func (l *replIDs) branch(offset int64) {
 	l.Strayed = false
 }
 
-// retract returns to the replication ID that the store had before it was opened. A store that opens as a primary
-// generates a new ID. If it was a replica before and now follows its primary again, it needs the old ID for a
-// partial resync. retract returns the offset at which the old ID ended. If the old ID cannot be restored, for
-// example because a replica has seen the new one, it changes nothing and returns offset.
+// retract undoes the change of replication ID that happens when a store is opened as a primary. It is for a former
+// replica that follows its primary again, and needs its old ID for a partial resync. offset is the store's current
+// replication offset.
 //
-// Unless the store has been written since it was opened, retract also restores the record of which primary its last
-// write came from (see Link.Claim).
+// retract returns the offset at which the old ID ended. If the old ID cannot be restored, for example because a
+// replica has seen the new one, it changes nothing and returns offset.
+//
+// If the store has not been written since it was opened, retract also restores the address of the primary that its
+// last write came from (see Link.Claim).
 func (l *replIDs) retract(offset int64) (end int64) {
 	if !l.generated || l.announced || len(l.Former) == 0 || !l.Former[0].Restart || l.Former[0].End == noOffset {
 		return offset

@@ -106,9 +106,11 @@ func (n *Node) persistIfLogging() {
 	}
 }
 
-// PersistReplInfo commits a record with the replication ID and offset, if they have changed since the last record.
-// A store without a log does not write the record to disk. The record still counts as an unsaved change, so Close
-// takes a final snapshot, which holds the ID and offset.
+// PersistReplInfo saves the replication ID and offset by committing a record that holds them. It does nothing if
+// they have not changed since the last record.
+//
+// If the store has no log, they reach the disk with the next snapshot instead. The record counts as an unsaved
+// change, which makes Close take a final snapshot if there are save rules.
 func (n *Node) PersistReplInfo() {
 	n.mu.Lock()
 	wanted, on := n.moved && (n.on || n.ids.Idle) && n.manager != nil, n.on

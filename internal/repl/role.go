@@ -104,8 +104,10 @@ func (n *Node) unlink(why error) {
 	}
 }
 
-// Replaced implements engine.Propagator. It restarts or stops the replication stream after the store's data has been
-// replaced, and disconnects the replicas.
+// Replaced implements engine.Propagator. It is called after all of the store's data has been replaced, and
+// disconnects the replicas. On a primary, an active replication stream continues under a new ID. After a full sync,
+// the stream restarts at the primary's ID and offset. If the data came from a store through package replicate, the
+// stream and any PSYNC link end.
 func (n *Node) Replaced(tx *engine.Tx) {
 	n.mu.Lock()
 	l, on := n.link, n.on

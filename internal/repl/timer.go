@@ -88,9 +88,9 @@ func (n *Node) backlogExpired() bool {
 	return n.ownsStream() && n.config.BacklogTTL > 0 && !n.aloneSince.IsZero() && time.Since(n.aloneSince) >= n.config.BacklogTTL
 }
 
-// timedOut reports whether the replica has been unresponsive for longer than repl-timeout. While it shares an RDB
-// transfer with other replicas, the limit is half as long, so that a stalled replica does not make the others time
-// out too. Node.mu must be held.
+// timedOut reports whether the replica has been unresponsive for longer than repl-timeout. While the replica shares
+// an RDB transfer with others, a stall would hold them all up. The limit is then halved, so that the stalled
+// replica is dropped before the others time out. Node.mu must be held.
 func (p *Replica) timedOut() bool {
 	timeout := p.node.config.Timeout
 	if p.state == SendingSnapshot && p.from.users > 1 {

@@ -18,8 +18,8 @@ var (
 	errFixedMap  = arg.Errf("The nodes and slots of this cluster cannot be changed by commands")
 )
 
-// clusterDef defines a command that fails unless the server is a cluster node. A Guest, a client whose commands a
-// test server intercepts, may also use it on a standalone server.
+// clusterDef defines a command that runs op if the server is a cluster node, and fails otherwise. As an exception,
+// it also runs on a standalone server if the client is a Guest, a client whose commands a test server intercepts.
 func clusterDef[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
 	return command.DefineSession(i, walk, func(c *conn, a A) (r R, err error) {
 		if c.srv.node == nil && c.guest == nil {

@@ -69,9 +69,10 @@ func (n *member) simulated() bool { return n != nil && n.servers != nil }
 
 func (n *member) failed() bool { return n != nil && n.Map().Node(n.self).Failed }
 
-// pin checks again that this node of a simulated cluster may run cmd, because the slot map may have changed while a
-// pause or Options.Hook delayed the command. It locks the slot map, so that the result stays valid until c.unpin is
-// called.
+// pin returns an error, such as a redirection, if this node of a simulated cluster may no longer run cmd. The
+// command has been routed once already, but the slot map may have changed while CLIENT PAUSE or Options.Hook
+// delayed it. If cmd has keys or may write, pin also locks the slot map, so that the answer stays valid until the
+// caller calls c.unpin.
 func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
 	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node holds the lock and is waiting for this command
 		return c.route(cmd, argv)

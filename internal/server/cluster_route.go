@@ -139,8 +139,8 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 	return slot, redirection("MOVED", slot, m.Node(owner))
 }
 
-// haveAll checks whether the named keys exist on this node. It returns nil if all do, a TRYAGAIN error if only some
-// do, and the error ifNone if none does.
+// haveAll checks whether the named keys exist on this node. It returns nil if all of them exist, and a TRYAGAIN
+// error if only some do. If none exists, it returns the caller's error ifNone.
 func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	keys := make([]engine.Key, len(names))
 	for i, name := range names {
@@ -167,9 +167,11 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 	return err
 }
 
-// admitInner returns an error if cluster mode forbids a command that EXEC or a script is about to run. If the
-// command is PUBLISH and the cluster is simulated, admitInner also saves the message, so that endRouting can later
-// deliver it to subscribers on the other shards.
+// admitInner is called before each command that runs inside EXEC or a script. It returns an error if cluster mode
+// forbids the command.
+//
+// In a simulated cluster, whose nodes are all in this process, it has a second job: if the command is PUBLISH, it
+// saves the message for endRouting, which delivers it to the subscribers on the other shards.
 func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
 	c.recordPublish(cmd, args)
 	return refusedInCluster(cmd, args)
@@ -218,8 +220,9 @@ func refusedSort(options [][]byte) error {
 	return nil
 }
 
-// admitScriptInCluster returns an error if the flags of a script forbid running it on this node.
-// It also reports whether the node is a replica.
+// admitScriptInCluster returns an error if the flags of the script e forbid running it on this cluster node. A
+// script with the no-cluster flag is rejected. On a replica, a script whose flags allow writes may be redirected to
+// the primary with MOVED. The first result reports whether the node is a replica.
 func (c *conn) admitScriptInCluster(e *scripting.Evaluator) (replica bool, err error) {
 	n, slot := c.srv.node, c.routing.slot
 	if replica = n.isReplica(); replica {

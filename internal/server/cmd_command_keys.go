@@ -52,9 +52,9 @@ func (c *conn) commandKeys(argv [][]byte, flags bool) (replyFunc, error) {
 	}, nil
 }
 
-// keysIn returns the keys in argv according to the command's key specs. For a spec of type "unknown", it returns
-// the key of an option such as SORT's STORE, using the option's last occurrence. Keys that depend on stored data,
-// as with SORT's BY, are omitted.
+// keysIn returns the positions and flags of the keys in argv, according to the key specs of the command n. A spec
+// of type "unknown" stands for the key that follows an option, such as SORT's STORE; if the option is repeated, its
+// last occurrence counts. Keys that depend on stored data, as with SORT's BY, are omitted.
 func (c *conn) keysIn(n *command.Named, argv [][]byte) []usedKey {
 	if n.Meta().Name == "migrate" {
 		return migratedKeys(n.Spec.Keys[0].Flags, argv)

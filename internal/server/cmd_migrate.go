@@ -116,8 +116,8 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 	return "OK", a.conclude(tx, to, keys)
 }
 
-// restores encodes the commands that MIGRATE sends: one RESTORE for each key in a.keys that exists. The parameter
-// name is the command name to use, such as RESTORE-ASKING. It also returns the keys that exist.
+// restores returns the encoded commands that MIGRATE sends to the target server, one for each key in a.keys that
+// exists, and the list of those keys. The parameter name is the command to use: RESTORE or RESTORE-ASKING.
 func (a *migrateArgs) restores(tx *engine.Tx, name string) (commands []byte, keys []engine.Key, err error) {
 	for _, k := range a.keys {
 		payload, ttl, err := command.DumpWithTTL(tx, k)

@@ -65,7 +65,9 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 	return r, c.stopServer(a, resumeWrites)
 }
 
-// stopServer takes the final snapshot and closes the server. It calls resumeWrites after the snapshot has failed or
+// stopServer completes a SHUTDOWN: it persists the data as the command's options require, and then closes the
+// server in the background. If persisting fails and FORCE was not given, it returns an error and leaves the server
+// running. The callback resumeWrites ends the caller's pause of writes. It is called on that failure, or else once
 // the server has closed.
 func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 	s := c.srv
@@ -87,8 +89,10 @@ func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 // ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT. The server keeps serving.
 var ErrShutdownAborted = errors.New("server: shutdown aborted by SHUTDOWN ABORT; the server keeps serving")
 
-// Terminate shuts the server down as SIGTERM does Redis. While a replica lags, it pauses writes and serves reads,
-// for up to shutdown-timeout. Clients then have the grace period to read their last replies.
+// Terminate shuts the server down the way Redis does on SIGTERM. First it waits up to shutdown-timeout for the
+// replicas to catch up, and meanwhile serves reads but pauses writes. Then it gives clients the grace period to
+// read their last replies. If a replica has not caught up in time, it closes all connections at once instead. It
+// returns ErrShutdownAborted if the shutdown is aborted during the wait.
 func (s *Server) Terminate(grace time.Duration) error {
 	if s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
 		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
@@ -113,8 +117,10 @@ func (s *Server) Terminate(grace time.Duration) error {
 	return nil
 }
 
-// drainReplicas pauses writes and waits for the replicas to catch up. The replication stream does not advance until
-// resumeWrites is called. The error is ErrShutdownAborted, or context.DeadlineExceeded if a replica still lags.
+// drainReplicas pauses writes and waits for the replicas to catch up, for the shutdown p. Writes stay paused, and
+// the replication stream does not advance, until the caller calls resumeWrites, which it must do even after an
+// error. The error is ErrShutdownAborted if the shutdown was aborted, and context.DeadlineExceeded if a replica
+// still lags at the timeout.
 func (s *Server) drainReplicas(p *pendingShutdown) (resumeWrites func(), err error) {
 	unpause, resume := s.pause.hold(), s.repl.Quiesce()
 	err = s.repl.Drain(p.ctx)
@@ -229,8 +235,8 @@ func (s *shutdowns) end(p *pendingShutdown, failed bool) {
 	close(p.done)
 }
 
-// abort aborts the pending shutdown, and reports whether there was one. It waits until writes are no longer paused,
-// unless c is in a transaction.
+// abort implements SHUTDOWN ABORT for the client c. It reports whether there was a pending shutdown that could
+// still be aborted. If so, it waits until that shutdown has resumed writes, unless c is in a transaction.
 func (s *shutdowns) abort(c *conn) bool {
 	s.mu.Lock()
 	p := s.current

@@ -207,8 +207,8 @@ func (p *profile) isSubscriber() bool { return p.counts != [pubsub.Kinds]int{} }
 // because it cannot tell messages from replies.
 func (c *conn) inSubscribeMode() bool { return c.subs != nil && c.proto == 2 && c.isSubscriber() }
 
-// Take implements pubsub.Subscriber. The first call for a message queues it for all subscribed connections; later
-// calls do nothing.
+// Take implements pubsub.Subscriber. It is called once for each connection that subscribes to m. The first of those
+// calls queues m for all of the connections at once, and the others do nothing.
 func (c *conn) Take(m *pubsub.Message) {
 	if m.Posted {
 		return

@@ -94,8 +94,9 @@ func fixedParams() []param {
 	}
 }
 
-// packedParams returns a configuration parameter such as hash-max-listpack-entries, and its legacy alias with
-// "ziplist" for "listpack". The parameters kind and what are "hash" and "entries" in that example.
+// packedParams returns the CONFIG parameter "<kind>-max-listpack-<what>", such as hash-max-listpack-entries, and
+// its legacy alias, which has "ziplist" in place of "listpack". Both accept integers from low to high, and store
+// them in the field that the last argument selects.
 func packedParams(kind, what string, low, high int64, at func(*draft) *int) []param {
 	p := intParam(kind+"-max-listpack-"+what, low, high, at)
 	return []param{p, p.alias(kind + "-max-ziplist-" + what)}

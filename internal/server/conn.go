@@ -241,8 +241,9 @@ func (c *conn) prefetch(argv [][]byte) {
 	}
 }
 
-// tryIdle returns the connection to the event loop. If it reports true, the caller must no longer use the
-// connection. If it reports false, there may be more input.
+// tryIdle tries to return the connection to the event loop, and reports whether it did. After true, the caller must
+// no longer use the connection. False means that there may be more input, so the caller must go on serving the
+// connection.
 func (c *conn) tryIdle() bool {
 	c.armIdleTimeout()
 	return c.sock.SetIdle()
@@ -364,7 +365,8 @@ func (c *conn) reportPanic(err error) {
 	c.flush()
 }
 
-// end releases everything that the connection holds. If that panics, it still closes the connection.
+// end releases the resources of a client that has disconnected, and notifies its Host if it is a Guest. If that
+// cleanup panics, end recovers and still closes the network connection.
 func (c *conn) end() {
 	defer c.srv.done.Done()
 	err := c.srv.eng.Contain("client connection", func() error {

@@ -113,9 +113,9 @@ func (g *Guest) Gone() bool {
 // EndScript kills the client's running script, unless the script has written.
 func (g *Guest) EndScript() { g.c.script.Kill() }
 
-// Kill disconnects the client. If the client is in a blocking command, such as BLPOP, Kill also cancels that
-// command. Canceling briefly takes the stripe locks of the command's keys, so Kill may wait for another command
-// that is using those stripes.
+// Kill closes the client's connection, and cancels its blocking command, such as BLPOP, if it is in one. Kill
+// itself may block briefly, because canceling needs the stripe locks of that command's keys, which another running
+// command may hold.
 func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
 
 // hasUsers reports whether g is non-nil and its Host defines users. If so, clients must authenticate as one of

@@ -125,10 +125,12 @@ func (c *conn) betweenCommands() bool {
 	return c.mayIdle && c.in.Consumed() == 0 && c.in.Buffered() == 0
 }
 
-// prepareRead reloads the settings before a read from the connection, and returns the maximum number of bytes to
-// read: the space left under the query buffer limit. That limit is meant only for an incomplete argument and the
-// commands queued by MULTI. A larger read could exceed it with complete arguments that are merely waiting to be
-// parsed.
+// prepareRead reloads the server's settings before a read from the connection, and returns the maximum number of
+// bytes to read, which is the space left under the query buffer limit.
+//
+// The read is capped to avoid disconnecting a client by mistake. The limit is meant only for an incomplete argument
+// and the commands queued by MULTI, but an uncapped read could exceed it with complete arguments that are merely
+// waiting to be parsed.
 func (c *conn) prepareRead() int64 {
 	c.set = c.srv.settings.Load()
 	query := c.set.query - c.queuedBytes
@@ -147,9 +149,10 @@ func (c *conn) armIdleTimeout() {
 	}
 }
 
-// applyBackpressure stops running the client's commands until it has read most of its pending replies, while still
-// reading its input. A client with an output buffer limit is not slowed down, so that the limit disconnects it
-// instead. It reports false if the client disconnected or timed out.
+// applyBackpressure blocks a client that has too many unsent replies, so that it runs no more commands until it has
+// read most of them. The client's input is still buffered meanwhile. A client with a hard output buffer limit is
+// never blocked, because that limit disconnects it instead. The result is false if the client disconnected or timed
+// out during the wait.
 func (c *conn) applyBackpressure() bool {
 	limit := c.outputLimit()
 	if limit.hard > 0 || c.sock.Buffered() <= limit.soft {

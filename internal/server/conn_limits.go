@@ -69,7 +69,9 @@ func (c *conn) dropReply() {
 	c.writeError(c.errReplySize())
 }
 
-// checkGrowth returns an error if a script or EXEC has taken too much memory. The caller then rolls it back.
+// checkGrowth returns an OOM error if tx, the transaction of a script or EXEC, uses too much memory: either its
+// undo log is too large, or it has pushed memory use above maxmemory by more than script-memory-limit. After an
+// error the caller must roll tx back.
 func (c *conn) checkGrowth(tx *engine.Tx) error {
 	e := c.srv.eng
 	limit := e.ScriptMemory()

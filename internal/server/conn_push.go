@@ -59,10 +59,15 @@ func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 	return !p.closed
 }
 
-// notify writes encoded push messages to the client, even while it runs a command. An invalidation may thus
-// overtake an unsent reply that holds the old value, which the client would then cache. If there may be such a
-// reply, the invalidations are sent a second time after it. Messages that were caused by serving the client's
-// blocking command are not written immediately, but only after that command's reply.
+// notify writes encoded push messages to the client, even while it runs a command. The parameter lane is the
+// messages' class, which determines their order relative to replies.
+//
+// Because the write is immediate, a CLIENT TRACKING invalidation may overtake an unsent reply that holds the old
+// value, which the client would then cache. If there may be such a reply, notify arranges for the invalidation to
+// be sent again after it.
+//
+// Messages caused by serving the client's own blocking command are an exception: they are sent only after that
+// command's reply.
 func (c *conn) notify(messages []byte, lane pushLane) {
 	p, n := &c.pushes, int64(len(messages))
 	p.mu.Lock()

@@ -84,8 +84,9 @@ const (
 )
 
 // add queues the push message x and returns its sequence number. If answered is true, a client's command produced
-// the message, and that client sends the queue when it flushes its replies. Otherwise add starts the background
-// sender. The caller must ensure that the recipient cannot finish disconnecting during the call.
+// the message, and that client will deliver the queued messages when it flushes its own replies. Otherwise add
+// starts a background goroutine to deliver them. The caller must ensure that the recipient of x cannot finish
+// disconnecting during the call.
 func (n *pushQueue) add(x pushItem, answered bool) int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()

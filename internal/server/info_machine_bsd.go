@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// machineMemory returns the size of physical memory in bytes, or 0 if it is unknown. syscall.Sysctl drops a
-// trailing zero byte, so the value is padded.
+// machineMemory returns the size of physical memory in bytes, or 0 if it is unknown. syscall.Sysctl treats the
+// binary number as a string and drops a trailing zero byte, so machineMemory pads it back to 8 bytes before
+// decoding it.
 func machineMemory() int64 {
 	for _, name := range []string{"hw.memsize", "hw.physmem64", "hw.physmem"} {
 		if text, err := syscall.Sysctl(name); err == nil && text != "" {

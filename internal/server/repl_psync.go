@@ -163,8 +163,9 @@ func (c *conn) takeOver(id string) error {
 	return c.srv.repl.Promote(c.srv.ctx, nil)
 }
 
-// becomeReplica turns the client into a replica that continues from the given replication ID and offset. The server
-// keeps reading its commands, but sends it the replication stream instead of replies.
+// becomeReplica handles SYNC or PSYNC by turning the client into a replica. id and offset are the position from
+// which it asks to continue; it gets a full sync if that is not possible. From then on the server still reads the
+// client's commands, but sends it the replication stream instead of replies.
 func (c *conn) becomeReplica(id string, offset int64) error {
 	if c.subs != nil || c.tracker != nil {
 		return arg.Errf("SYNC and PSYNC are invalid with pending output")

@@ -55,10 +55,11 @@ func (c *conn) attemptScript(e *scripting.Evaluator, tx *engine.Tx) error {
 	return err
 }
 
-// unlessAborted is called at the end of a script or EXEC, whose result is err. Normally it returns err unchanged.
-// If the reply is too large, or c.aborting already holds another reason to abort, it rolls tx back and leaves the
-// reason in c.aborting for the caller to report. It then returns runner.ErrParked, which here only ends the
-// transaction; the client does not block.
+// unlessAborted is called at the end of a script or EXEC, whose result is err. It returns err unchanged, unless the
+// transaction must be aborted because its reply is too large or because c.aborting holds another reason.
+//
+// In that case it rolls tx back, leaves the reason in c.aborting for the caller to report, and returns
+// runner.ErrParked. That error is used here only to end the transaction; the client does not block.
 func (c *conn) unlessAborted(tx *engine.Tx, err error) error {
 	if err == engine.ErrRestart {
 		return err

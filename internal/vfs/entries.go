@@ -29,8 +29,9 @@ func (c change) apply(files map[string]*node) {
 	}
 }
 
-// sync simulates an fsync of the directory. It marks the pending changes as durable, except those affected by an
-// earlier failed sync. It then applies the changes to e.disk in order, up to the first that is not durable.
+// sync simulates an fsync of the directory. It marks the pending changes as durable, except those that were pending
+// during an earlier failed sync. It then applies the changes in order to e.disk, the simulated on-disk entries, and
+// stops at the first change that is not durable.
 func (e *entries) sync() {
 	for i := range e.pending {
 		e.pending[i].durable = !e.pending[i].doubtful

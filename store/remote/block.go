@@ -81,9 +81,11 @@ func (d *dedicated) identify(ctx context.Context) error {
 }
 
 // unblock tries to end the blocking command on the connection d, by sending CLIENT UNBLOCK over another connection.
-// It returns true if the server finds the client not blocked. The blocking command may not have reached the server
-// yet, so the caller should then try again until that command's reply arrives. unblock returns false after a
-// success, and also after an error, in which case the blocking command times out by itself.
+// It reports whether the caller should try again.
+//
+// That is so if the server says that the client is not blocked, since the blocking command may not have reached the
+// server yet. The caller should then retry until that command's reply arrives. After a success there is no need to
+// retry. After an error the result is false too, and the blocking command is left to time out.
 func (d *dedicated) unblock(ctx context.Context) (again bool) {
 	id, ok := strings.CutPrefix(d.identity, "id=")
 	if !ok || ctx.Err() != nil {

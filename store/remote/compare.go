@@ -18,9 +18,10 @@ var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan z
 // unordered maps each command whose reply has no defined order to the number of array elements per item.
 var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2}
 
-// deterministic rewrites the request q, to which the main store replied v, so that it has the same effect when
-// repeated on the shadow store: SPOP becomes SREM, and XADD gets the generated ID. It also returns the reply to
-// expect from the shadow store. Other requests are returned unchanged.
+// deterministic prepares the request q to be repeated on the shadow store, the second store given to Shadow. v is
+// the main store's reply to q. It returns a request with the same effect, and the reply to expect from the shadow
+// store. SPOP becomes an SREM of the popped members, and XADD gets the ID that the main store generated. For other
+// requests it returns q and v unchanged.
 func deterministic(q command.Request, v reply.Value) (_ command.Request, want reply.Value) {
 	args := slices.Clone(q.Commands[0])
 	switch name := q.Info.Name; {

@@ -176,7 +176,8 @@ func (c *conn) options() rueidis.ClientOption {
 	return o
 }
 
-// dialOnce returns a dial function that gives rueidis the connection, and fails when rueidis tries to reconnect.
+// dialOnce returns a dial function for rueidis that returns the already open connection nc on its first call. Later
+// calls fail, which prevents rueidis from reconnecting.
 func (c *conn) dialOnce(nc net.Conn) func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
 	var used atomic.Bool
 	return func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {

@@ -205,10 +205,11 @@ func (c *copier) copyKey(ctx context.Context, name string) error {
 	return err
 }
 
-// markCopied reports whether im, the dump of the named key, needs to be written to the destination, and if so
-// counts the key as copied. The parameter stream is true if the key holds a stream. Streams are dumped again in
-// every round of the copy, so markCopied returns false for a stream whose dump is unchanged. It returns true for
-// all other keys.
+// markCopied reports whether im, the dump of the named key, needs to be written to the destination. If so, it
+// counts the key as copied. The parameter stream is true if the key holds a stream.
+//
+// The result is false only for a stream whose dump is the same as when it was last copied. Streams need this check
+// because every round of the copy dumps them again, whether or not they have changed.
 func (c *copier) markCopied(name string, im keyDump, stream bool) bool {
 	var sum [32]byte
 	if stream {

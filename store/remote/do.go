@@ -67,8 +67,9 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 	return v, err
 }
 
-// consumes reports whether q is XREAD, XREADGROUP or XAUTOCLAIM. The stream iterators Stream.Follow and
-// Group.Messages send these commands and must outlast an outage, so the caller may retry them without a time limit.
+// consumes reports whether q is XREAD, XREADGROUP or XAUTOCLAIM. These commands may be retried without a time
+// limit, because they are sent by the stream iterators Stream.Follow and Group.Messages, which must keep running
+// through a server outage.
 func consumes(q *command.Request) bool {
 	return q.Info.Name == "xread" || q.Info.Name == "xreadgroup" || q.Info.Name == "xautoclaim"
 }

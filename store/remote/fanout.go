@@ -56,8 +56,9 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 	return all, err
 }
 
-// slotBySlot splits an MGET or MSET into one request per slot. If any part of an MSET fails, the error is
-// ErrUnknown.
+// slotBySlot runs an MGET or MSET whose keys span several cluster slots. It sends one request per slot, in
+// parallel, and merges the replies. If any request of an MSET fails, the error matches ErrUnknown, because the
+// other requests may have been applied.
 func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
 	args, indexes := q.Commands[0], map[int][]int{}
 	for i, k := range q.Keys {

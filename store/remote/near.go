@@ -141,8 +141,9 @@ func (n *near) getOrCreate(name string) (e *entry, first bool) {
 	return e, true
 }
 
-// download fetches the value of k from its server. The expiration time is now plus the key's TTL, so it does not
-// depend on the server's clock.
+// download fetches the dump of k from its server, for the client-side cache. It computes the dump's expiration time
+// by adding the key's remaining TTL to the parameter now, the local time, so that the result does not depend on the
+// server's clock.
 func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im keyDump, err error) {
 	var v reply.Value
 	err = n.retry(ctx, policy{}, func(prev *failure) error {

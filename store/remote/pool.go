@@ -180,8 +180,9 @@ func (s *servers) retire(addr string) {
 	}
 }
 
-// close closes all connections and refuses new ones. It gives a transaction's round trip in progress, such as a
-// commit, until ctx is done to finish.
+// close closes all connections and refuses new ones. Shared connections are closed immediately. An exclusive
+// connection may be in the middle of a transaction's commit, so close first waits for its outstanding replies, or
+// until ctx is done.
 func (p *pool) close(ctx context.Context) {
 	p.mu.Lock()
 	all := p.all

@@ -71,9 +71,11 @@ func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
 }
 
 // receivers returns the nodes that a cluster scan must visit again, because keys may have migrated to them from the
-// nodes in scanned. The parameters before and after are the cluster's slot assignments before and after those nodes
-// were scanned. The destination of a migration that is still in progress is included too, unless that migration is
-// in covered. receivers adds it to covered, so that a long migration does not make the scan repeat forever.
+// nodes in scanned. It compares two views of the cluster's slots, taken before and after those nodes were scanned.
+//
+// The result also includes the destination of each migration from those nodes that is still in progress. So that a
+// long migration does not make the scan repeat forever, each one counts only once: receivers records it in the set
+// covered, and skips migrations that are already in that set.
 func receivers(before, after survey, scanned []string, covered map[migration]bool) (nodes []string) {
 	for slot := range cluster.Count {
 		if from, to := before.owner(slot), after.owner(slot); to != from && to != "" && (from == "" || slices.Contains(scanned, from)) {

@@ -79,8 +79,8 @@ func serversOf(s *store.Store) *servers {
 	return srv
 }
 
-// connectTo returns a client for st that is valid until release is called. For an in-process store it starts a
-// private server.
+// connectTo returns a Redis client for st, which is valid until release is called. If st is a remote store, that is
+// its own client. For an in-process store, connectTo starts a private RESP server and connects to it in memory.
 func connectTo(st *store.Store) (s *servers, release func()) {
 	if s = serversOf(st); s != nil {
 		return s, func() {}

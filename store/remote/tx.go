@@ -101,8 +101,9 @@ func (c *txConn) attempt(ctx context.Context, config txn.Config, p command.Remot
 	return nil, c.commit(ctx, t, p.ReadOnly)
 }
 
-// commit applies the writes of t, and then waits for the replicas that Options.Wait requires. It does not wait if
-// readOnly is true, since such a transaction can only have published messages.
+// commit applies the writes of t on the server, and then waits for the replicas that Options.Wait requires. If
+// readOnly is true it does not wait, because a read-only transaction changes no keys: at most it publishes
+// messages.
 func (c *txConn) commit(ctx context.Context, t *txn.Tx, readOnly bool) error {
 	commands, err := t.Commit()
 	if err != nil {
@@ -150,10 +151,11 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 	return err
 }
 
-// redirectedKeys returns the keys that the transaction has used if its attempt failed with f, an ASK redirect, and
-// nil otherwise. ASK means that the slot is migrating and that these keys are no longer on the old node, while
-// other keys of the slot may still be there. The next attempt, on the new node, must therefore access these keys
-// first.
+// redirectedKeys returns the keys that the transaction's next attempt must access first. f is the failure of the
+// last attempt. The result is nil unless f is an ASK redirect, and is then the keys that this attempt used.
+//
+// ASK means that the slot is migrating. These keys have left the old node, but other keys of the slot may not have,
+// so the redirect to the new node is valid only for these keys.
 func (c *txConn) redirectedKeys(f *failure) []engine.Key {
 	if c == nil || f == nil || !f.asking {
 		return nil

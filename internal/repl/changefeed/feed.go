@@ -112,8 +112,8 @@ func (f *Feed) isOn() bool {
 	return f.on
 }
 
-// connect subscribes f to the engine's records or, if its second argument is nil, unsubscribes it. It empties the
-// backlog in both cases. tx must lock the whole store.
+// connect subscribes f to the engine's records, or unsubscribes it. The caller passes f as the second argument to
+// subscribe, and nil to unsubscribe. In both cases connect empties the backlog. tx must lock the whole store.
 func (f *Feed) connect(tx *engine.Tx, to *Feed) {
 	position := int64(0)
 	if to == nil {

@@ -64,8 +64,9 @@ func (w *Writer) streamConsumer(ef *effect.Effect) error {
 	return nil
 }
 
-// consumer writes a command that creates the named consumer if it does not exist. Before Redis 6.2, that is an
-// XREADGROUP of its pending entries after the highest possible ID.
+// consumer writes a command that creates the named consumer if it does not exist: XGROUP CREATECONSUMER. Versions
+// before Redis 6.2 lack that command, so for them it writes an XREADGROUP that can match no entry, and creates the
+// consumer as a side effect.
 func (w *Writer) consumer(key, group, name []byte) {
 	if w.Version >= Redis62 {
 		w.command(3, "XGROUP", "CREATECONSUMER")

@@ -81,10 +81,11 @@ func (w *Writer) streamState(ef *effect.Effect) error {
 	return w.state(ef.Key, stream.State{Last: idOf(ef.Ints), MaxDeleted: idOf(ef.Ints[2:]), Added: uint64(ef.Ints[4])})
 }
 
-// state writes XSETID to set a stream's metadata. Before Redis 7.0, XSETID sets only the last ID.
+// state writes the XSETID commands that set a stream's last ID and counters to s. Before Redis 7.0, XSETID cannot
+// set the counters, so for those versions the full command is hidden in a PING that only a Reside replica executes.
 //
-// If the highest deleted ID is greater than the last ID, no single XSETID can set both. state then writes two
-// commands, which Redis 7.0 accepts. Later versions reject them, so state returns an error for those.
+// If the highest deleted ID is greater than the last ID, no single XSETID can set both, and state writes two.
+// Versions after Redis 7.0 reject that sequence, so state returns an error if the target is such a version.
 func (w *Writer) state(key []byte, s stream.State) error {
 	behind, last := s.Last.Before(s.MaxDeleted), s.Last
 	if behind && w.Version > Redis70 {

@@ -30,8 +30,9 @@ func (w *Writer) stringPut(ef *effect.Effect) error {
 	return nil
 }
 
-// stringWrite encodes a write at an offset in a string. An empty write must still create the string and pad it with
-// zeros up to the offset. SETRANGE does neither, so APPEND or BITFIELD is used then.
+// stringWrite encodes a write at an offset in a string, normally as SETRANGE. A write of zero bytes must still
+// create the string and pad it with zeros up to the offset, which SETRANGE would not do. Such a write is therefore
+// encoded as APPEND if the offset is 0, and as BITFIELD otherwise.
 func (w *Writer) stringWrite(ef *effect.Effect) error {
 	at, b := ef.Ints[0], ef.Blobs[0]
 	switch {

@@ -215,8 +215,9 @@ func newSession(ctx context.Context, e *engine.Engine) *session {
 	return s
 }
 
-// end cancels the session and waits for its goroutines. It returns err if that is permanent or a CommandError, and
-// otherwise the session's first error.
+// end cancels the session, which is one connection to the primary, because of err. It waits for the session's
+// goroutines and returns the error to report. That is err if err is permanent or a CommandError. Otherwise it is
+// the first error that canceled the session, which may be earlier than err.
 func (s *session) end(err error) error {
 	s.cancel(err)
 	if s.tasks.Wait(); isFinal(err) || errors.As(err, new(*CommandError)) {

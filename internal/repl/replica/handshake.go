@@ -29,14 +29,16 @@ func (c *follower) setSocket(socket repl.Socket) {
 	c.link.Update(func(s *repl.LinkState) { s.Socket = socket })
 }
 
-// announceVersion sends REPLCONF version to the primary. Without it, Valkey uses an old RDB format, and aborts a
-// full sync at the first hash field with a TTL. Redis rejects the option, so it is sent as a separate command and
-// an error reply is ignored.
+// announceVersion sends REPLCONF version, so that a Valkey primary uses its current RDB format for a full sync. The
+// old format cannot hold hash field TTLs, and Valkey aborts the sync when it meets one. Redis rejects the option,
+// so it is sent as a separate command and an error reply is ignored.
 //
-// A partial replica, which holds only some of the keys, avoids announcing a version. Valkey's CLUSTER SETSLOT waits
-// for every replica that has announced one, and a partial replica never acknowledges any offset but 0. It announces
-// a version only if its last full sync failed, since the old RDB format may have been the cause. Once it has caught
-// up, it reconnects without announcing one.
+// A replica of only some of the keys normally sends nothing. Such a replica always acknowledges offset 0, so it
+// would stall Valkey's CLUSTER SETSLOT, which waits for every replica that has announced a version.
+//
+// The exception is when that replica's last full sync failed, possibly because of the old format. It then announces
+// the version to get through the sync, and marks s as temporary, so that it reconnects without a version once it
+// has caught up.
 func (c *follower) announceVersion(s *session) error {
 	partial := !c.link.Part.Whole()
 	if partial && !c.loadFailed {

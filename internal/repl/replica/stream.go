@@ -104,8 +104,9 @@ func (s *stream) reply() (string, error) {
 	}
 }
 
-// number reads a RESP header with the type byte mark, and returns its length. Its errors do not quote the input,
-// which may contain stored values.
+// number reads a RESP header line, such as "*3" or "$5", and returns the number in it. The parameter mark is the
+// expected type byte. An empty line in place of an array header yields 0. The errors do not quote the input, which
+// may contain stored values.
 func (s *stream) number(mark byte) (int, error) {
 	l, err := s.line()
 	switch {

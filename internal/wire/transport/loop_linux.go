@@ -188,9 +188,9 @@ func (l *loop) serveAgain(turn Turn) bool {
 	return true
 }
 
-// serveTurns serves the connections queued in l.turns, which asked to be served again. They may have been left
-// there by the goroutine that ran the loop before. It reports false if the loop was handed over to another
-// goroutine in the meantime.
+// serveTurns serves the connections in l.turns, the queue of those that asked to be served again. The queue may
+// include connections that the loop's previous goroutine did not get to before it handed the loop over. serveTurns
+// reports false if the loop was handed over to another goroutine during the call.
 func (l *loop) serveTurns() bool {
 	for len(l.turns) > 0 {
 		s := l.turns[0]
@@ -211,8 +211,9 @@ func serveAlone(sockets []*socket) {
 }
 
 // handOver starts a new goroutine to run the loop, because the current goroutine is blocked, or about to block, in
-// a call of l.serve. The parameter step is the value that the counter l.step had during that call. If the counter
-// has changed, the call has ended or the loop was already handed over, and handOver does nothing.
+// a call of l.serve. The parameter step identifies that call: it is the value of the counter l.step while the call
+// runs. If the counter has moved on, the call has already ended or the loop was already handed over, so handOver
+// does nothing.
 func (l *loop) handOver(step int64) {
 	if l.step.CompareAndSwap(step, step+1) {
 		go l.run()

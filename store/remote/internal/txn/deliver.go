@@ -54,8 +54,8 @@ func (d delivery) entry(ctx context.Context, start, end []byte) (reply.Value, er
 	return v.At(0), err
 }
 
-// read queues for the commit an XREADGROUP that reads one entry after the given ID. It returns the reply that the
-// command will have, built from the entries that the caller has already fetched.
+// read queues, for the commit, an XREADGROUP that reads one entry after the given ID. It returns the reply that the
+// server will give to that command. It builds the reply from entries, which the caller must already have fetched.
 func (d delivery) read(after []byte, entries ...reply.Value) reply.Value {
 	d.t.enqueue(d.k, append(append(stringArgs("XREADGROUP", "GROUP"), d.name, d.consumer), append(stringArgs("COUNT", "1", "STREAMS"), d.k.B, after)...))
 	return array(array(bulk(d.k.B), array(entries...)))

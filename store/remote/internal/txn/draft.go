@@ -28,8 +28,8 @@ type call struct {
 // [runner.Draft].
 //
 // The engine holds stubs, which are placeholders for keys that were not downloaded. A script or a SORT may access
-// any key, and must not mistake a stub for the real value. Begin therefore hides the stubs from such a call, and
-// End downloads the keys that the call failed to find.
+// any key, and must not mistake a stub for the real value. Begin therefore hides the stubs from such a call. If the
+// call then looks for a key that is not available locally, End downloads the key and has the call run again.
 func (t *Tx) Begin(ctx context.Context) (_ *engine.Engine, err error) {
 	t.call = call{prepared: t.prepared}
 	t.prepared = false

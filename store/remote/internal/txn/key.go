@@ -57,9 +57,9 @@ func (t *Tx) lookup(k engine.Key) (*key, error) {
 	return state, nil
 }
 
-// load returns the transaction's state for each named key. It watches the keys that are not loaded yet, and fetches
-// their metadata and small values. If overwrite is true, it skips both steps, because the caller is about to
-// replace the values.
+// load returns the transaction's state for each named key. For the keys that are not loaded yet, it sends WATCH and
+// fetches their metadata and small values. If overwrite is true, it neither watches nor fetches them, because the
+// caller is about to replace their values.
 func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys []*key, err error) {
 	var fresh []*key
 	seen := map[*key]bool{}
@@ -82,9 +82,9 @@ func (t *Tx) load(ctx context.Context, names []engine.Key, overwrite bool) (keys
 	return keys, err
 }
 
-// introduce sends commands, which access the given keys, in one round trip and returns their replies. Unlike
-// t.read, it also passes the keys to the connection, which needs them to choose the cluster node. The first call in
-// a transaction also sets the local engine's clock to the server's time.
+// introduce registers keys with the transaction's connection, which needs them to choose the cluster node. It sends
+// commands, which may be empty, in one round trip and returns their replies. The first call in a transaction also
+// fetches the server's time and sets the local engine's clock to it.
 func (t *Tx) introduce(ctx context.Context, keys []*key, commands []Args) ([]reply.Value, error) {
 	names := make([]engine.Key, len(keys))
 	for i, k := range keys {
@@ -268,7 +268,7 @@ func keyIndex(w Args) int {
 }
 
 // enqueue queues the command w, which changes k, to be sent at the commit. If k has not been downloaded, it also
-// saves w for replay after a later download.
+// saves w in k. The server's value lacks this change, so w must be applied to it if k is downloaded later.
 func (t *Tx) enqueue(k *key, w Args) {
 	w = clone(w)
 	if t.queue = append(t.queue, w); !k.copied() {

@@ -174,8 +174,9 @@ func (t *Tx) roundTrip(ctx context.Context, keys []engine.Key, commands []Args) 
 	return replies, t.err
 }
 
-// read sends commands to the server in one round trip and returns the replies. The transaction must already have
-// registered their keys with the connection. read fails if any reply is an error.
+// read sends commands to the server in one round trip and returns the replies. It fails if any reply is an error.
+// The commands may use only keys that were passed to t.introduce earlier, which is how the connection chooses its
+// cluster node.
 func (t *Tx) read(ctx context.Context, commands ...Args) ([]reply.Value, error) {
 	if len(commands) == 0 {
 		return nil, nil
