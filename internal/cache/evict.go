@@ -134,8 +134,9 @@ func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
 // victim chooses an entry to evict: it samples entries at the CLOCK hand and returns the one with the highest
 // eviction score. It never chooses the entry whose hash is spareHash, and returns nil if there is no other entry.
 //
-// If the entry chosen by the previous call has not been removed, victim only compares it with the next group of
-// table slots. Otherwise it samples about sampleSize entries.
+// Normally victim samples about sampleSize entries. If the entry that the previous call chose is still in the
+// cache, victim saves work by comparing only that entry with the next few. Sampling stops early at an entry that
+// scores higher than a new key that was used once.
 func (c *Cache[K, V]) victim(spareHash uint64) *Entry[K, V] {
 	p := &c.policy
 	worst, left := c.byHash(p.victim, spareHash), 1

@@ -10,10 +10,12 @@ type window struct {
 	rejected, displaced ghostSet
 }
 
-// push appends the hash of a newly inserted key to the admission window, the queue of the newest keys. If that key
-// was evicted recently, push also adapts the window's target length to avoid such misses. The window grows if the
-// key was evicted on leaving the window, and shrinks if it was evicted in favor of a key from the window. entries
-// is the capacity of the cache.
+// push appends the hash of a newly inserted key to the admission window, the queue of the newest keys. The
+// parameter entries is the capacity of the cache.
+//
+// If the key was evicted recently, that eviction was a mistake, and push adapts the window's target length. It
+// lengthens the window if the key was evicted as it left the window, which gives new keys more time. It shortens
+// the window if the key was evicted to make space for a key that left the window.
 func (w *window) push(hash uint64, entries int) {
 	if want := entries/8 + 1; len(w.rejected) <= want/2 || len(w.rejected) > want*2 {
 		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)

@@ -143,8 +143,9 @@ const maxWidth = 3
 // width returns the length in bytes of n encoded as a varint.
 func width(n uint64) int { return max(bits.Len64(n)+6, 7) / 7 }
 
-// end finishes the effect being written, if any, by filling in its count of blobs (byte strings). The space was
-// reserved before the count was known, so the varint is padded with zero groups.
+// end finishes the effect being written, if any, by filling in its count of blobs (byte strings). The space for
+// that varint was reserved before the count was known. If the count needs fewer bytes, end pads it to fill the
+// space, and if it needs more, end enlarges the space.
 func (c *Chunks) end() {
 	if !c.open {
 		return
@@ -160,8 +161,8 @@ func (c *Chunks) end() {
 	c.buf[c.at+c.width-1] &^= 0x80
 }
 
-// Begun reports whether anything has been written for the key being encoded. Its Build effect is written with its
-// first element.
+// Begun reports whether anything has been written for the key last passed to c.Key. It is false until the key's
+// first element has been added.
 func (c *Chunks) Begun() bool { return c.begun }
 
 // Spans reports whether the key being encoded started in an earlier output chunk, and so has more than one effect.

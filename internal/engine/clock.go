@@ -75,9 +75,11 @@ var startTime = time.Now()
 // there are none, and a test that sleeps for years of fake time would have to run every wakeup.
 func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
 
-// coarseNow returns the time in Unix milliseconds, up to coarseClockMs out of date. It is for hot paths where
-// reading the clock would dominate. A one-shot timer invalidates the cached value, so an idle engine runs nothing.
-// Only the system clock is cached.
+// coarseNow returns the time in Unix milliseconds, up to coarseClockMs out of date. It is for hot paths, where
+// reading the clock would be the main cost.
+//
+// coarseNow caches the time, and starts a one-shot timer that clears the cache. Unlike a ticker, that costs nothing
+// while the engine is idle. A clock other than the system clock is read on every call.
 func (e *Engine) coarseNow() int64 {
 	if ms := e.cachedNow.Load(); ms != 0 {
 		return ms

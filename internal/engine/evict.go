@@ -36,8 +36,9 @@ func (e *Engine) TryEvict() {
 // evicted. The caller must not hold or lease any stripe.
 //
 // A key cannot be evicted while it is leased, that is, reserved by a transaction that is running user code. The
-// store may exceed MaxMemory by a small amount on account of such keys. If that is not enough, AwaitMemory, unlike
-// Evict, waits for a lease to end. It returns ctx's error if ctx is done first.
+// store may exceed MaxMemory by a small allowance on account of such keys. Once that allowance is used up,
+// AwaitMemory waits for a lease to end, whereas Evict would return. AwaitMemory returns ctx's error if ctx is done
+// first.
 func (e *Engine) AwaitMemory(ctx context.Context) error {
 	for {
 		s, err := e.evict()
@@ -317,8 +318,9 @@ func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
 	}
 }
 
-// candidate returns a random entry of the stripe that policy p may evict, and the space (database) that holds it. i
-// must be a random number below the stripe's count of evictable entries; it selects the database.
+// candidate returns a random entry of the stripe that policy p may evict, and the space (the stripe's share of one
+// database) that holds it. The caller must pass in i a random number below the stripe's count of evictable entries.
+// candidate uses i to choose among the databases, in proportion to their evictable entries.
 func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
 	db := 0
 	for ; i >= s.spaces[db].candidates(p); db++ {

@@ -140,9 +140,11 @@ func (c *Config) initialAccess(s *stripe, hash uint64, second uint32) uint32 {
 }
 
 // accessFast returns the access field (eviction metadata) to store when a fast path uses the entry e, or creates
-// the key k if e is nil. If the eviction policy tracks accesses, the policy computes the field. Otherwise the field
-// is just the time of the access, which the caller passes in Unix seconds as the parameter second. A time of 0
-// leaves the field of an existing entry unchanged.
+// the key k if e is nil.
+//
+// If the eviction policy tracks accesses, the policy computes the field, and the parameter second is ignored.
+// Otherwise the result is that parameter, the Unix time of the access in seconds. If it is 0 and e exists, the
+// result is e's current field instead.
 func (s *stripe) accessFast(k *Key, e *Entry, second uint32) uint32 {
 	c, chance := s.eng.config.Load(), 0.0
 	switch {
@@ -191,8 +193,9 @@ func (c *Config) increment(n uint8, chance float64) uint8 {
 }
 
 // idle returns an entry's idle time in seconds for an LRU policy, given its access field (the time of last use).
-// now is in Unix milliseconds. A field that lies far in the future was written under another policy, so the entry
-// is treated as never accessed.
+// The parameter now is in Unix milliseconds. A field more than a day in the future cannot be a time of last use,
+// and must have been written under another eviction policy. idle then treats the entry as last used at the Unix
+// epoch.
 func idle(now int64, access uint32) int64 {
 	seconds := now/1000 - int64(access)
 	if seconds < -24*60*60 {

@@ -95,8 +95,8 @@ func (s *stripe) expire() (next int64, more bool) {
 	return next, false
 }
 
-// expireEntry deletes e if it has expired, and otherwise a batch of its expired hash fields. It returns the number
-// of keys or fields deleted.
+// expireEntry deletes the key e if it has expired, and returns 1. Otherwise e must be a hash with field TTLs;
+// expireEntry then deletes a batch of its expired fields and returns their number.
 func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
 		return tx.expireFields(s, e)

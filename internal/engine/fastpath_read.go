@@ -57,8 +57,9 @@ func (s *stripe) beginWrite() {
 	}
 }
 
-// endWrite publishes the stripe's changes to lock-free readers. It replaces their view of the hash tables if that
-// is outdated, and makes the seqlock version even. It is called when the stripe is unlocked.
+// endWrite publishes the stripe's changes to lock-free readers when the stripe is unlocked. It replaces their view
+// of the hash tables if that is outdated, and makes the seqlock version even, which lets their reads succeed again.
+// If the engine has failed, endWrite does nothing, so that those reads keep failing.
 func (s *stripe) endWrite() {
 	if s.eng.failed.Load() {
 		return // the version stays odd, so no optimistic read succeeds
@@ -228,9 +229,11 @@ type OptimisticRead struct {
 	version uint64
 }
 
-// ReadOptimisticMany looks up several packed (short) strings without locking, and stores the results in reads. The
-// caller must copy the values and then call ValidateMany. It reports false if any key needs the lock. It locates
-// all values before it reads the first, so that the cache misses overlap.
+// ReadOptimisticMany looks up several packed (short) strings without locking, and stores the result for keys[i] in
+// reads[i]. If it reports true, the caller must copy the values and then call ValidateMany. If it reports false,
+// some key cannot be read this way, and the caller must repeat the whole read with locks.
+//
+// It locates all values before it reads the first, so that the cache misses overlap.
 func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []OptimisticRead) (ok bool) {
 	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return false
@@ -319,8 +322,8 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 	}
 }
 
-// random returns a pseudo-random number in [0, 1) without writing memory. The result changes whenever t counts a
-// hit.
+// random returns a pseudo-random number in [0, 1) by hashing t's hit count, which avoids writing to memory. Calls
+// therefore return the same number until t counts another hit.
 func (t *readCounters) random() float64 {
 	x := uint64(t.hits().Load()) + uint64(uintptr(unsafe.Pointer(t)))
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the splitmix64 finalizer

@@ -176,8 +176,9 @@ func (e *Engine) AcquireOrCreate(ctx context.Context, k *Key, kind Kind, second 
 	return c, c.b.coll
 }
 
-// linkEmpty creates an empty collection for the missing key k and returns its entry. The caller must hold the
-// stripe's lock, which linkEmpty releases only if it panics.
+// linkEmpty creates an empty collection for the missing key k and returns its entry. The parameter second is the
+// Unix time to record as the key's last access. The caller must hold the stripe's lock, and still holds it on
+// return. If linkEmpty panics, it closes the engine and unlocks the stripe.
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	c := WriteGuard{s: s}
 	defer c.Guard()

@@ -54,8 +54,9 @@ func (x *index) addObject(b *object) {
 // freeSlot returns an unused index of x.objects. It takes one from the free list x.free, or grows x.objects if that
 // list is empty.
 //
-// After compaction has shortened x.objects, the list may hold indexes beyond its end, which freeSlot discards. They
-// are all gone before x.objects grows over them again, so no index is handed out twice.
+// After compaction has shortened x.objects, the list may hold stale indexes beyond the end of the slice, which
+// freeSlot discards. Because x.objects grows only when the list is empty, a stale index never becomes valid again,
+// so no index is handed out twice.
 func (x *index) freeSlot() uint32 {
 	for len(x.free) > 0 {
 		slot := x.free[len(x.free)-1]
@@ -127,7 +128,9 @@ const (
 	chunkCost     = 2 << 10
 )
 
-// compact does a bounded amount of compaction. Entries may move, so the caller must not hold an entry or its bytes.
+// compact does a bounded amount of compaction to reclaim the index's unused memory. Entries may move, so the caller
+// must not keep a pointer to an entry or its bytes across the call. The parameter due is the database's expiry
+// heap, in which compact updates the references to moved entries.
 func (x *index) compact(c *Config, due *expiryHeap) {
 	if x.sparseObjects() {
 		x.compactObjects(due)

@@ -134,9 +134,11 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	}
 }
 
-// clearPreimage sets b.preimage to nil after a rename has moved b's value to a new object. The preimage is the old
-// version of the value that a snapshot is reading. b itself may stay in memory for as long as the value, because
-// they can share one allocation, and b must not keep the preimage alive that long. A rollback restores the pointer.
+// clearPreimage sets b.preimage, the old version of b's value that a snapshot is reading, to nil. It is called
+// after a rename has moved the value from b to a new object, and a rollback restores the pointer.
+//
+// Clearing the pointer prevents a memory leak. b and the value can share one allocation, so the discarded b may
+// stay in memory for as long as the value, and would keep the preimage alive too.
 func (tx *Tx) clearPreimage(b *object) {
 	img := b.preimage
 	if img == nil {

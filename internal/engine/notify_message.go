@@ -52,8 +52,9 @@ func (e *Engine) publishEvent(channel string, db int, suffix, payload string) {
 }
 
 // updateNotifier handles a change of notify-keyspace-events; its parameters are the old and the new setting.
-// Transactions record events only if there is a listener, so it keeps a no-op listener registered while
-// notifications are enabled. configMu must be held.
+// Keyspace notifications are built from the events that transactions record, and transactions record events only
+// while a listener is registered. updateNotifier therefore registers a no-op listener when notifications are turned
+// on, and removes it when they are turned off. configMu must be held.
 func (e *Engine) updateNotifier(was, is event.Classes) {
 	if was == 0 {
 		e.replaceListeners(func(list listeners) listeners { return append(list, &e.notifier) })
@@ -81,7 +82,8 @@ func (e *Engine) WatchMisses(on bool) {
 }
 
 // needsTx reports whether a read must use a transaction instead of the lock-free fast path. That is the case if a
-// listener wants key-miss events or the call would be rejected. Callers call it only if e.slowPath is not 0.
+// listener wants key-miss events, or if the read must fail, for example because the engine is closed. As an
+// optimization, callers skip this check while e.slowPath is 0.
 func (e *Engine) needsTx(ctx context.Context) bool {
 	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil
 }

@@ -169,8 +169,9 @@ func (s *stripe) trimTracked(n int64, self *Tracker) {
 	s.dropIdleInterest()
 }
 
-// sweepTracked deletes the client tracking records that still refer to removed trackers. It is called when those
-// make up more than half of all records, so its amortized cost is O(1) per tracked key.
+// sweepTracked frees memory by deleting the client tracking records that still refer to removed trackers. It scans
+// all records, but is called only when more than half of them can be deleted, so its amortized cost is O(1) per
+// tracked key.
 func (e *Engine) sweepTracked() {
 	for i := range e.stripes {
 		s := &e.stripes[i]

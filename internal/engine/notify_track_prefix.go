@@ -68,9 +68,9 @@ func (tx *Tx) broadcastKeys() (keys []broadcastKey) {
 	return keys[:n]
 }
 
-// invalidatePrefix sends invalidations to the broadcast trackers that are registered for prefix p. keys must be
-// sorted, with the keys that have the prefix at its start; only those are sent. self is the tracker whose
-// transaction is committing, or nil.
+// invalidatePrefix sends client-side caching invalidations to the broadcast trackers that are registered for prefix
+// p. It sends the leading elements of keys that have the prefix, and ignores the rest, so the caller must pass a
+// sorted slice that starts at the first match. self is the tracker whose transaction is committing, or nil.
 func (tr *tracking) invalidatePrefix(p string, keys []broadcastKey, self *Tracker) {
 	n := 0
 	for n < len(keys) && strings.HasPrefix(keys[n].name, p) {

@@ -92,8 +92,8 @@ func (tx *Tx) retire(w *Waiter) {
 	w.retire(tx.eng, func(_ *stripe, dequeue func()) { dequeue() })
 }
 
-// retire removes w from the wait queue of each of its keys. It calls withLock for each key, which must call dequeue
-// while the given stripe is locked.
+// retire removes the blocked command w from the wait queue of each of its keys. The caller supplies the locking:
+// retire calls withLock once per key, and withLock must call dequeue while the stripe s is locked.
 func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 	for i := range w.nodes {
 		n := &w.nodes[i]
@@ -108,9 +108,10 @@ func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 	e.waiting.Add(-1)
 }
 
-// serve notifies the tracking and watching clients of every modified key, and retries the commands that are blocked
-// on it. Those commands may modify more keys, which are handled afterwards in order. self is the tracker whose
-// transaction is committing, or nil.
+// serve notifies clients of the keys that the transaction has modified. For each key it sends client tracking
+// invalidations, marks WATCHes as dirty, and retries the commands, such as BLPOP, that are blocked on the key. If
+// those commands modify more keys, serve then handles these too, in order. self is the tracker whose transaction is
+// committing, or nil.
 func (tx *Tx) serve(self *Tracker) {
 	for i := 0; i < len(tx.modified); i++ {
 		t := tx.modified[i]

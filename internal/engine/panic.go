@@ -70,8 +70,8 @@ const (
 	ending                    // the transaction is being published or undone
 )
 
-// EndOp records that a command has completed its changes. A later panic in the transaction then does not close the
-// engine as inconsistent on account of that command.
+// EndOp records that a command has completed its changes, so that the data is consistent again. A panic in the
+// middle of a change closes the engine; a panic after EndOp, and before the next change begins, does not.
 func (tx *Tx) EndOp() {
 	if tx.phase&editing != 0 {
 		tx.phase &^= editing

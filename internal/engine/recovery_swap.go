@@ -93,8 +93,9 @@ func (s *stripe) takeData(src *stripe) {
 	}
 }
 
-// copyFrequencies copies the TinyLFU state of src to e, when e takes over src's keys. The state includes src's
-// logical clocks, which e needs because the access times stored with those keys are relative to them.
+// copyFrequencies copies the TinyLFU eviction state of src to e. It is called when src's keys move to e. The access
+// times stored with those keys are relative to src's logical clocks, which are part of that state, and would be
+// meaningless without them.
 func (e *Engine) copyFrequencies(src *Engine) {
 	own, uses := e.config.Load().frequencies, src.config.Load().frequencies
 	if own != nil && uses != nil {

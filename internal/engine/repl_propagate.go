@@ -83,9 +83,9 @@ func (tx *Tx) propagate(to Propagator, r Record) {
 	}
 }
 
-// appliesExpiration reports whether a deletion in this transaction counts as an expiration instead of a write. It
-// does if the transaction replays a primary's commands and deadline, the expiration time of the deleted data, has
-// passed.
+// appliesExpiration reports whether a deletion in this transaction counts as an expiration instead of a write. That
+// is the case if the transaction replays a primary's commands and the deleted data has already expired. The
+// parameter deadline is that data's expiration time in Unix milliseconds, or 0 for no TTL.
 func (tx *Tx) appliesExpiration(deadline int64) bool {
 	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
 }

@@ -22,8 +22,8 @@ func (tx *Tx) Promote() {
 	}
 }
 
-// Demote turns the engine into a replica. A call that was admitted earlier gets ErrReplica from its first mutator.
-// The transaction must hold all stripes.
+// Demote turns the engine into a replica. A write that has already passed Admit is still stopped: its first mutator
+// returns ErrReplica. The transaction must hold all stripes.
 func (tx *Tx) Demote() {
 	e := tx.eng
 	e.demoted = true
@@ -35,8 +35,9 @@ func (tx *Tx) Demote() {
 	}
 }
 
-// Demotion returns a channel that is closed when the engine next changes from a primary to a replica. Check the
-// current role after calling it.
+// Demotion returns a channel that is closed when the engine next changes from a primary to a replica. The channel
+// does not signal a change that has already happened, so the caller should get the channel first and then check
+// Replica.
 func (e *Engine) Demotion() <-chan struct{} {
 	for {
 		if c := e.demotion.Load(); c != nil {

@@ -335,10 +335,12 @@ func (c *spaceSnapshot) end(s *stripe) {
 	s.needsCompaction = s.needsCompaction || s.sparse(c.space) // compaction was deferred during the snapshot
 }
 
-// read reads the next batch of keys from c, the snapshot of one database, and reports whether more remain. It
-// returns copies of the batch's packed (short) strings. It does not copy collections and long strings. For each of
-// those it appends to p.preimages a reader that later yields the value as it was when the snapshot was taken. The
+// read reads the next batch of keys from c, the snapshot of one database, and reports whether more remain. The
 // stripe must be locked.
+//
+// The first result holds copies of the batch's packed (short) strings. Collections and long strings are not copied.
+// For each of those, read appends to p.preimages a reader that later yields the value as it was when the snapshot
+// was taken.
 func (c *spaceSnapshot) read(p *snapshotPart) (strings slab.Blocks, more bool) {
 	if strings, more = c.strings.Next(p.used, batchEntries); !more {
 		more = c.readObjects(p)

@@ -196,9 +196,10 @@ func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 	tx.tracker, tx.phase = by, was
 }
 
-// CanWriteBack reports whether a read command may cache a computed result in the value, as PFCOUNT does. A
-// transaction that replays a primary's commands always may. Any other transaction may not if it holds a shared
-// lock, if the engine is a replica, or while writes are paused, delayed, or rejected because of a disk error.
+// CanWriteBack reports whether a read command may modify a value in order to cache a computed result, as PFCOUNT
+// does. It always reports true for a transaction that replays a primary's commands. Otherwise it reports false if
+// the transaction holds a shared lock, if the engine is a replica, or if writes are currently paused, delayed, or
+// rejected because of a disk error.
 func (tx *Tx) CanWriteBack() bool {
 	e := tx.eng
 	return tx.replaying || tx.shared == nil && !e.replica.Load() && e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()

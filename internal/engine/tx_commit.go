@@ -143,8 +143,10 @@ func (tx *Tx) Rollback() (m CommitPoint) {
 }
 
 // undoAll reverts the transaction's changes by running the undo log in reverse. That also restores expired keys
-// that the transaction deleted; the next lookup deletes them again. A transaction without an undo log must have
-// made no changes except such deletions. They cannot be reverted, so undoAll commits them.
+// that the transaction deleted; the next lookup deletes them again.
+//
+// If the transaction has no undo log, the only changes that it may have made are deletions of expired keys. undoAll
+// cannot revert those, and commits them instead.
 func (tx *Tx) undoAll() {
 	if tx.eng.failed.Load() { // the undo log may not match the data
 		tx.reset()

@@ -152,8 +152,9 @@ func (e *Engine) acceptsWrites() bool {
 	return e.slowPath.Load() == 0 && e.writePause.Load() == nil && e.diskErr.Load() == nil && e.replErr.Load() == nil && !e.replica.Load()
 }
 
-// AdmitRecord waits until a replica may apply a record from its primary, or returns the reason why it cannot. It is
-// Admit without the checks for the replica role and for replication errors.
+// AdmitRecord waits until a replica may apply a log record from its primary, or returns the reason why it cannot.
+// Like Admit, it waits while writes are paused or the journal delays them, and fails after a disk error. Unlike
+// Admit, it does not fail because the engine is a replica or because of the state of replication.
 func (e *Engine) AdmitRecord(ctx context.Context) error {
 	if held := e.writePause.Load(); held != nil {
 		select {
@@ -305,8 +306,9 @@ func (e *Engine) fireOnChange() {
 	}
 }
 
-// PauseWrites makes Admit block until release is called. Calls that were already admitted continue, and so do
-// expiration and eviction. A second caller waits for the first to release.
+// PauseWrites makes Admit block, and so delays new writes, until release is called. Writes that have already passed
+// Admit continue, and so do expiration and eviction. If writes are already paused, PauseWrites blocks until that
+// pause has been released.
 func (e *Engine) PauseWrites() (release func()) {
 	e.writePauseMu.Lock()
 	held := make(chan struct{})

@@ -253,10 +253,11 @@ func (l *Lease) check() error {
 // Leave unlocks the lease after Enter.
 func (l *Lease) Leave() { l.mu.Unlock() }
 
-// grow leases the stripe s and adds it to l's transaction. If another lease holds s, grow either waits for it or
-// returns ErrRestart. It waits only if s has a higher index than all stripes that l holds, which keeps the lock
-// order, and l's own transaction is not running a slow script (a LongTx). A slow script must not wait, because its
-// lease could be revoked in the meantime.
+// grow leases the stripe s and adds it to l's transaction. If another lease holds s, grow waits for it when that is
+// safe, and otherwise returns ErrRestart.
+//
+// Waiting is unsafe in two cases. If l already holds a stripe with a higher index than s, waiting would break the
+// lock order. If l's transaction is running a slow script (a LongTx), its lease could be revoked during the wait.
 func (l *Lease) grow(s *stripe) error {
 	tx := l.tx
 	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {
@@ -295,7 +296,8 @@ func (l *Lease) Claim() (*Tx, error) {
 	return l.claim(), nil
 }
 
-// Restart rolls the transaction back and begins it again, including the stripe that it failed to acquire.
+// Restart handles ErrRestart: it rolls the transaction back and begins it again. The new transaction holds the same
+// stripes as before, plus the stripe that the old one failed to acquire.
 func (l *Lease) Restart() error {
 	tx, err := l.Claim()
 	if err != nil {

@@ -9,9 +9,9 @@ type LongTx struct {
 	borrowed bool // the lease belongs to an enclosing Update
 }
 
-// BeginLong converts the transaction's stripe locks into a lease, a reservation under which other goroutines can
-// still read statistics. It is for a slow script. Until End, the caller may use the transaction only between Enter
-// and Leave.
+// BeginLong lets other goroutines read statistics while the transaction runs a slow script. It converts the
+// transaction's stripe locks into a lease, a reservation that still keeps other transactions out. Until the caller
+// calls End on the result, it may use the transaction only between Enter and Leave.
 func (tx *Tx) BeginLong() *LongTx {
 	l := tx.held[0].lease.Load()
 	g := &LongTx{l, l != nil}

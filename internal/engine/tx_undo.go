@@ -85,8 +85,9 @@ func (tx *Tx) logInverse(s *stripe, e *Entry, size int, f func()) {
 	})
 }
 
-// saveKey logs an undo record that restores k to e, or deletes k if e is nil. If e is an object, the caller must
-// unlink it or give it a new value: the record refers to the old value and does not copy it.
+// saveKey logs an undo record that restores k to the entry e, or deletes k if e is nil. For a collection or long
+// string, the record refers to the current value instead of copying it. The caller must therefore not modify that
+// value in place, but must unlink e or give it a new value.
 func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	if !tx.needsUndo(k) {
 		return
@@ -141,9 +142,10 @@ func (b *object) saveFields() func() {
 	}
 }
 
-// prepareUndo updates the undo log before the value of e is changed. If the undo records for k already take more
-// memory than the value, it saves a copy of the whole value instead of logging further changes. Otherwise, for a
-// collection, it logs the current encoding, which a rollback restores after reverting the change.
+// prepareUndo updates the undo log before the value of e, the entry of k, is changed. If the undo records for k
+// already take more memory than the value, it saves a copy of the whole value, so that later changes to k need no
+// records. Otherwise, if e is a collection, it logs the current encoding so that a rollback restores that too; the
+// caller must still log the change itself. It does nothing for a packed (short) string.
 func (tx *Tx) prepareUndo(s *stripe, k Key, e *Entry) {
 	if e.packed() {
 		return

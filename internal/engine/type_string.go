@@ -38,10 +38,11 @@ func (tx *Tx) CopyString(k Key, src *Entry) error {
 	return tx.putString(k, src.Bytes(), src.Deadline(), src.form())
 }
 
-// BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It produces the string by
-// calling the callback write for each consecutive piece, with a buffer to fill and the piece's offset. The new
-// string may reuse the memory of k's old value, but the old bytes from that offset onward are intact during the
-// call, so k can also be an input. (BITOP)
+// BuildString stores a raw-encoded string of n bytes at k, replacing a value of any type. It produces the string in
+// consecutive pieces, by calling the callback write with a buffer to fill and the piece's offset.
+//
+// The callback may read k's old value, but only from that offset onward: the earlier bytes may already have been
+// overwritten, because the new string can reuse the old one's memory. (BITOP)
 func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error {
 	s, e, err := tx.edit(k, None)
 	if err != nil {
@@ -210,8 +211,9 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 	return p.n, nil
 }
 
-// EditString changes the encoding of the string at k to raw, without an effect or event. SETBIT does that when the
-// bit already has the requested value.
+// EditString changes the encoding of the string at k to raw, and leaves its bytes unchanged. It logs no effect and
+// sends no keyspace event. It is for a SETBIT whose bit already has the requested value, which in Redis still
+// changes the encoding.
 func (tx *Tx) EditString(k Key) error {
 	s, e, err := tx.edit(k, String)
 	if err != nil || e == nil || e.form() == formRaw {

@@ -8,10 +8,12 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// byMethods returns the coder for a type with marshaling methods, or nil if t has none. The interfaces of
-// vmihailenco/msgpack take precedence, and t may implement them for only encoding or only decoding. The binary and
-// text marshalers of package encoding come next; a value round-trips through them only if t also has the matching
-// unmarshaler.
+// byMethods returns the coder for a type with marshaling methods, or nil if t has none. It prefers the methods that
+// vmihailenco/msgpack defines. If t has those only for encoding or only for decoding, the other direction is
+// handled as if t did not have them.
+//
+// The second choice is the binary and text marshalers of package encoding. A value round-trips through such a
+// marshaler only if t also has the matching unmarshaler.
 func (k *state) byMethods(t reflect.Type) coder {
 	p := reflect.PointerTo(t)
 	reads := has[msgpack.CustomDecoder](p) || has[msgpack.Unmarshaler](p)

@@ -102,8 +102,9 @@ func (r *reader) charge(n uint64, t reflect.Type) error {
 	return r.checkPrealloc(int64(n) * size)
 }
 
-// enterFor increments the nesting depth, as enter does, for a caller that is about to allocate n strings or
-// interface values. It first checks that allocation with checkPrealloc.
+// enterFor begins decoding an array or map for which the caller is about to allocate n strings or interface values.
+// It returns an error if checkPrealloc rejects that allocation. Otherwise it increments the nesting depth, and
+// returns an error if that exceeds maxDepth.
 func (r *reader) enterFor(n int) error {
 	if err := r.checkPrealloc(int64(n) * nameSize); err != nil {
 		return err

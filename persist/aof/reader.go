@@ -183,8 +183,9 @@ func (r *Reader) step() (done bool, err error) {
 	}
 }
 
-// unfinished describes how the file was cut short if the read error err indicates an incomplete last command or
-// transaction, and returns "" otherwise. multi is true if a MULTI is open.
+// unfinished returns a description of a file's incomplete tail, such as "an unfinished command", given the error
+// that stopped reading. The parameter multi is true if a MULTI has been read without its EXEC. The result is "" if
+// the file ended cleanly, or if err does not indicate a truncated file.
 func unfinished(err error, multi bool) (what string) {
 	switch {
 	case errors.Is(err, errTorn):

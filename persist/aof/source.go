@@ -129,9 +129,10 @@ func (s *source) word(dst []byte) ([]byte, error) {
 	return dst, err
 }
 
-// zeros consumes the rest of the file and returns errZeros if it is all zero bytes. A file can end that way if it
-// was copied page by page, or if power failed after it was extended but before the data was written. (Redis does
-// not load such a file.)
+// zeros is called when a zero byte appears in place of a command. It consumes the rest of the file and returns
+// errZeros if that is all zero bytes, and otherwise a syntax or read error. A file can end in zeros if it was
+// copied page by page, or if power failed after it was extended but before the data was written. (Redis does not
+// load such a file.)
 func (s *source) zeros() error {
 	s.mark = s.offset
 	for {

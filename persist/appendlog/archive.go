@@ -111,8 +111,9 @@ func (a *archiver) put(s segment) error {
 	return errors.Join(err, f.Close())
 }
 
-// recordResult records the outcome of an attempt to archive s. On success, it creates a marker file so that a later
-// process does not upload s again, and deletes trimmed segments.
+// recordResult records err, the outcome of an attempt to archive s. If err is nil, it creates a marker file so that
+// a later process does not upload s again. It then also deletes the segments that Trim had retained only because
+// they were not yet archived.
 func (a *archiver) recordResult(s segment, err error) {
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()

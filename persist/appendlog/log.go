@@ -151,7 +151,8 @@ func (l *Log) seal() error {
 	return err
 }
 
-// abandon closes the active segment, without syncing it, after the given I/O error.
+// abandon closes the active segment without syncing it, because an I/O error has occurred. The parameter why is
+// that error, which pending syncs then return. Nothing can be appended until the next Begin.
 func (l *Log) abandon(why error) {
 	l.begun = false
 	_ = l.active.close(why) // records not yet synced are never considered durable

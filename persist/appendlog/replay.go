@@ -111,10 +111,11 @@ func (l *Log) listAgain() error {
 	return l.list()
 }
 
-// recordReplay saves the position that Replay reached. It also notes which replayed records are not known to have
-// been synced, so that Begin can make them durable by writing them again in the new segment. end says where reading
-// the segments in chain stopped, and kept holds the records recovered after that from the tail buffer, the
-// memory-mapped file of recent records.
+// recordReplay saves the outcome of Replay for the next Begin: the position reached, and which replayed records may
+// never have been synced. Begin makes those records durable by writing them again in the new segment.
+//
+// The parameter end says where reading stopped in the segments of chain. The slice kept holds the later records
+// that were recovered from the tail buffer, the memory-mapped file of recent records.
 func (l *Log) recordReplay(chain []link, end readResult, found persist.Recovery, kept []tailEntry) {
 	l.known = position{found.History, found.Position}
 	l.tail = nil

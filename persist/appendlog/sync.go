@@ -46,9 +46,9 @@ func (w *writer) sync() error {
 	return nil
 }
 
-// close closes the segment file, after waiting for any running sync. A sync that was requested but has not started
-// yet will return the given error without syncing. A nil error makes it report success, and so is allowed only if
-// all records are already durable.
+// close waits for any running sync and then closes the segment file. A sync that was requested but has not started
+// yet will not run, and will return the parameter why as its result. The caller may therefore pass nil only if all
+// records are already durable.
 func (w *writer) close(why error) error {
 	w.syncState.sem <- struct{}{}
 	defer func() { <-w.syncState.sem }()

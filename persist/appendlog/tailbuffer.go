@@ -72,7 +72,8 @@ func blocksOf(memory []byte) (blocks [][]byte) {
 	return blocks
 }
 
-// grow doubles the tail buffer, up to maxBlocks, if it has overflowed. m may be nil.
+// grow doubles the size of the tail buffer, up to maxBlocks, if a record has failed to fit since it last grew. If
+// the file cannot be extended, the buffer keeps its size. grow does nothing if m is nil.
 func (m *tailBuffer) grow() {
 	if m == nil || !m.overflowed.Load() || m.faulted.Load() {
 		return

@@ -70,8 +70,8 @@ func eachTailEntry(b []byte, salt uint64, f func(tailEntry)) {
 }
 
 // recoverTailEntries returns the records in the memory-mapped tail buffer that continue the log without a gap.
-// lastSegment is the log's final segment, and the parameter end says where its records end. All other entries of
-// the buffer are already in the log or are debris from a power failure.
+// lastSegment is the log's final segment, and the parameter end says where its records end. The buffer's other
+// entries are ignored, because they are either already in the log or left over from a power failure.
 func recoverTailEntries(from files, lastSegment fileName, end readResult) (kept []tailEntry, err error) {
 	h, b, ok, err := readTailBuffer(from, lastSegment.history)
 	if err != nil || !ok || !slices.Contains(h.segments[:], end.salt) {

@@ -70,8 +70,8 @@ type encoder struct {
 	seen    *lzfTable
 }
 
-// chunk encodes effects into e.buf, replacing its contents. key is the state of a key continued from the previous
-// chunk, or nil.
+// chunk converts the effects of one snapshot chunk to RDB format and stores the result in e.buf, replacing its
+// contents. The parameter key is the state of the key that the previous chunk left unfinished, or nil.
 func (e *encoder) chunk(effects []byte, key *keyState) error {
 	e.buf, e.db, e.keys, e.left, e.key = e.buf[:0], -1, 0, 0, key
 	if key != nil {

@@ -123,9 +123,10 @@ func (v *value) field(f, value []byte, due int64) {
 // hashEncoding chooses the RDB encoding of a hash according to whether its fields have TTLs. The slice first holds
 // the hash's initial fields, and form is nonzero if any field of the hash may have a TTL.
 //
-// The encoding with TTLs stores them relative to k.minExpiry, which must not be later than any of them. If all
-// fields are known, hashEncoding sets it to their earliest expiration time. If fields with TTLs may still follow,
-// it leaves k.minExpiry unchanged, as a lower bound.
+// The encoding with TTLs stores each expiration time as an offset from k.minExpiry, so k.minExpiry must not be
+// later than any of them. If the slice holds all fields, hashEncoding sets k.minExpiry to their earliest expiration
+// time. If fields with TTLs may still follow, the earliest time is unknown, and k.minExpiry keeps its existing
+// value, which serves as a lower bound.
 func hashEncoding(k *keyState, form int64, first [][]byte) valueEncoding {
 	whole := int64(len(first)/3) == k.left
 	if k.timed = !whole && form != 0; !k.timed {

@@ -59,7 +59,9 @@ func (in *input) ensure(n int) bool {
 	return in.err == nil
 }
 
-// fill reads more data into the buffer, growing it toward n bytes if it is full. It records EOF as corruption.
+// fill reads more data into the buffer. If the buffer is full, fill first enlarges it, to at most double its size;
+// n is the number of bytes that the caller needs in all. A failure is recorded in in.err, and the end of the input
+// counts as corruption.
 func (in *input) fill(n int) {
 	if in.src == nil {
 		in.corrupt("unexpected end of file: it ends in the middle of an item")
@@ -160,8 +162,9 @@ func (in *input) take(n uint64) []byte {
 	return b
 }
 
-// tooLong records ErrTooLong for a string of n bytes that occupies storedSize bytes in the file. It skips the
-// stored bytes. If the file ends before they do, the error adds that the length may be corrupt.
+// tooLong records ErrTooLong for a string of n bytes that occupies storedSize bytes in the file, and skips those
+// bytes. If skipping fails, for example because the file is shorter, the error also says that the declared length
+// may be corrupt.
 func (in *input) tooLong(n, storedSize uint64) {
 	if in.err != nil {
 		return

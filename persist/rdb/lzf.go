@@ -72,8 +72,9 @@ type lzfTable struct {
 	base int32
 }
 
-// begin prepares the compressor's hash table for a new string of n bytes. It reserves n positions, which no earlier
-// string has used, and returns the first. It clears the table if the positions would overflow.
+// begin prepares the compressor's hash table for a new string of n bytes, and returns the base to add to that
+// string's offsets in the table. Each string gets a higher range of values than all earlier strings, so stale table
+// entries can be recognized without clearing the table. begin clears it only when the values would overflow.
 func (t *lzfTable) begin(n int) (base int) {
 	if int64(t.base)+int64(n) >= math.MaxInt32 {
 		*t = lzfTable{}

@@ -113,8 +113,8 @@ func (r *Reader) Report() Report {
 // errors from the stream are wrapped and returned.
 func (r *Reader) Next() (persist.Chunk, error) { return r.NextInto(nil) }
 
-// NextInto is like Next but takes ownership of buf and may reuse it for a later chunk. It discards a buffer that is
-// smaller than a chunk or that grew to hold a long element.
+// NextInto returns the next chunk, as Next does. It also takes ownership of buf and may reuse it for a later chunk.
+// It does not reuse a buffer that is too small for a chunk, or too large to be worth retaining.
 func (r *Reader) NextInto(buf []byte) (persist.Chunk, error) {
 	if n := cap(buf); effect.ChunkTarget <= n && n <= effect.MaxReuse && len(r.freeBufs) < len(r.parts) {
 		r.freeBufs = append(r.freeBufs, buf[:0])
@@ -231,8 +231,8 @@ func (r *Reader) readOpcode(op byte) {
 	}
 }
 
-// library reads a function library and adds it to the chunk being built for snapshot part 0. The library is
-// discarded if the key filter Options.Keep is set.
+// library reads a function library and adds it to the chunk being built for snapshot part 0. If the key filter
+// Options.Keep is set, it reads the library but discards it. A failure is recorded in r.in.err.
 func (r *Reader) library() {
 	source := r.in.str()
 	if r.in.err != nil || r.o.Keep != nil {
@@ -356,8 +356,10 @@ func (r *Reader) takeBuffer() []byte {
 }
 
 // endKey counts a key in the report after its value has been read. If the key spanned several snapshot chunks,
-// endKey also emits the last of them at once. A Writer blocks all other keys while one is incomplete, so it could
-// not otherwise accept the chunks in the order in which the Reader returns them.
+// endKey also emits the last of them at once, ahead of the chunks of other parts.
+//
+// That order lets one goroutine pass the chunks straight to a Writer. A Writer blocks writes to other parts while a
+// key is incomplete, so a chunk of another part that arrived first would block forever.
 func (r *Reader) endKey() {
 	switch {
 	case r.in.err != nil || r.value.to == discard{}:

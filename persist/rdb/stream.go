@@ -180,10 +180,12 @@ func (in *input) millis() uint64 {
 	return 0
 }
 
-// consumer reads one consumer of a stream group, including the IDs of its pending entries. It finds each ID in the
-// slice all, which holds the group's pending entries, and records the parameter number, the consumer's index in the
-// group, as that entry's owner. It returns a function that the caller can use later to emit the consumer as part of
-// the value v.
+// consumer reads one consumer of a stream group, including the IDs of its pending entries. The slice all holds the
+// pending entries of the whole group, and the parameter number is the consumer's index in the group. The method
+// marks the consumer's entries in that slice as owned by that index.
+//
+// It does not emit the consumer. The caller does that later by calling the returned function, which passes it to
+// v's destination.
 func (l streamLayout) consumer(v *value, all []pendingEntry, number int) (put func()) {
 	name, seen := slices.Clone(v.in.str()), v.in.millis()
 	active := seen

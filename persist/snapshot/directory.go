@@ -182,12 +182,12 @@ func (d *Directory) publish(temp string, position int64) error {
 	return nil
 }
 
-// nameFor returns a file name for a new snapshot at position. Names sort by sequence number and then by position,
-// and the new one must sort last. That includes sorting after the name of a failed commit: a power failure may
-// bring that file back, and a later process opens whichever name sorts last.
+// nameFor returns a file name for a new snapshot at the given log position. Open picks the name that sorts last, by
+// sequence number and then by position, so the new name must sort after all others. That includes the name of a
+// failed commit, because a power failure may bring that deleted file back.
 //
 // Normally the name gets a new sequence number. If the last commit failed and had a lower position, nameFor reuses
-// that commit's number, since the position then decides the order.
+// that commit's number, since the higher position is enough to sort after it.
 func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	number := d.next(older)
 	if _, failed := d.refused[d.last.String()]; failed && position > d.last.position {
@@ -196,8 +196,9 @@ func (d *Directory) nameFor(older []fileName, position int64) fileName {
 	return fileName{number: number, position: position}
 }
 
-// prune deletes the oldest of the given snapshots until Options.Keep remain, counting the one just committed. A
-// failed deletion is retried after the next snapshot.
+// prune deletes the oldest snapshots so that at most Options.Keep remain. The slice older lists the snapshots that
+// precede the one just committed; the new one counts toward the limit and is never deleted. A failed deletion is
+// retried after the next snapshot.
 func (d *Directory) prune(older []fileName) {
 	keep := max(d.o.Keep, 1) - 1
 	for _, n := range older[:max(len(older)-keep, 0)] {

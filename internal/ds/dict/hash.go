@@ -27,9 +27,11 @@ func Hash(key []byte) uint64 {
 	}
 }
 
-// HashWords returns the same result as Hash for a key of n bytes, 8 <= n <= 16, given the key's first 8 and last 8
-// bytes. Hash also calls it for shorter keys, after packing them into two words in a way that keeps keys of equal
-// length distinct.
+// HashWords returns the same result as Hash for a key of n bytes, 8 <= n <= 16. The parameters first and last hold
+// the key's first 8 and last 8 bytes.
+//
+// Hash also calls HashWords for keys shorter than 8 bytes. It packs such a key into the two words so that different
+// keys of equal length never give the same words.
 func HashWords(first, last uint64, n int) uint64 {
 	return mix(uint64(n)^secrets[2], mix(first^secrets[0], last^secrets[1]))
 }

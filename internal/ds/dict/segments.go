@@ -108,8 +108,8 @@ func (x *segments) resize(s *segment, words int) {
 	x.replace([]*segment{s}, newSegment(words, s.prefix, s.depth))
 }
 
-// replace substitutes new segments for the old ones: it moves their entries into the replacements and updates the
-// directory.
+// replace removes the segments in old from the index and installs the replacements, which receive all their
+// entries. It updates the directory to point to the replacements.
 func (x *segments) replace(old []*segment, replacements ...*segment) {
 	for _, s := range replacements {
 		for _, o := range old {

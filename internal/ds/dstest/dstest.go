@@ -124,8 +124,9 @@ func CheckScan(t *testing.T, newOne func() Scanner) {
 	}
 }
 
-// moveTo grows or shrinks c during a scan test. c holds size temporary elements; moveTo adds or removes at most
-// limit of them to approach goal, and returns their new number.
+// moveTo grows or shrinks the container c during a scan test, by adding or removing temporary elements. The
+// parameter size is the current number of those elements, and goal is the number wanted. moveTo adds or removes at
+// most limit elements, and returns the new number.
 func moveTo(c Scanner, size, goal, limit int) int {
 	for ; limit > 0 && size != goal; limit-- {
 		if size < goal {

@@ -54,8 +54,11 @@ func (s Sketch) each(visit func(rank uint8, first, n int)) error {
 	return nil
 }
 
-// raiseSparse sets a register of the sparse sketch s to rank if its value is lower, by splitting the run that
-// contains the register. It splits and merges runs exactly as Redis does, so that the bytes are identical.
+// raiseSparse sets a register of the sparse sketch s to rank, unless the register is already at least rank, and
+// reports whether it changed. Like append, it returns the updated sketch. That sketch is dense if the sparse
+// encoding cannot hold rank or would grow beyond limit bytes.
+//
+// raiseSparse splits and merges runs of equal registers exactly as Redis does, so that the bytes are identical.
 func (s Sketch) raiseSparse(register int, rank uint8, limit int) (_ Sketch, changed bool, err error) {
 	if rank > maxRank {
 		return s.promote(register, rank)

@@ -178,8 +178,9 @@ func (l *List) addEnd(back bool) *block {
 	return l.end(back)
 }
 
-// grownSize returns the buffer size that block b needs to take another element of n bytes, or 0 if the element
-// belongs in a new block. It returns the current size if a quarter of the buffer would remain free.
+// grownSize returns the buffer size that block b should have before an element of n bytes is added to it. That is
+// the current size if a quarter of the buffer would still be free afterwards, and otherwise a larger size.
+// grownSize returns 0 if b cannot grow enough, in which case the element belongs in a new block.
 func (l *List) grownSize(b *block, n int) int {
 	size, need := int(b.Bytes()), b.SizeWith(n)
 	switch {

@@ -179,7 +179,8 @@ func (s *Seq) Pair(b []byte) (i int, next []byte) {
 	return i, s.mem()[at:end:end]
 }
 
-// find is like Index but also returns the element's buffer offset.
+// find returns the index and the buffer offset of the first element equal to b, or -1 and 0 if there is none. It
+// examines every element if step is 1, and only the even indexes if step is 2.
 func (s *Seq) find(b []byte, step int) (i, at int) {
 	if s.wide || len(b) == 0 {
 		return s.findAny(b, step)
@@ -206,7 +207,9 @@ func (s *Seq) find(b []byte, step int) (i, at int) {
 	return -1, 0
 }
 
-// findAny is the slow path of find. It also handles 4-byte lengths and an empty b.
+// findAny returns the index and the buffer offset of the first element equal to b, or -1 and 0 if there is none. It
+// examines only indexes that are multiples of step. It is the slow path of find, for an empty b or a sequence that
+// stores its element lengths in 4 bytes.
 func (s *Seq) findAny(b []byte, step int) (i, at int) {
 	at = int(s.head)
 	for i := 0; i < s.Len(); i++ {

@@ -81,9 +81,9 @@ func (v *Visit) Close() {
 // previous batch, whose memory is recycled, or the zero Blocks. The caller must hold the heap's lock, but needs no
 // lock to read the result.
 //
-// Large blocks are shared with the heap instead of copied. They remain unchanged until the next call, which signals
-// that the caller has finished reading them. To make sure that this call happens, more is true for any batch with a
-// large block, even the last batch.
+// Large blocks are shared with the heap instead of copied, and the heap must not modify them while the caller
+// reads. The heap learns that the caller has finished only from the next call to Next. To force that call, Next
+// reports true for any batch with a large block, even the last batch.
 func (v *Visit) Next(used Blocks, n int) (read Blocks, more bool) {
 	v.recycle(used)
 	size := v.saved.size

@@ -67,10 +67,13 @@ func (b *branch) moveChildren(start int, dst *branch) {
 	b.n = int32(start)
 }
 
-// splitAt returns the index at which to split a full B+tree branch in order to insert a child at the given index.
-// Normally that is the middle. If the child will be the first or last of its level in the whole tree, it is the
-// insertion index, so that ascending or descending insertions leave full branches. The parameter first is true if
-// the child will be the first of its level, and inner is true if the branch is not the last of its level.
+// splitAt returns the index at which to split a full B+tree branch that is about to receive a new child. The
+// parameter at is the index of the new child. The parameter first is true if that child will be the leftmost node
+// of its tree level, and inner is true unless the branch is the rightmost node of its own level.
+//
+// Normally the result is the middle of the branch. If the child will be the leftmost or rightmost node of its
+// level, the result is the child's index instead, so that a series of ascending or descending insertions leaves
+// full branches rather than half-empty ones.
 func splitAt(at int, first, inner bool) int {
 	if first || at == fanout && !inner {
 		return at

@@ -109,8 +109,8 @@ func (r *node) appendFrom(src *node, i int) {
 	r.n += src.n - int32(i)
 }
 
-// shift gives entry i a new score and moves the entry to its new place within the node. That place is just before
-// the entry whose index, prior to the move, is the parameter to.
+// shift gives entry i a new score and moves the entry to its new place within the node. The parameter to names that
+// place by the indexes before the move: entry i ends up just before the entry that had that index.
 func (r *node) shift(i, to int, score float64) {
 	n := int(r.n)
 	r.scores(n)[i] = score

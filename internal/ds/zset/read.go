@@ -44,8 +44,8 @@ func (t *tree) append(list []Entry, i, n int, forward bool) []Entry {
 	return t.read(list, w, l, at, n, forward)
 }
 
-// appendFrom appends up to n entries to list. It starts at the position s in the sort order, and moves forward or
-// backward.
+// appendFrom appends up to n entries to list. If forward is true, it takes the entries greater than or equal to s,
+// in ascending order. Otherwise it takes the entries less than s, in descending order.
 func (t *tree) appendFrom(list []Entry, s searchKey, n int, forward bool) []Entry {
 	if t.root == nil {
 		return list

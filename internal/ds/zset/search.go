@@ -19,8 +19,9 @@ func (t *tree) search(r *node, s searchKey, inclusive bool) int {
 	return t.searchTies(r, hi, s, inclusive)
 }
 
-// searchTies completes search when entry hi-1 is the last one with the same score as s. It does a binary search by
-// member among the equal scores.
+// searchTies returns the number of entries of r that are less than s, or less than or equal to s if inclusive is
+// true. It is the part of tree.search that handles equal scores, by a binary search on their members. Entry hi-1
+// must be the last entry with the same score as s.
 func (t *tree) searchTies(r *node, hi int, s searchKey, inclusive bool) int {
 	if s.edge > 0 {
 		return hi

@@ -28,9 +28,12 @@ type Entry struct {
 	Member []byte
 }
 
-// New returns an empty sorted set that is prepared for n members, the longest of which has the given length in
-// bytes. If they will not all fit the small encoding, the set uses the large one from the start. That matters for a
-// score of -0, which the small encoding would turn into 0 before the set is converted.
+// New returns an empty sorted set that is prepared for n members. The parameter longest is the length in bytes of
+// the longest member.
+//
+// If the members will not all fit the small encoding, the set uses the large one from the start. Converting later
+// would not be equivalent: the small encoding stores a score of -0 as 0, so members added before the conversion
+// would lose the sign.
 func New(n, longest int, lim Limits) *ZSet {
 	z := new(ZSet)
 	if n > lim.Packed || longest > lim.MaxSize {

@@ -108,8 +108,9 @@ func (g *Gate) TryRLock() *Readers {
 	return nil
 }
 
-// tryJoin takes a shared lock by counting the caller in r, which the caller loaded from g.open, and returns r. It
-// returns nil if the gate has left shared mode since that load, or is due to leave it.
+// tryJoin tries to take a shared lock on g, by adding the caller to the reader count in r. r must be a value that
+// the caller loaded from g.open. tryJoin returns r on success. It returns nil, with no lock held, if the gate has
+// left shared mode since that load or is due to leave it.
 func (g *Gate) tryJoin(r *Readers) *Readers {
 	n := r.count.Add(arrival + 1)
 	if g.open.Load() == r && (n>>activeBits%sampleInterval != 0 || !r.shouldRevoke(n)) {

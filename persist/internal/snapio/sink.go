@@ -106,8 +106,9 @@ func (s *Sink) flush() {
 	}
 }
 
-// drain swaps the two buffers and writes the full one to the underlying writer, followed by the given extra bytes.
-// The caller must hold s.mu, and no other Write may be in progress.
+// drain writes the buffered output to the underlying writer, followed by the slice more. It first swaps in the
+// spare buffer, so that Put can continue during the write. The caller must hold s.mu, and no other Write may be in
+// progress. A write error is recorded in s.
 func (s *Sink) drain(more []byte) {
 	full := s.buf
 	if s.spare == nil {
