@@ -81,7 +81,8 @@ func InMemory(d Durability) Durability {
 	return d
 }
 
-// Small returns o adapted to a test fake.
+// Small returns o adapted to a test fake: the store uses only four lock stripes, and deletes keys exactly at their
+// expiration time.
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func Small(o Options) Options {

@@ -173,8 +173,9 @@ func (i *aofImport) loadPreamble(e *engine.Engine) (err error) {
 	return err
 }
 
-// reportProgress calls the Progress callback if n, the number of commands replayed, is a multiple of 65,536. Pass 0
-// to force the final report.
+// reportProgress reports the number of bytes read so far to the Progress callback, if there is one. To limit the
+// rate of reports, it does so only if n, the number of commands replayed, is a multiple of 65,536. Passing 0
+// therefore forces a report.
 func (i *aofImport) reportProgress(n int) {
 	if i.o.Progress != nil && n%(1<<16) == 0 {
 		i.o.Progress(Progress{Phase: "commands", Done: i.in.Report().Bytes})

@@ -124,7 +124,8 @@ type Store struct {
 	repl *repl.Node
 }
 
-// newStore returns a Store for the engine e. k is nil for a store without persistence.
+// newStore returns a Store for the engine e. k is nil for a store without persistence. b configures the replication
+// backlog.
 func newStore(e *engine.Engine, k *persistence, b replicate.Backlog) *Store {
 	s := &Store{keyspace: keyspace{&command.Target{Engine: e}}, eng: e, persistence: k}
 	history, known := replicate.NewHistory(), false

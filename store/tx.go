@@ -42,7 +42,8 @@ func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
 }
 
-// transact runs fn as a transaction according to p, locking the named keys and any watched keys at the start.
+// transact runs fn as a transaction with the options p. At the start it locks the keys in names and the keys of
+// p.Watch, if that is set.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Options) error {
 	if s.tgt.Remote != nil {
 		return s.transactRemotely(ctx, fn, names, p.ReadOnly)

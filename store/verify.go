@@ -48,8 +48,9 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 	return v, err
 }
 
-// verifySnapshots checks the snapshots in dir, records the results in v, and returns the metadata and error of the
-// newest one.
+// verifySnapshots checks the snapshots in dir and records each result in v. It returns the metadata of the newest
+// snapshot. It returns an error if that snapshot cannot be read, if dir cannot be listed or if ctx is done. Errors
+// in older snapshots are only recorded in v.
 func (v *Verification) verifySnapshots(ctx context.Context, dir string) (newest persist.Snapshot, err error) {
 	all, err := snapshot.At(dir, snapshot.Options{})
 	if err != nil {

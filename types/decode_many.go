@@ -37,8 +37,8 @@ func untilFirstGap[E any](list []E, gaps []int) []E {
 	return list[:gaps[0]]
 }
 
-// read decodes b, one element of a list of results. If b is nil or cannot be decoded, it records the element's
-// index and any error in g.
+// read decodes b, the element at the given index in a list of results. If b is nil (a missing value) or cannot be
+// decoded, read records the index and any decoding error in g, and the caller must not use v.
 func (c *codec[T]) read(b []byte, index int, g *gaps) (v T) {
 	var err error
 	if b != nil {
@@ -70,7 +70,7 @@ type listDecoder[T any] struct {
 }
 
 // take decodes the values in parts, or copies them for r.finish to decode after the key's lock is released. A nil
-// part is a missing value. A decoding error is recorded in r, not returned.
+// part is a missing value. take always returns nil; a decoding error is recorded in r instead.
 func (r *listDecoder[T]) take(c *codec[T], parts [][]byte) error {
 	r.vs = make([]T, 0, len(parts))
 	if !c.decodesUnderLock() {

@@ -14,8 +14,9 @@ func first[E any](list []E, err error) (e E, ok bool, _ error) {
 	return list[0], true, err
 }
 
-// countError returns the error for a call that does no work because its count n is zero or out of range. It returns
-// ErrCount if n is not 0. A count of 0 is valid, so the result is then ctx.Err().
+// countError returns the error result for a call that returns early because its count argument n is zero or out of
+// range. For an out-of-range count that is ErrCount. A count of 0 is valid and just leaves nothing to do, so
+// countError then returns ctx.Err(), which is normally nil.
 func countError(ctx context.Context, n int64) error {
 	if n != 0 {
 		return store.ErrCount

@@ -39,8 +39,8 @@ func (JSON[T]) Decode(b []byte) (v T, err error) {
 	return v, nil
 }
 
-// explainJSON wraps an error of encoding/json in a description of its cause, because the original text may contain
-// the value.
+// explainJSON wraps err, an error of encoding/json, in an error whose text describes the cause without quoting any
+// data. The text of err itself may contain the stored value, which must not appear in error messages.
 func explainJSON(err error) error {
 	var (
 		syntax   *json.SyntaxError

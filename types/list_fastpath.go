@@ -8,8 +8,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// pushFast is the fast path for pushing a single string outside a transaction. If ok is false, nothing has happened
-// and the caller must run the command.
+// pushFast is the fast path for pushing a single string outside a transaction. It returns the list's new length. If
+// ok is false, nothing has changed and the caller must use the regular command path.
 func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, ok bool) {
 	if len(vs) != 1 || l.format() != formatString || l.tgt.Tx != nil {
 		return 0, false
@@ -37,8 +37,8 @@ func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
 	return v, true
 }
 
-// spanFast is the fast path for reading a range outside a transaction. If ok is false, the caller must run the
-// command.
+// spanFast is the fast path of Range, for use outside a transaction. It returns the elements from index first to
+// last in r, whose decoding the caller must finish. If ok is false, the caller must use the regular command path.
 func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecoder[T], ok bool, err error) {
 	if l.tgt.Tx != nil {
 		return r, false, nil

@@ -22,8 +22,9 @@ func (r *pairDecoder[F, V]) take(h *Hash[F, V], parts [][]byte) error {
 	return nil
 }
 
-// finish returns the pairs whose field and value can both be decoded, with the first decoding error. It must be
-// called after the lock has been released.
+// finish decodes the remaining hash fields and values, and returns the pairs in which both could be decoded, along
+// with the first decoding error. If err, the command's error, is not nil, finish returns only that. It must be
+// called after the key's lock has been released.
 func (r *pairDecoder[F, V]) finish(h *Hash[F, V], err error) ([]Pair[F, V], error) {
 	if err != nil {
 		return nil, err

@@ -8,9 +8,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// fastBytes returns the encoding of v for a fast path, without allocating: the bytes of a string or slice, or the
-// decimal text of an integer, stored in number. ok is false for other formats, for a value that is too long, and
-// inside a transaction.
+// fastBytes returns the encoding of v, whose format is f, without allocating. For a string or byte slice the result
+// aliases v; for an integer it is decimal text written into the buffer number. ok is false if the fast path cannot
+// be used: for other formats, for a value that is too long, and if h is in a transaction.
 func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok bool) {
 	switch f {
 	case formatString:

@@ -27,8 +27,9 @@ func appendStrings[T any](vs []T, run command.Run) []T {
 	return vs
 }
 
-// copyRun copies run, a contiguous block of list elements, into one allocation. If T is a byte slice, the copies
-// are the results; otherwise r.finish decodes them later.
+// copyRun copies run, a contiguous block of list elements, into one allocation, and adds the elements to r. If T is
+// a byte slice, the copied bytes need no decoding and become r's values directly. Otherwise r.finish decodes them
+// later.
 func (r *listDecoder[T]) copyRun(c *codec[T], run command.Run) {
 	all := append([]byte{}, run.Data...)
 	for i := range run.Len() {

@@ -219,10 +219,10 @@ func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
 	})
 }
 
-// each returns an iterator that reads stream entries in batches with the command row, which is XRANGE or XREVRANGE.
-// The callback begin returns the ID range for the first batch. The second callback, named from, receives the ID of
-// the last entry read and returns the range for the next batch. The iteration ends if either callback's ok is
-// false.
+// each returns an iterator that reads stream entries in batches. The parameter row is the command to use, XRANGE or
+// XREVRANGE. The first callback, begin, returns the ID range for the first batch. The second callback receives the
+// ID of the last entry read and returns the range for the next batch. The iteration ends after a short batch or an
+// error, or if a callback returns false for ok.
 func (s Stream[T]) each(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
 	from func(EntryID) (first, last EntryID, ok bool),
 ) iter.Seq2[Entry[T], error] {

@@ -10,10 +10,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// getOther completes the lock-free read of Get when T is not a string. value is the stored string, which a writer
-// may be changing. The last three parameters come from the optimistic read, and let getOther check afterward that
-// no writer interfered. If one did, it repeats the read with a lock. It parses short integers and bools in place,
-// and leaves all other values to getCopied.
+// getOther completes the lock-free read of Get when T is not a string, and returns Get's results. value is the
+// stored string, which a writer may be changing concurrently. getOther parses a short integer or a bool directly
+// from value, and leaves all other values to getCopied.
+//
+// The last three parameters identify the seqlock state that the read saw. getOther uses them after parsing to check
+// that no writer interfered, and repeats the read with a lock if one did.
 func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
 	if f := s.format(); f == formatInt || f == formatBool { // parse in place: the resulting number is a copy
 		bits := uint8(8 * unsafe.Sizeof(v))
@@ -67,10 +69,10 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seql
 	return v, err == nil, err
 }
 
-// validateRead reports whether an optimistic (lock-free) read saw a consistent value. The last three parameters
-// come from that read. If the value is consistent, validateRead waits until the write that produced it is as
-// durable as the sync policy requires. If it returns an error, the value may not be durable, so the caller must not
-// return it to the user.
+// validateRead reports whether an optimistic (lock-free) read saw a consistent value, that is, whether no writer
+// interfered. The last three parameters are results of that read. If the value is consistent, validateRead also
+// waits until the write that produced it is as durable as the sync policy requires. An error means that this wait
+// failed, and the caller must then not return the value to the user.
 func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
 	position, ok := h.tgt.Engine.Validate(at, version, seen)
 	return ok, awaitCommit(ctx, h.tgt.Engine, position)
@@ -93,8 +95,8 @@ type multiGet struct {
 
 var multiGetPool = sync.Pool{New: func() any { return new(multiGet) }}
 
-// getManyFast is the fast path of GetMany, which reads strings without locking. If handled is false, the caller
-// must run the command.
+// getManyFast is the fast path of GetMany, which reads the keys in m without locking. If handled is false, because
+// T is not a string or the lock-free read failed, the caller must run MGET instead.
 func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
 	if c.format != formatString {
 		return nil, false, nil

@@ -223,8 +223,8 @@ func (r *subscriber) each(yield func(queuedMessage, error) bool) {
 	}
 }
 
-// next waits for the next message, or returns a GapError for messages dropped before it. last is true if the
-// subscription has ended.
+// next waits for the next message and returns it. If messages were dropped before it, next first returns a GapError
+// in their place. The result named last is true if the subscription has ended; err then gives the reason.
 func (r *subscriber) next() (m queuedMessage, err error, last bool) {
 	if r.err != nil {
 		return m, r.err, true

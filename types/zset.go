@@ -89,8 +89,8 @@ func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]
 	return z.add(ctx, o, true, members)
 }
 
-// add implements AddMany and AddWith. count requests the number of changed members, which takes extra work on a
-// remote store.
+// add implements AddMany and AddWith. If count is true, it also determines the number of members whose score
+// changed. That is optional because it takes extra commands on a remote store.
 func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Scored[T]) (added, changed int64, err error) {
 	a, err := o.args(command.ZAddArgs{Key: z.key(), Changed: count})
 	switch {

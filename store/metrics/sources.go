@@ -38,8 +38,9 @@ func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
 
 func isOpen(s *store.Store) bool { return !bridge.Engine(s).Closed() }
 
-// storeGroup returns a group of metrics that are read from status(s). The group reports nothing once s is closed,
-// or while the optional predicate applies returns false.
+// storeGroup returns a group of the metrics in defs, whose values are read from the result of status(s). The group
+// reports nothing once s is closed. If the callback applies is not nil, the group also reports nothing whenever
+// that callback returns false for the status.
 func storeGroup[S any](s *store.Store, defs []metricDef[S], status func(*store.Store) S, applies func(S) bool) metricGroup {
 	return newGroup(defs, func() (now S, ok bool) {
 		if !isOpen(s) {

@@ -32,9 +32,9 @@ func (t *traced) Write(p []byte) (int, error) {
 	return t.Conn.Write(p)
 }
 
-// callSite returns the "file:line" in the user's code from which the client last sent data on its connection, or ""
-// if that is unknown. client is the connection's address, which records the call stack of the last Write if the
-// connection is traced.
+// callSite returns the "file:line" in the user's code from which a client last sent data to the fake, or "" if that
+// is unknown. The parameter client is the connection's remote address. For a traced connection, that address is a
+// *sender, which holds the call stack of the client's last Write.
 func callSite(client net.Addr) string {
 	s, ok := client.(*sender)
 	if !ok {

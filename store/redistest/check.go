@@ -16,8 +16,9 @@ const labelKey = "redistest"
 // labelOf returns a goroutine label value that is unique to s.
 func labelOf(s *Server) string { return fmt.Sprintf("%s %p", s.t.Name(), s) }
 
-// runLabeled calls f and waits for it, so that every goroutine that f starts carries the fake's pprof label for
-// leak detection. It runs f in a new goroutine to leave the caller's labels unchanged.
+// runLabeled calls f with the fake's pprof label set, and waits for it to return. Goroutines that f starts inherit
+// the label, which lets the leak check find them. f runs in a new goroutine, so that the caller's own labels are
+// not changed.
 func (s *Server) runLabeled(f func()) {
 	s.started.Store(true)
 	done := make(chan struct{})

@@ -104,8 +104,8 @@ func (all Commands) String() string {
 	return b.String()
 }
 
-// newCommand returns the command log entry for the call c, to which the injected faults v were applied. It copies
-// the arguments and redacts passwords.
+// newCommand returns the entry in the fake's command log for the call c. v describes the faults that were injected
+// into the call. newCommand copies the arguments and redacts passwords.
 func newCommand(c *resp.Call, v resp.Verdict) Command {
 	k := Command{ClientID: c.ClientID, ClientName: c.ClientName, Addr: c.Remote.String(), DB: c.DB, Name: c.Name, Refused: c.Refused}
 	for _, a := range c.Args {

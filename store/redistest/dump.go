@@ -164,7 +164,8 @@ func (t *dumper) field(parts [][]byte) []string {
 	return lines
 }
 
-// entries returns an XADD line for each entry in the encoded stream block parts[0].
+// entries returns an XADD line for each stream entry in parts[0], which holds a block of entries in their stored
+// encoding.
 func (t *dumper) entries(parts [][]byte) (lines []string) {
 	stream.EachEntry(parts[0], func(e *stream.Entry) {
 		words := []string{"XADD", t.key, e.ID.String()}

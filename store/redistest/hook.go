@@ -20,8 +20,9 @@ func (s *Server) withHook(o resp.Options) resp.Options {
 	return o
 }
 
-// Connect reports whether to accept a new connection. It applies Refuse faults only to TCP connections, because
-// Dial has already applied them to in-memory ones.
+// Connect reports whether to accept a new connection from the address remote. It refuses the connection if a Refuse
+// fault fires or the user's hook refuses it. Faults are checked here only for TCP connections, because Dial has
+// already checked them for in-memory ones.
 func (w *serverHook) Connect(remote net.Addr) bool {
 	if remote.Network() != memory && w.s.faults.refuses() {
 		return false

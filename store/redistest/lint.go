@@ -101,8 +101,8 @@ func (l *linter) exceptions() []Exception {
 	return slices.Clone(l.allowed)
 }
 
-// allows reports whether a lint exception covers key when it is used by one of commands. If key is "", it considers
-// only exceptions that cover a whole command.
+// allows reports whether a lint exception permits one of the named commands to use key. If key is "", it considers
+// only exceptions that are not restricted to certain keys.
 func (l *linter) allows(key string, commands ...string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,7 +7,9 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// inspect applies the lint rules to a client's command that is about to be run or queued.
+// inspect applies the lint rules to c, a client's command that is about to be run or queued. The parameter by is
+// that command's entry in the fake's command log. inspect skips refused commands, and also EXEC, whose commands
+// were checked when they were queued.
 func (s *Server) inspect(c *resp.Call, by Command) {
 	s.t.Helper()
 	if !s.opt.Lint.off() && by.Refused == "" && c.Name != "exec" { // EXEC's commands were checked when they were queued

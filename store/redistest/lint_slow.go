@@ -77,7 +77,8 @@ func sum(_ *lintCall, sizes []int) (n int) {
 	return n
 }
 
-// minSize returns the size of the smallest source key of c. It ignores the destination of a STORE command.
+// minSize returns the number of elements in the smallest source key of the command c. sizes holds the number of
+// elements in each key of c. The destination of a command such as SINTERSTORE is ignored.
 func minSize(c *lintCall, sizes []int) int {
 	if strings.HasSuffix(c.Name, "store") {
 		sizes = sizes[1:]

@@ -63,7 +63,8 @@ func (f *faults) refuses() (refused bool) {
 	return refused
 }
 
-// verdict applies the active rules to c and returns the combined effect of those that fire.
+// verdict matches the command c against the injected faults, and returns the combined delay, error and
+// disconnection of those that fire on it.
 func (f *faults) verdict(c *resp.Call) (v resp.Verdict) {
 	if !f.any.Load() || c.Refused != "" {
 		return v

@@ -29,8 +29,9 @@ func newError(text string) *Error {
 	return &Error{Code: code, Text: rest}
 }
 
-// wrapError converts an error from a script run to an *Error. If c has recorded the Go error of the command that
-// failed, the result wraps it. Errors that are not Redis error replies are returned unchanged.
+// wrapError converts an error from a script run to an *Error. If the script failed because a command failed, the
+// result wraps that command's Go error, which c has recorded. An error that is neither an *Error nor a Redis error
+// reply is returned unchanged.
 func wrapError(err error, c *scripting.Caller) error {
 	var e *Error
 	var replyErr arg.Error

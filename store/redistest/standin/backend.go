@@ -37,8 +37,8 @@ type Backend struct {
 	subscribers []*Subscriber     // copy-on-write
 }
 
-// NewBackend returns an empty Backend. While the caller holds gate, no client command and no call of
-// [Backend.Direct] can start.
+// NewBackend returns an empty Backend. The lock gate lets the caller pause the Backend: while it is held, no client
+// command and no call of [Backend.Direct] can start.
 func NewBackend(gate sync.Locker) *Backend {
 	c := &clock{now: engine.SystemClock{}.Now().Truncate(time.Millisecond)}
 	// With a single stripe a script never restarts, which would call a test's handlers twice.
@@ -73,8 +73,8 @@ func (b *Backend) Direct(f func(Do)) error {
 	})
 }
 
-// admit must be called before a client's command runs. It waits until b.gate is unlocked, and deletes expired keys
-// if TTLs follow the wall clock.
+// admit prepares for running a client's command, and must be called before each one. It waits while the Backend is
+// paused, that is, while b.gate is locked. If FollowTime is on, it then deletes the keys that have expired.
 func (b *Backend) admit() {
 	b.gate.Lock()
 	defer b.gate.Unlock()
