@@ -8,8 +8,8 @@ type Stats struct {
 	LazyFreed        int64 // see Tx.CountLazyFreed
 }
 
-// Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not wait for user
-// code.
+// Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not block on a stripe
+// that is leased to a running transaction function.
 func (e *Engine) Stats() Stats {
 	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load()}
 	t.addOptimisticReads(e)

@@ -299,7 +299,8 @@ func (e *Engine) OnChange(f func()) {
 	e.onChange.Store(&f)
 }
 
-// fireOnChange starts and clears the function set by OnChange, if there is one.
+// fireOnChange runs the callback registered with OnChange, if any, in a new goroutine, and unregisters it so that
+// it runs only once.
 func (e *Engine) fireOnChange() {
 	if f := e.onChange.Load(); f != nil && e.onChange.CompareAndSwap(f, nil) {
 		go e.Contained("persistence", *f)()

@@ -184,9 +184,9 @@ func (r *Readers) RUnlock(g *Gate, hits, misses int64) {
 // release removes a reader from r.count by subtracting n. If that was the last active reader and the gate has left
 // shared mode, release wakes the waiting writer.
 //
-// r.count packs two counters: the active readers, and the total readers so far in units of the constant arrival. A
-// reader that held the lock passes 1, and stays in the total. A reader that failed to get the lock passes
-// arrival+1, to leave both counters.
+// r.count packs two counters: the low bits count the active readers, and the high bits count all readers so far. A
+// reader that held the lock passes n = 1, which decrements only the active count. A reader that failed to get the
+// lock passes n = arrival+1, which decrements both.
 func (r *Readers) release(g *Gate, n uint64) {
 	if r.count.Add(-n)&activeMask == 0 && g.open.Load() != r {
 		r.mu.Lock()
