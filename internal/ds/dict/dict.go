@@ -18,6 +18,10 @@
 // that slot or shortly after it, and never after a word with a greater tag. A miss therefore reads only a few
 // adjacent words, and a hit also reads one block. Because home slots are ordered by tag, so are all words.
 //
+// A lookup compares eight words from the home slot on, without branches, and then reads the block. That is two
+// dependent cache misses. Entries stored in the index itself would save one, but every slot, used or not, would need
+// space for an entry, and entries would move on every insertion, which references and snapshots do not allow.
+//
 // # Growth
 //
 // A segment grows by a quarter until it has 4096 words. Then it splits into two segments, each covering half of its
@@ -46,6 +50,7 @@ package dict
 import (
 	"unsafe"
 
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
@@ -92,89 +97,32 @@ func (d *Dict) Buckets() int {
 	return d.capacity
 }
 
-// find looks up key, whose 32-bit hash is tag. It returns the entry's slab reference, the entry's memory block, and
-// the offset of the key in that block. ref is 0 if the key does not exist.
-func (d *Dict) find(key []byte, tag uint32) (ref slab.Ref, b block, at int) {
-	if d.count == 0 {
-		return 0, b, 0
-	}
-	s := d.segmentFor(tag)
-	if i := s.home(tag); i+8 <= len(s.words) {
-		ref, ok := probe8((*[8]word)(unsafe.Pointer(&s.words[i])), tag)
-		if ref != 0 {
-			b = d.block(ref)
-			if at = d.keyAt(b, key); at > 0 {
-				return ref, b, at
-			}
-		} else if ok && len(s.overflow) == 0 {
-			return 0, b, 0
-		}
-	}
-	return d.search(s, key, tag)
-}
-
-// search is the slow path of find: it looks up key, whose 32-bit hash is tag, in the hash table segment s. It
-// handles hash collisions, long probe sequences and the segment's overflow list.
-func (d *Dict) search(s *segment, key []byte, tag uint32) (ref slab.Ref, b block, at int) {
-	for i := s.lowerBound(tag); i < len(s.words) && s.words[i] != 0 && s.words[i].tag() == tag; i++ {
-		ref = s.words[i].ref()
-		b = d.block(ref)
-		if at = d.keyAt(b, key); at > 0 {
-			return ref, b, at
-		}
-	}
-	for _, w := range s.overflow {
-		if w.tag() != tag {
-			continue
-		}
-		b = d.block(w.ref())
-		if at = d.keyAt(b, key); at > 0 {
-			return w.ref(), b, at
-		}
-	}
-	return 0, b, 0
-}
-
-// Get returns the value of key and its meta bytes, a fixed-size area of each entry for the caller's own use. Both
-// alias the entry and are valid until the dict is modified. The caller may write to meta. O(1).
-func (d *Dict) Get(key []byte, hash uint64) (value, meta []byte, ok bool) {
-	ref, b, at := d.find(key, uint32(hash))
-	if ref == 0 {
-		return nil, nil, false
-	}
-	return b.slice(at+len(key), d.valueLen(b, len(key))), b.slice(at-d.Meta, d.Meta), true
-}
-
-// Contains reports whether key exists. O(1).
-func (d *Dict) Contains(key []byte, hash uint64) bool {
-	ref, _, _ := d.find(key, uint32(hash))
-	return ref != 0
-}
-
 // Put sets the value of key and reports whether the key is new. It also returns the entry's meta bytes, a
 // fixed-size area that the caller may write to; they are zero in a new entry. Amortized O(1).
 func (d *Dict) Put(key []byte, hash uint64, value []byte) (meta []byte, added bool) {
-	ref, b, at := d.find(key, uint32(hash))
-	if ref == 0 {
+	m := d.Find(key, hash)
+	if !m.Found() {
 		d.compactStep()
-		ref, meta = d.alloc(key, value)
+		ref, meta := d.alloc(key, value)
 		clear(meta)
 		d.insert(wordOf(uint32(hash), ref))
 		return meta, true
 	}
-	end, v := at+len(key), d.valueLen(b, len(key))
-	if v != len(value) && !d.fits(len(key), v, len(value)) || !d.heap.PrepareWrite(ref, end+v) {
+	old := int(m.value.n)
+	if old != len(value) && !d.fits(len(key), old, len(value)) || !d.heap.PrepareWrite(m.Ref, m.size()) {
 		if d.compactStep() {
-			ref, _, _ = d.find(key, uint32(hash))
+			m = d.Find(key, hash)
 		}
-		_, meta = d.realloc(wordOf(uint32(hash), ref), key, value)
+		_, meta = d.realloc(wordOf(uint32(hash), m.Ref), key, value)
 		return meta, false
 	}
 	if d.Values {
-		putLen(b.slice(headerLen(len(key)), headerLen(v)), len(value))
-		copy(b.slice(end, len(value)), value)
+		if old != len(value) {
+			putLen(m.b.slice(headerLen(len(key)), headerLen(old)), len(value))
+		}
+		short.Copy(m.b.slice(int(m.value.at), len(value)), value)
 	}
-	return b.slice(at-d.Meta, d.Meta), false
+	return m.Meta(), false
 }
 
 // fits reports whether an entry's value can be overwritten in place. k is the length of the key, old is the length
@@ -185,12 +133,12 @@ func (d *Dict) fits(k, old, v int) bool {
 
 // Delete removes key and reports whether it existed. Amortized O(1).
 func (d *Dict) Delete(key []byte, hash uint64) bool {
-	ref, b, _ := d.find(key, uint32(hash))
-	if ref == 0 {
+	m := d.Find(key, hash)
+	if !m.Found() {
 		return false
 	}
-	d.heap.Free(ref, d.length(len(key), d.valueLen(b, len(key))))
-	d.remove(d.slotOf(wordOf(uint32(hash), ref)))
+	d.heap.Free(m.Ref, m.size())
+	d.remove(d.slotOf(wordOf(uint32(hash), m.Ref)))
 	if d.count == 0 {
 		d.heap.Clear()
 		*d = Dict{Layout: d.Layout}

@@ -93,12 +93,13 @@ func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 		return p
 	}
 	for k, want := range w {
-		value, meta, ok := d.Get([]byte(k), hash([]byte(k)))
+		m := d.Find([]byte(k), hash([]byte(k)))
+		value, meta, ok := m.Value(), m.Meta(), m.Found()
 		if got := read(value, meta); !ok || got != want {
 			require.Equal(t, want, got, "%q", k)
 		}
 	}
-	_, _, ok := d.Get([]byte("never there"), hash([]byte("never there")))
+	ok := d.Find([]byte("never there"), hash([]byte("never there"))).Found()
 	require.False(t, ok)
 	got, n := twin{}, 0
 	d.Each(func(k, v, m []byte) bool {
@@ -370,7 +371,7 @@ func BenchmarkMeet(b *testing.B) {
 		for b.Loop() {
 			got := 0
 			x.Each(func(k, _, _ []byte) bool {
-				if _, _, ok := y.Get(k, Hash(k)); ok {
+				if y.Find(k, Hash(k)).Found() {
 					got++
 				}
 				return true

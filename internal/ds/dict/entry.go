@@ -34,7 +34,7 @@ type block struct{ first *byte }
 
 func blockOf(b []byte) block { return block{unsafe.SliceData(b)} }
 
-func (d *Dict) block(r slab.Ref) block { return blockOf(d.heap.Block(r)) }
+func (d *Dict) block(r slab.Ref) block { return block{d.heap.Start(r)} }
 
 // ptr returns a pointer to the byte at offset at.
 func (b block) ptr(at int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(b.first), at)) }
@@ -80,30 +80,6 @@ func (l *Layout) parse(b block) (key, value, meta []byte) {
 	}
 	m := l.Meta
 	return b.slice(at+m, k), b.slice(at+m+k, v), b.slice(at, m)
-}
-
-// keyAt compares key with the key of the entry b. If they are equal, it returns the offset of the key in b, and
-// otherwise 0.
-func (l *Layout) keyAt(b block, key []byte) int {
-	k, at := b.len(0)
-	if k != len(key) {
-		return 0
-	}
-	if l.Values {
-		_, at = b.len(at)
-	}
-	if at += l.Meta; string(b.slice(at, k)) != string(key) {
-		return 0
-	}
-	return at
-}
-
-// valueLen returns the length of the value of entry b, whose key has k bytes.
-func (l *Layout) valueLen(b block, k int) (v int) {
-	if l.Values {
-		v, _ = b.len(headerLen(k))
-	}
-	return v
 }
 
 // alloc allocates an entry for key and value without adding it to the index. The meta bytes are uninitialized.

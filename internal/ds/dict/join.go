@@ -65,11 +65,10 @@ func (m *mergeJoin) has(key []byte, p wordPair) bool {
 	switch {
 	case m.o.Len() == 0:
 		return false
-	case p.other != 0 && m.o.keyAt(m.o.block(p.other.ref()), key) > 0:
-		return true
+	case p.other != 0:
+		return m.o.match(key, p.other).Found()
 	}
-	ref, _, _ := m.o.find(key, p.mine.tag())
-	return ref != 0
+	return m.o.Find(key, uint64(p.mine.tag())).Found()
 }
 
 // first returns the contents of the first index slot that holds the 32-bit hash tag, or 0 if no slot does. maybe is

@@ -2,17 +2,6 @@ package dict
 
 import "github.com/residedb/reside/internal/ds/slab"
 
-// Find returns the reference and the meta bytes of key's entry. meta is valid until the dict is modified, and the
-// caller may write to it. The reference is valid until the entry is deleted, gets a new value or is moved; see
-// Layout.Moved. O(1).
-func (d *Dict) Find(key []byte, hash uint64) (ref slab.Ref, meta []byte, ok bool) {
-	ref, b, at := d.find(key, uint32(hash))
-	if ref == 0 {
-		return 0, nil, false
-	}
-	return ref, b.slice(at-d.Meta, d.Meta), true
-}
-
 // Add inserts key, which must not exist, with an empty value and zeroed meta bytes. It returns the entry's
 // reference and meta bytes. Amortized O(1).
 func (d *Dict) Add(key []byte, hash uint64) (ref slab.Ref, meta []byte) {

@@ -70,8 +70,26 @@ func (s *segment) lowerBoundFrom(i int, tag uint32) int {
 	return i + sort.Search(len(s.words)-i, func(j int) bool { return !s.words[i+j].before(tag) })
 }
 
-// full reports whether the segment must grow before another entry is inserted.
-func (s *segment) full() bool { return 8*s.n >= 7*int(s.homes) }
+// nearest searches eight slots for the 32-bit hash tag. It returns the word with the smallest tag that is greater than
+// or equal to tag. If there is none, it returns 0 if a slot is empty, and otherwise a word with a smaller tag. If tag
+// is 0, an empty slot takes precedence over all words.
+//
+// The search is branchless: after subtracting the tag, empty slots and smaller tags wrap around to the largest
+// differences. If the calling function loads from an address that depends on the result, the compiler turns the
+// conditional moves into branches, which are often mispredicted.
+func nearest(w *[8]word, tag uint32) word {
+	t := word(tag) << 32
+	return t + min(min(min(w[0]-t, w[1]-t), min(w[2]-t, w[3]-t)), min(min(w[4]-t, w[5]-t), min(w[6]-t, w[7]-t)))
+}
+
+// full reports whether the segment must grow before another entry is inserted. The only segment of a small index has a
+// lower maximum load: long probe sequences are a large part of its lookup time, which includes few cache misses.
+func (s *segment) full() bool {
+	if s.depth == 0 {
+		return 5*s.n >= 4*int(s.homes)
+	}
+	return 8*s.n >= 7*int(s.homes)
+}
 
 // sparse reports whether the segment has so few entries that it should shrink. A small segment has a lower
 // threshold, because shrinking it would save little.

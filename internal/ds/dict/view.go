@@ -64,18 +64,15 @@ func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 // It returns the reference in the first matching slot, or 0. ok is false if a match may be stored after these
 // slots.
 //
-// The search is branchless. After subtracting the tag, a matching slot has the smallest difference, because only
-// its reference remains. Smaller hashes and empty slots wrap around to the largest differences. The function must
-// not be inlined: if an address depends on the result, the compiler turns the conditional moves into branches.
+// It must not be inlined; see nearest.
 //
 //go:noinline
-func probe8(w *[8]word, tag uint32) (r slab.Ref, ok bool) {
-	t := word(tag) << 32
-	d := min(min(min(w[0]-t, w[1]-t), min(w[2]-t, w[3]-t)), min(min(w[4]-t, w[5]-t), min(w[6]-t, w[7]-t)))
-	if d-1 < 1<<32-1 {
-		return d.ref(), true
+func probe8(words *[8]word, tag uint32) (r slab.Ref, ok bool) {
+	w := nearest(words, tag)
+	if w.tag() == tag && w.ref() != 0 {
+		return w.ref(), true
 	}
-	return 0, d != 0 && d+t > t // a word with a greater tag ends the search
+	return 0, w.tag() > tag // a word with a greater tag ends the search
 }
 
 // search is the slow path of View.First. It probes linearly for tag, starting at slot i.

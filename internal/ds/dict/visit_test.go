@@ -60,7 +60,7 @@ func runVisits(t *testing.T, program []byte) {
 			delete(w, string(k))
 		case op == 9 && w[string(k)] != pair{} && d.Meta > 0:
 			m := byte(p.Int(256))
-			ref, _, _ := d.Find(k, Hash(k))
+			ref := d.Find(k, Hash(k)).Ref
 			_, meta := d.PrepareWrite(ref, Hash(k))
 			meta[0] = m
 			w[string(k)] = pair{w[string(k)].value, m}

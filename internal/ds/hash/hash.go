@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/dict"
 	"github.com/residedb/reside/internal/ds/packed"
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // Limits holds the thresholds above which a hash converts to a hash table. A hash does not convert back when it
@@ -50,8 +51,8 @@ func (h *Hash) Get(field []byte) (value []byte, ok bool) {
 		at, value := h.small.Pair(field)
 		return value, at >= 0
 	}
-	value, _, ok = h.table.Get(field, dict.Hash(field))
-	return value, ok
+	m := h.table.Find(field, dict.Hash(field))
+	return m.Value(), m.Found()
 }
 
 // Fit prepares the hash for storing the given fields and values: if any of them is longer than lim.MaxSize, it
@@ -74,14 +75,16 @@ func (h *Hash) Expect(n, bytes, longest int, lim Limits) {
 
 // Put sets the value of field and reports whether the field is new. An existing TTL is preserved.
 func (h *Hash) Put(field, value []byte, lim Limits) bool {
-	h.Fit(lim, field, value)
+	if h.table == nil && max(len(field), len(value)) > lim.MaxSize {
+		h.grow()
+	}
 	if h.table != nil {
 		_, added := h.table.Put(field, dict.Hash(field), value)
 		return added
 	}
 	if at, old := h.small.Pair(field); at >= 0 {
 		if len(old) == len(value) {
-			copy(old, value)
+			short.Copy(old, value)
 		} else {
 			h.small.Set(at+1, value)
 		}

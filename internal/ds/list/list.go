@@ -8,6 +8,9 @@
 // binary search. A range is returned as one run per block. To copy the elements, the caller copies a run's bytes in
 // one operation and splits them by their lengths.
 //
+// A push copies the element, and a push or pop updates the totals on which OBJECT ENCODING and the memory limit depend.
+// Both are therefore slower than in a ring buffer of strings, which stores only pointers and never releases memory.
+//
 // A List is not safe for concurrent use. The zero value is an empty list.
 package list
 
@@ -93,10 +96,8 @@ func (l *List) Push(back bool, v []byte) {
 	if b == nil || !b.CanPush(back, len(v)) || b.Bytes() > longBlock {
 		b = l.reserve(b, back, len(v))
 	}
-	if back {
-		b.PushBack(v)
-	} else {
-		b.PushFront(v)
+	b.Push(back, v)
+	if !back {
 		b.start--
 	}
 	l.n++
@@ -321,18 +322,30 @@ func (l *List) Pop(back bool) []byte {
 		l.prepareWriteEnd(back)
 	}
 	b := l.end(back)
-	l.bytes -= b.Bytes()
 	v := b.Pop(back)
 	if !back {
 		b.start++
 	}
-	l.bytes += b.Bytes()
 	l.packed -= packed.ListpackSize(v)
 	l.n--
 	if b.Len() == 0 {
 		l.dropEnd(back)
 	}
+	if l.bytes > 4*int64(l.packed)+minBlock {
+		l.shrinkEnds()
+	}
 	return v
+}
+
+// shrinkEnds releases the unused memory of the first and the last block. Pop calls it only if the list as a whole is
+// sparse, because a long list will soon drop the block from which it pops.
+func (l *List) shrinkEnds() {
+	if l.n == 0 {
+		return
+	}
+	for _, b := range [...]*block{l.end(false), l.end(true)} {
+		l.change(b, b.Shrink)
+	}
 }
 
 // dropEnd removes the last block if back is true, and the first block otherwise.

@@ -217,6 +217,21 @@ func TestQueueStaysSmall(t *testing.T) {
 	}
 }
 
+// TestPopShrinksBothEnds leaves one element in the last block, and then pops from the front until two remain.
+func TestPopShrinksBothEnds(t *testing.T) {
+	l := New()
+	for range 10_000 {
+		l.Push(true, make([]byte, 16))
+	}
+	for l.end(true).Len() > 1 {
+		l.Pop(true)
+	}
+	for l.Len() > 2 {
+		l.Pop(false)
+	}
+	require.LessOrEqual(t, l.bytes, int64(4*minBlock))
+}
+
 func TestEncoding(t *testing.T) {
 	l, lim := New(), Limits{Size: 3}
 	for range 3 {

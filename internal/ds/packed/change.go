@@ -3,6 +3,8 @@ package packed
 import (
 	"math"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // CanPush reports whether an element of n bytes can be added at the back or the front without reallocating or
@@ -17,15 +19,28 @@ func (s *Seq) CanPush(back bool, n int) bool {
 	return n <= int(s.head) && s.skip > 0
 }
 
+// Push adds a copy of b at the back or the front. CanPush must be true.
+func (s *Seq) Push(back bool, b []byte) {
+	i, at := 0, int(s.tail)
+	if back {
+		i = s.Len()
+		s.tail += uint32(len(b))
+	} else {
+		s.head -= uint32(len(b))
+		s.skip--
+		at = int(s.head)
+	}
+	s.n++
+	s.setLength(i, len(b))
+	short.Copy(s.mem()[at:at+len(b)], b)
+}
+
 // PushBack adds a copy of b at the end.
 func (s *Seq) PushBack(b []byte) {
 	if !s.CanPush(true, len(b)) {
 		s.reserve(true, len(b))
 	}
-	copy(s.mem()[s.tail:], b)
-	s.tail += uint32(len(b))
-	s.n++
-	s.setLength(s.Len()-1, len(b))
+	s.Push(true, b)
 }
 
 // PushPair appends copies of a and b. If both are short, it reallocates at most once.
@@ -42,11 +57,7 @@ func (s *Seq) PushFront(b []byte) {
 	if !s.CanPush(false, len(b)) {
 		s.reserve(false, len(b))
 	}
-	s.head -= uint32(len(b))
-	copy(s.mem()[s.head:], b)
-	s.skip--
-	s.n++
-	s.setLength(0, len(b))
+	s.Push(false, b)
 }
 
 // Insert inserts a copy of b at index i.
@@ -85,7 +96,7 @@ func (s *Seq) Set(i int, b []byte) {
 		s.setLength(i, len(b))
 	}
 	copy(s.mem()[at:], b)
-	s.shrink()
+	s.Shrink()
 }
 
 // with returns a newly allocated copy of the sequence in which element i is replaced by b.
@@ -121,27 +132,25 @@ func (s *Seq) Delete(i, n int) {
 	}
 	s.n = uint32(left)
 	s.resetIfEmpty()
-	s.shrink()
+	s.Shrink()
 }
 
 // Pop removes and returns the last element if back is true, and the first element otherwise. The result is valid
-// until the sequence is modified again. Amortized O(1).
-func (s *Seq) Pop(back bool) (b []byte) {
-	mem := s.mem()
+// until the sequence is modified again. Pop releases no memory; see Shrink. O(1).
+func (s *Seq) Pop(back bool) []byte {
+	var at, n int
+	s.n--
 	if back {
-		n := s.length(s.Len() - 1)
-		b = mem[int(s.tail)-n : s.tail : s.tail]
+		n = s.length(s.Len())
 		s.tail -= uint32(n)
+		at = int(s.tail)
 	} else {
-		n := s.length(0)
-		b = mem[s.head : int(s.head)+n : int(s.head)+n]
+		at, n = int(s.head), s.length(0)
 		s.head += uint32(n)
 		s.skip++
 	}
-	s.n--
 	s.resetIfEmpty()
-	s.shrink()
-	return b
+	return s.mem()[at : at+n : at+n]
 }
 
 // resetIfEmpty returns a sequence without elements to its initial layout: it resets the buffer offsets and the
@@ -155,8 +164,8 @@ func (s *Seq) resetIfEmpty() {
 // minMemory is the buffer size in bytes up to which a sequence never shrinks.
 const minMemory = 64
 
-// shrink reallocates the buffer if less than a quarter of it is in use.
-func (s *Seq) shrink() {
+// Shrink reallocates the buffer if less than a quarter of it is in use.
+func (s *Seq) Shrink() {
 	if used := s.used(); s.size > minMemory && used < int(s.size)/4 {
 		s.Resize(true, used+used/4, 0)
 	}

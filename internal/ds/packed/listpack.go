@@ -8,18 +8,15 @@ const ListpackHeader = 7
 // ListpackSize returns the number of bytes that b occupies as an element of a Redis listpack, including integer
 // encoding and the backlen field. Redis chooses encodings by this size.
 func ListpackSize(b []byte) int {
-	n := encodedSize(b)
-	switch {
-	case n <= 127:
-		return n + 1
-	case n < 16383:
-		return n + 2
-	case n < 2097151:
-		return n + 3
-	case n < 268435455:
-		return n + 4
+	if uint(len(b)-1) < 63 && b[0] > '9' {
+		return len(b) + 2 // fast path: a short string that is not an integer
 	}
-	return n + 5
+	return listpackSize(b)
+}
+
+func listpackSize(b []byte) int {
+	n := encodedSize(b)
+	return n + backlenSize(n)
 }
 
 func encodedSize(b []byte) int {

@@ -23,6 +23,8 @@ import (
 	"encoding/binary"
 	"math"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // Seq is a packed sequence of byte strings. The zero value is an empty sequence.
@@ -162,64 +164,68 @@ func (s *Seq) Each(i int, forward bool, fn func(b []byte) bool) bool {
 // Index returns the index of the first element equal to b, or -1. If step is 1, it examines every element. If step
 // is 2, it examines only the even indexes, and Len must be even. O(n).
 func (s *Seq) Index(b []byte, step int) int {
-	i, _ := s.find(b, step)
-	return i
+	if step == 2 {
+		i, _ := s.Pair(b)
+		return i
+	}
+	if s.wide || len(b) == 0 {
+		return s.indexAny(b, 1)
+	}
+	mem, at := s.mem(), int(s.head)
+	last, lens := b[len(b)-1], s.lens()
+	for p := len(lens) - 1; p >= 0; p-- {
+		n := int(lens[p])
+		if n == len(b) && mem[at+n-1] == last && string(mem[at:at+n]) == string(b) {
+			return len(lens) - 1 - p
+		}
+		at += n
+	}
+	return -1
 }
 
 // Pair treats the sequence as key-value pairs. It returns the index of the key equal to b and the value that
 // follows it, or -1 and nil. The value is valid until the sequence is modified, and may be overwritten in place.
 // O(n).
 func (s *Seq) Pair(b []byte) (i int, next []byte) {
-	i, at := s.find(b, 2)
-	if i < 0 {
-		return i, nil
-	}
-	at += len(b)
-	end := at + s.length(i+1)
-	return i, s.mem()[at:end:end]
-}
-
-// find returns the index and the buffer offset of the first element equal to b, or -1 and 0 if there is none. It
-// examines every element if step is 1, and only the even indexes if step is 2.
-func (s *Seq) find(b []byte, step int) (i, at int) {
 	if s.wide || len(b) == 0 {
-		return s.findAny(b, step)
+		if i = s.indexAny(b, 2); i < 0 {
+			return i, nil
+		}
+		return i, s.At(i + 1)
 	}
 	mem, at := s.mem(), int(s.head)
-	last, lens := b[len(b)-1], mem[s.end(s.Len()):s.end(0)]
-	if step == 2 {
-		for p := len(lens) - 1; p > 0; p -= 2 {
-			n := int(lens[p])
-			if n == len(b) && mem[at+n-1] == last && string(mem[at:at+n]) == string(b) {
-				return len(lens) - 1 - p, at
-			}
-			at += n + int(lens[p-1])
-		}
-		return -1, 0
-	}
-	for p := len(lens) - 1; p >= 0; p-- {
+	last, lens := b[len(b)-1], s.lens()
+	for p := len(lens) - 1; p > 0; p -= 2 {
 		n := int(lens[p])
-		if n == len(b) && mem[at+n-1] == last && string(mem[at:at+n]) == string(b) {
-			return len(lens) - 1 - p, at
+		if n == len(b) && mem[at+n-1] == last {
+			if short.Equal(mem[at:at+n], b) { // joining the conditions with && makes the loop slower
+				end := at + n + int(lens[p-1])
+				return len(lens) - 1 - p, mem[at+n : end : end]
+			}
 		}
-		at += n
+		at += n + int(lens[p-1])
 	}
-	return -1, 0
+	return -1, nil
 }
 
-// findAny returns the index and the buffer offset of the first element equal to b, or -1 and 0 if there is none. It
-// examines only indexes that are multiples of step. It is the slow path of find, for an empty b or a sequence that
-// stores its element lengths in 4 bytes.
-func (s *Seq) findAny(b []byte, step int) (i, at int) {
-	at = int(s.head)
-	for i := 0; i < s.Len(); i++ {
+// lens returns the lengths of the elements, in reverse order. s.wide must be false.
+func (s *Seq) lens() []byte {
+	end := s.size - s.skip
+	return s.mem()[end-s.n : end]
+}
+
+// indexAny is the slow path of Index and Pair, for an empty b or a sequence that stores its element lengths in 4
+// bytes.
+func (s *Seq) indexAny(b []byte, step int) int {
+	at := int(s.head)
+	for i := range s.Len() {
 		end := at + s.length(i)
 		if i%step == 0 && string(s.mem()[at:end]) == string(b) {
-			return i, at
+			return i
 		}
 		at = end
 	}
-	return -1, 0
+	return -1
 }
 
 // Share returns a copy-on-write snapshot of the sequence. Both use the same buffer until s is written to. O(1).

@@ -77,7 +77,7 @@ func (s *Set) Contains(b []byte) bool {
 	case listpack:
 		return s.small.Index(b, 1) >= 0
 	}
-	return s.big.Contains(b, dict.Hash(b))
+	return s.big.Find(b, dict.Hash(b)).Found()
 }
 
 // Expect preallocates space for n more members if they fit the current compact encoding. bytes is their total

@@ -262,6 +262,18 @@ func (h *Heap) Block(r Ref) []byte {
 	return h.blockSlow(r)
 }
 
+// Start returns a pointer to the first byte of block r. It is cheaper than Block.
+func (h *Heap) Start(r Ref) *byte {
+	switch at := r ^ h.era; {
+	case at >= eraBit:
+		return &h.blockSlow(r)[0]
+	case len(h.chunks) == 1: // unlike a test of at, this branch is predictable
+		return &h.first[at*unit]
+	default:
+		return &h.chunks[at>>chunkBits][at&(1<<chunkBits-1)*unit]
+	}
+}
+
 // blockSlow returns the memory of block r on the slow path of Block: r is a large block, or lies in an old chunk
 // that compaction has not emptied yet.
 func (h *Heap) blockSlow(r Ref) []byte {

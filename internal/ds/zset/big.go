@@ -39,14 +39,6 @@ func setScore(meta []byte, score float64) {
 	binary.LittleEndian.PutUint64(meta, math.Float64bits(score))
 }
 
-func (b *big) score(member []byte) (float64, bool) {
-	_, meta, ok := b.names.Get(member, dict.Hash(member))
-	if !ok {
-		return 0, false
-	}
-	return scoreOf(meta), true
-}
-
 // maxStableMember is the maximum length in bytes of a member whose reference is guaranteed to survive
 // dict.Dict.PrepareWrite.
 const maxStableMember = 8 << 10
@@ -54,7 +46,8 @@ const maxStableMember = 8 << 10
 // put sets the score of member. It returns the previous score and reports whether the member existed.
 func (b *big) put(member []byte, score float64) (old float64, had bool) {
 	hash := dict.Hash(member)
-	ref, meta, had := b.names.Find(member, hash)
+	m := b.names.Find(member, hash)
+	ref, meta, had := m.Ref, m.Meta(), m.Found()
 	if had {
 		if old = scoreOf(meta); old == score {
 			return old, true // 0 and -0 are equal, so the old sign is preserved
@@ -79,15 +72,15 @@ func (b *big) put(member []byte, score float64) (old float64, had bool) {
 // remove deletes member and reports whether it existed. member may alias the set's own memory.
 func (b *big) remove(member []byte) bool {
 	hash := dict.Hash(member)
-	_, meta, ok := b.names.Get(member, hash)
-	if !ok {
+	m := b.names.Find(member, hash)
+	if !m.Found() {
 		return false
 	}
 	var own name // member may alias a leaf, whose entries the removal shifts
 	if len(member) <= inline {
 		member = own[:copy(own[:], member)]
 	}
-	b.order.remove(searchKey{score: scoreOf(meta), member: member})
+	b.order.remove(searchKey{score: scoreOf(m.Meta()), member: member})
 	b.names.Delete(member, hash)
 	return true
 }
@@ -105,9 +98,9 @@ func (b *big) check(member []byte) {
 	if !invariants.Enabled {
 		return
 	}
-	ref, meta, ok := b.names.Find(member, dict.Hash(member))
-	if !ok || b.names.Len() != b.order.n {
+	m := b.names.Find(member, dict.Hash(member))
+	if !m.Found() || b.names.Len() != b.order.n {
 		panic(fmt.Sprintf("zset: hash table and tree disagree: %d members, %d tree entries", b.names.Len(), b.order.n))
 	}
-	b.order.check(searchKey{score: scoreOf(meta), member: member}, ref)
+	b.order.check(searchKey{score: scoreOf(m.Meta()), member: member}, m.Ref)
 }

@@ -26,8 +26,10 @@ func (i *item) entry() Entry {
 
 // find returns the index of member, or -1 if it does not exist.
 func (s *small) find(member []byte) int {
-	for i := range s.items {
-		if s.items[i].member == string(member) {
+	last := len(member) - 1
+	for i, e := range s.items {
+		// Comparing the last byte first saves most calls of memequal.
+		if len(e.member) == len(member) && (last < 0 || e.member[last] == member[last]) && e.member == string(member) {
 			return i
 		}
 	}
@@ -38,16 +40,22 @@ func (s *small) put(member []byte, score float64) (old float64, had bool) {
 	if score == 0 {
 		score = 0 // normalize -0: a Redis listpack stores it as the integer 0
 	}
-	e, at := item{score: score}, s.find(member)
-	if at >= 0 {
-		old, e.member = s.items[at].score, s.items[at].member
-		s.items = slices.Delete(s.items, at, at+1)
-	} else {
-		e.member = string(member)
+	key, at := searchKey{score: score, member: member}, s.find(member)
+	if at < 0 {
+		s.items = slices.Insert(s.items, s.rank(key, false), item{score, string(member)})
 		s.names += int64(len(member))
+		return 0, false
 	}
-	s.items = slices.Insert(s.items, s.rank(searchKey{score: score, member: member}, false), e)
-	return old, at >= 0
+	old = s.items[at].score
+	if old == score {
+		return old, true
+	}
+	to := s.rank(key, false)
+	s.items[at].score = score
+	if to != at && to != at+1 {
+		shift(s.items, at, to)
+	}
+	return old, true
 }
 
 func (s *small) remove(member []byte) bool {

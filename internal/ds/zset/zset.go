@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/ds/dict"
 )
 
 // Limits holds the thresholds above which a sorted set converts to the large encoding. A set does not convert back
@@ -70,7 +72,10 @@ func (z *ZSet) Buckets() int {
 // Score returns the score of member. O(1).
 func (z *ZSet) Score(member []byte) (score float64, ok bool) {
 	if z.big != nil {
-		return z.big.score(member)
+		if m := z.big.names.Find(member, dict.Hash(member)); m.Found() {
+			return scoreOf(m.Meta()), true
+		}
+		return 0, false
 	}
 	if i := z.small.find(member); i >= 0 {
 		return z.small.items[i].score, true
@@ -118,7 +123,7 @@ func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 		i := z.small.find(member)
 		return i, i >= 0
 	}
-	score, ok := z.big.score(member)
+	score, ok := z.Score(member)
 	if !ok {
 		return 0, false
 	}
