@@ -1,5 +1,6 @@
 // Package dstest provides helpers for testing containers: sequences of random operations decoded from bytes, so
-// that a fuzzer can generate them, a chi-squared test for uniform sampling, and a check of the SCAN guarantee.
+// that a fuzzer can generate them, a chi-squared test for uniform sampling, a check of the SCAN guarantee, and a
+// benchmark driver.
 package dstest
 
 import (
