@@ -17,12 +17,31 @@ var (
 	turnsFlag = flag.Int("turns", 5, "with -table: number of runs of each implementation")
 	sizeFlag  = flag.Int("size", 1<<20, "with -table: number of elements in each workload")
 	cpuFlag   = flag.Bool("cputime", false, "measure process CPU time instead of wall time, for use on a busy machine")
-	onlyFlag  = flag.String("contests", "", "with -table: regular expression that selects the workloads")
+	onlyFlag  = flag.String("contests", "", "with -table: regular expression that selects the rows by name")
 	peersFlag = flag.String("peers", "", "with -table: regular expression that selects the peers to compare with")
+	depthFlag = flag.Int("pipeline", 0, "with -table: the only pipeline depth to measure, 1 or 16; 0 means both")
 )
 
 // smokeSize is an element count large enough to exercise every step, but too small for meaningful timings.
 const smokeSize = 2000
+
+// shortSize is the element count of benchmarks under -short.
+const shortSize = 1 << 14
+
+// selectedPeer reports whether -peers selects the named implementation. Reside is always selected.
+func selectedPeer(name string) bool {
+	return name == reside || regexp.MustCompile(*peersFlag).MatchString(name)
+}
+
+// selectedDepths returns the pipeline depths that -pipeline selects.
+func selectedDepths(t *testing.T) []int {
+	t.Helper()
+	if *depthFlag == 0 {
+		return []int{1, 16}
+	}
+	require.Contains(t, []int{1, 16}, *depthFlag, "-pipeline")
+	return []int{*depthFlag}
+}
 
 // TestWorkloads runs every workload once as a smoke test. The operations check their own results.
 func TestWorkloads(t *testing.T) {
@@ -32,7 +51,7 @@ func TestWorkloads(t *testing.T) {
 				m := measure(c, runConfig{newData(smokeSize), workers, wallClock()}, 1)
 				require.Equal(t, reside, c.impls[0].name, "the others are compared with the first")
 				for i, e := range c.impls {
-					require.Contains(t, columns(), e.name)
+					require.Contains(t, columns(), strings.TrimSuffix(e.name, noCopy("")))
 					require.Len(t, m.runs[i][0].ns, len(m.steps))
 					for step := range m.steps {
 						require.False(t, m.ns(i, step) <= 0)
@@ -54,14 +73,14 @@ func TestTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	d, only, peers := newData(*sizeFlag), regexp.MustCompile(*onlyFlag), regexp.MustCompile(*peersFlag)
+	d, only := newData(*sizeFlag), regexp.MustCompile(*onlyFlag)
 	clock := wallClock()
 	if *cpuFlag {
 		clock = processorTime
 	}
 	var all []measurement
 	for _, c := range workloads() {
-		c.impls = slices.DeleteFunc(c.impls, func(e impl) bool { return e.name != reside && !peers.MatchString(e.name) })
+		c.impls = slices.DeleteFunc(c.impls, func(e impl) bool { return !selectedPeer(e.name) })
 		for _, workers := range []int{1, 4} {
 			if only.MatchString(c.name) {
 				all = append(all, measure(c, runConfig{d, workers, clock}, *turnsFlag))
@@ -111,7 +130,7 @@ func TestFloors(t *testing.T) {
 func BenchmarkHandles(b *testing.B) {
 	size := 1 << 20
 	if testing.Short() {
-		size = 1 << 14
+		size = shortSize
 	}
 	d := newData(size)
 	for _, c := range workloads() {
@@ -146,8 +165,8 @@ func benchmark(b *testing.B, on *stepRunner, step int) {
 		left -= len(part)
 	}
 	elements := float64(b.N * on.elementsPerOp(step))
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/elements, "ns/op")
-	b.ReportMetric(float64(spent.Nanoseconds())/elements, "cpu-ns/op")
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/elements, wallUnit)
+	b.ReportMetric(float64(spent.Nanoseconds())/elements, cpuUnit)
 }
 
 // TestStepRunner checks that each step finds the state it needs, in whatever order the steps are requested.

@@ -44,9 +44,9 @@ func lineCalls() (calls []lineCall) {
 	if !testenv.Long(true, false) { // the peers' counts are only logged, and single-stepping is slow
 		return calls
 	}
-	enter(manyMap, mapStrings{newMaps[string](shardCount)})
-	enter(xsyncV4, xsyncStrings{xsync.NewMap[string, string]()})
-	enter(otterV2, newOtterCache(1<<20))
+	enter(manyMap, mapStrings{newMaps[string](shardCount, withCopy)})
+	enter(xsyncV4, xsyncStrings{xsync.NewMap[string, string](), withCopy})
+	enter(otterV2, newOtterCache(1<<20, withCopy))
 	return calls
 }
 

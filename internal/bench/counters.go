@@ -2,7 +2,6 @@ package bench
 
 import (
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -21,11 +20,13 @@ type counterMap interface {
 func counterWorkload() workload {
 	return workload{"counter", []impl{
 		newImpl(reside, func() counterMap { return resideCounters{store.New(store.Options{})} }, counterSteps),
-		newImpl(oneMap, func() counterMap { return mapCounters{newMaps[int64](1)} }, counterSteps),
-		newImpl(manyMap, func() counterMap { return mapCounters{newMaps[int64](shardCount)} }, counterSteps),
-		newImpl(syncMap, func() counterMap { return new(syncCounters) }, counterSteps),
-		newImpl(xsyncV4, func() counterMap { return xsyncCounters{xsync.NewMap[string, int64]()} }, counterSteps),
-		newImpl(bunt, func() counterMap { return buntCounters{openBunt()} }, counterSteps),
+		newPeer(oneMap, func(c copying) counterMap { return mapCounters{newMaps[int64](1, c)} }, counterSteps),
+		newPeer(manyMap, func(c copying) counterMap { return mapCounters{newMaps[int64](shardCount, c)} }, counterSteps),
+		newPeer(syncMap, func(c copying) counterMap { return &syncCounters{copying: c} }, counterSteps),
+		newPeer(xsyncV4, func(c copying) counterMap {
+			return xsyncCounters{xsync.NewMap[string, int64](), c}
+		}, counterSteps),
+		newPeer(bunt, func(c copying) counterMap { return buntCounters{openBunt(), c} }, counterSteps),
 	}}
 }
 
@@ -51,31 +52,40 @@ func (m mapCounters) incr(key string) int64 {
 	s.Lock()
 	n := s.m[key] + 1
 	if n == 1 {
-		key = strings.Clone(key)
+		key = m.clone(key)
 	}
 	s.m[key] = n
 	s.Unlock()
 	return n
 }
 
-type syncCounters struct{ sync.Map }
+type syncCounters struct {
+	sync.Map
+	copying
+}
 
 func (m *syncCounters) incr(key string) int64 {
 	n, ok := m.Load(key)
 	if !ok {
-		n, _ = m.LoadOrStore(strings.Clone(key), new(atomic.Int64))
+		n, _ = m.LoadOrStore(m.clone(key), new(atomic.Int64))
 	}
 	return n.(*atomic.Int64).Add(1)
 }
 
-type xsyncCounters struct{ *xsync.Map[string, int64] }
+type xsyncCounters struct {
+	*xsync.Map[string, int64]
+	copying
+}
 
 func (m xsyncCounters) incr(key string) int64 {
-	n, _ := m.Compute(strings.Clone(key), func(n int64, _ bool) (int64, xsync.ComputeOp) { return n + 1, xsync.UpdateOp })
+	n, _ := m.Compute(m.clone(key), func(n int64, _ bool) (int64, xsync.ComputeOp) { return n + 1, xsync.UpdateOp })
 	return n
 }
 
-type buntCounters struct{ *buntdb.DB }
+type buntCounters struct {
+	*buntdb.DB
+	copying
+}
 
 func (b buntCounters) incr(key string) (n int64) {
 	check(b.Update(func(tx *buntdb.Tx) error {
@@ -85,7 +95,7 @@ func (b buntCounters) incr(key string) (n int64) {
 			check(err)
 		}
 		n++
-		_, _, err = tx.Set(strings.Clone(key), strconv.FormatInt(n, 10), nil)
+		_, _, err = tx.Set(b.clone(key), strconv.FormatInt(n, 10), nil)
 		return err
 	}))
 	return n

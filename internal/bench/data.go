@@ -23,8 +23,8 @@ func textsOf(prefix string, n int) texts {
 
 func (t texts) at(i int) string { return unsafe.String(&t[i*textLen], textLen) }
 
-// data is the input of a workload. Implementations store copies of the keys, so a lookup cannot succeed by pointer
-// equality.
+// data is the input of a workload. A peer that does not copy stores these very strings, so its key comparisons succeed
+// by pointer equality.
 type data struct {
 	n              int
 	keys, absent   texts
@@ -44,6 +44,9 @@ func (d data) order(seed uint64) []int32 {
 	rand.New(rand.NewPCG(seed, 0)).Shuffle(d.n, func(i, j int) { order[i], order[j] = order[j], order[i] })
 	return order
 }
+
+// secondKey returns the key that a two-key transaction uses together with the key of element i.
+func (d data) secondKey(i int) string { return d.keys.at((i + d.n/2) % d.n) }
 
 // collectionKey returns the key of the collection that holds element i, when each collection has size elements.
 func (d data) collectionKey(i, size int) string { return d.keys.at(i / size) }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/tidwall/buntdb"
@@ -23,17 +22,16 @@ type database interface {
 func databaseWorkload() workload {
 	return workload{"database", []impl{
 		newImpl(reside, func() database { return resideDatabase{store.New(store.Options{})} }, databaseSteps),
-		newImpl(bunt, func() database { return buntDatabase{openBunt()} }, databaseSteps),
+		newPeer(bunt, func(c copying) database { return buntDatabase{openBunt(), c} }, databaseSteps),
 	}}
 }
 
 func databaseSteps(db database, d data) []step {
-	other := func(i int) string { return d.keys.at((i + d.n/2) % d.n) }
 	return []step{
 		{name: "set new for an hour", do: func(i int) { db.setFor(d.keys.at(i), d.values.at(i), time.Hour) }},
 		{name: "set existing for an hour", do: func(i int) { db.setFor(d.keys.at(i), d.others.at(i), time.Hour) }},
-		{name: "update, 2 keys", do: func(i int) { db.update(d.keys.at(i), other(i), d.values.at(i)) }},
-		{name: "view, 2 keys", do: func(i int) { must(db.view(d.keys.at(i), other(i)) == 2*textLen) }},
+		{name: "update, 2 keys", do: func(i int) { db.update(d.keys.at(i), d.secondKey(i), d.values.at(i)) }},
+		{name: "view, 2 keys", do: func(i int) { must(db.view(d.keys.at(i), d.secondKey(i)) == 2*textLen) }},
 		{name: "all keys, each", all: true, do: func(int) { must(db.keys() == d.n) }},
 	}
 }
@@ -80,11 +78,14 @@ func (r resideDatabase) keys() int {
 	return len(all)
 }
 
-type buntDatabase struct{ *buntdb.DB }
+type buntDatabase struct {
+	*buntdb.DB
+	copying
+}
 
 func (b buntDatabase) setFor(key, value string, d time.Duration) {
 	check(b.Update(func(tx *buntdb.Tx) error {
-		_, _, err := tx.Set(strings.Clone(key), strings.Clone(value), &buntdb.SetOptions{Expires: true, TTL: d})
+		_, _, err := tx.Set(b.clone(key), b.clone(value), &buntdb.SetOptions{Expires: true, TTL: d})
 		return err
 	}))
 }
@@ -97,7 +98,7 @@ func (b buntDatabase) update(x, y, value string) {
 			}
 		}
 		for _, key := range []string{x, y} {
-			if _, _, err := tx.Set(strings.Clone(key), strings.Clone(value), nil); err != nil {
+			if _, _, err := tx.Set(b.clone(key), b.clone(value), nil); err != nil {
 				return err
 			}
 		}

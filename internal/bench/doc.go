@@ -4,6 +4,6 @@
 //
 // A workload models how an application uses one data type. Reside and each peer run the workload's steps in
 // sequence: the first step inserts n elements, and each later step touches every element once, in a new random
-// order. All results use Go's benchmark format, whether a benchmark prints them or a -table run stores them in
-// testdata.
+// order. A peer that stores strings runs twice, with and without copying them. All results use Go's benchmark
+// format, whether a benchmark prints them or a -table run stores them in testdata.
 package bench

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -47,13 +48,17 @@ func measureDurables(t *testing.T, n, turns int) results {
 func measureServed(t *testing.T, n int) (all []sample) {
 	t.Helper()
 	for _, synced := range []string{"everysec", "always"} {
-		for _, run := range []serverRun{{1, n}, {16, 5 * n}} {
+		for _, pipeline := range selectedDepths(t) {
+			run := serverRun{pipeline, map[int]int{1: n, 16: 5 * n}[pipeline]}
 			if synced == "always" {
 				run.requests /= 4
 			}
 			work := "SET of 50 clients, " + synced
 			if run.pipeline > 1 {
 				work = "SET of 50 clients, pipelines of 16, " + synced
+			}
+			if !regexp.MustCompile(*onlyFlag).MatchString(work) {
+				continue
 			}
 			speed := func(port int) float64 {
 				speed, err := run.benchmark(port, "-t", "set", "-d", fmt.Sprint(valueLen))
@@ -70,6 +75,15 @@ func measureServed(t *testing.T, n int) (all []sample) {
 			all = append(all, durableSample(work, n, reside, speed(port), "op/s"))
 			_ = own.Process.Kill()
 		}
+	}
+	return all
+}
+
+// measureServedRows runs measureServed -turns times at full size.
+func measureServedRows(t *testing.T) (all []sample) {
+	t.Helper()
+	for range *turnsFlag {
+		all = append(all, measureServed(t, 200_000)...)
 	}
 	return all
 }
@@ -93,9 +107,14 @@ func minServedRatios() map[string]float64 {
 	}
 }
 
-// TestServed is a smoke test of measureServed with few requests.
+// TestServed is a smoke test of measureServed with few requests. With -table, it prints the server rows of the
+// persistence table instead.
 func TestServed(t *testing.T) {
 	oracle.LookPath(t, "redis-benchmark")
+	if *tableFlag {
+		fmt.Println(durableTable(results{samples: measureServedRows(t)}))
+		return
+	}
 	r := roundTrip(t, measureServed(t, 2000))
 	for work := range minServedRatios() {
 		require.Len(t, r.pick("op/s", durableKeys(work, 2000, reside)...), 1, work)
@@ -119,9 +138,7 @@ func TestDurableTable(t *testing.T) {
 		t.Skip("measures for minutes; run with -table")
 	}
 	r := measureDurables(t, 1_000_000, *turnsFlag)
-	for range *turnsFlag {
-		r.samples = append(r.samples, measureServed(t, 200_000)...)
-	}
+	r.samples = append(r.samples, measureServedRows(t)...)
 	r.samples = append(r.samples, measureDurables(t, 5_000_000, 1).samples...)
 	report(t, ofDurables, r)
 	for work, most := range maxDurableMillis() {

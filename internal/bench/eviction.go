@@ -181,10 +181,14 @@ func (r resideCache) len() int {
 func (r resideCache) close() { check(r.Close()) }
 
 // otterCache is an otter cache with a maximum number of keys.
-type otterCache struct{ *otter.Cache[string, string] }
+type otterCache struct {
+	*otter.Cache[string, string]
+	copying // applies to get and set
+}
 
-func newOtterCache(n int) otterCache {
-	return otterCache{otter.Must(&otter.Options[string, string]{MaximumSize: n, Executor: func(f func()) { f() }})}
+func newOtterCache(n int, c copying) otterCache {
+	o := otter.Options[string, string]{MaximumSize: n, Executor: func(f func()) { f() }}
+	return otterCache{otter.Must(&o), c}
 }
 
 func (o otterCache) hits(keys []string) []bool {

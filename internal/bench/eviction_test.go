@@ -48,7 +48,7 @@ func runCaches(t testing.TB, tr trace, n int) (all []cacheResult) {
 		}
 		play("Reside "+p.String(), newResideCache(p, n, clock))
 	}
-	play(otterV2, newOtterCache(n))
+	play(otterV2, newOtterCache(n, withCopy))
 	return all
 }
 

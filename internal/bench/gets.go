@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"strings"
 	"time"
 
 	"github.com/puzpuzpuz/xsync/v4"
@@ -42,8 +41,9 @@ func scalarWorkload[T comparable](name string, value func(i int) T) workload {
 				must(ok && v == value(i))
 			})
 		}),
-		newImpl(xsyncV4, func() *xsync.Map[string, T] { return xsync.NewMap[string, T]() }, func(m *xsync.Map[string, T], d data) []step {
-			return getSteps(d, func(i int) { m.Store(strings.Clone(d.keys.at(i)), value(i)) }, func(i int) {
+		newPeer(xsyncV4, func(c copying) copying { return c }, func(c copying, d data) []step {
+			m := xsync.NewMap[string, T]()
+			return getSteps(d, func(i int) { m.Store(c.clone(d.keys.at(i)), value(i)) }, func(i int) {
 				v, ok := m.Load(d.keys.at(i))
 				must(ok && v == value(i))
 			})
@@ -80,7 +80,7 @@ func (o storeConfig) workload(name string) workload {
 				check(err)
 			})
 		}),
-		newImpl(xsyncV4, func() readMap { return xsyncStrings{xsync.NewMap[string, string]()} },
+		newPeer(xsyncV4, func(c copying) readMap { return xsyncStrings{xsync.NewMap[string, string](), c} },
 			func(m readMap, d data) []step { return steps(m, d, m.set) }),
 	}}
 }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"math"
-	"strings"
 
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -22,8 +21,8 @@ func hashImpls(size int) []impl {
 	steps := func(m hashMap, d data) []step { return hashSteps(m, d, size) }
 	return []impl{
 		newImpl(reside, func() hashMap { return resideHashes{store.New(store.Options{})} }, steps),
-		newImpl(oneMap, func() hashMap { return mapHashes{newMaps[map[string]string](1)} }, steps),
-		newImpl(manyMap, func() hashMap { return mapHashes{newMaps[map[string]string](shardCount)} }, steps),
+		newPeer(oneMap, func(c copying) hashMap { return mapHashes{newMaps[map[string]string](1, c)} }, steps),
+		newPeer(manyMap, func(c copying) hashMap { return mapHashes{newMaps[map[string]string](shardCount, c)} }, steps),
 	}
 }
 
@@ -55,21 +54,18 @@ func (r resideHashes) get(key, field string) (string, bool) {
 type mapHashes struct{ *maps[map[string]string] }
 
 func (m mapHashes) set(key, field, value string) (added bool) {
-	value = strings.Clone(value)
+	value = m.clone(value)
 	s := m.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	h := s.m[key]
 	if h == nil {
 		h = map[string]string{}
-		s.m[strings.Clone(key)] = h
+		s.m[m.clone(key)] = h
 	}
-	_, had := h[field]
-	if !had {
-		field = strings.Clone(field)
-	}
-	h[field] = value
-	return !had
+	before := len(h)
+	h[cloneIfNew(m.copying, h, field)] = value
+	return len(h) > before
 }
 
 func (m mapHashes) get(key, field string) (string, bool) {

@@ -17,11 +17,12 @@ type headline struct {
 // headlines returns the rows of the README table, computed from the stored results.
 func (p page) headlines() []headline {
 	handles, collections := p[ofHandles], p[ofGC]
-	get := func(peer string) string {
-		return formatMedian("%.0f ns", handles.pick("ns/op", handleKeys(stringWorkload().name, "get, hit", 1, peer)...))
-	}
-	pop := func(peer string) string {
-		return formatMedian("%.0f ns", handles.pick("ns/op", handleKeys(listWorkload().name, "pop front", 1, peer)...))
+	timed := func(workload, step string) [3]string {
+		ns := func(format, peer string) string {
+			return formatMedian(format, handles.pick(wallUnit, handleKeys(workload, step, 1, peer)...))
+		}
+		uncopied := ns(" (%.0f ns without copying)", noCopy(oneMap))
+		return [3]string{ns("%.0f ns", reside), ns("%.0f ns", oneMap) + uncopied}
 	}
 	weight := func(peer string) string {
 		return formatMedian("%.0f bytes", p[ofMemory].pick("B/key", memoryKeys("string of 16 B", peer)...))
@@ -42,8 +43,9 @@ func (p page) headlines() []headline {
 		return formatMedian("%.0f thousand/s", thousands)
 	}
 	return []headline{
-		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()), [3]string{get(reside), get(oneMap)}},
-		{"`PopFront` from a list (the Go map stores the list as a slice)", [3]string{pop(reside), pop(oneMap)}},
+		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()),
+			timed(stringWorkload().name, "get, hit")},
+		{"`PopFront` from a list (the Go map stores the list as a slice)", timed(listWorkload().name, "pop front")},
 		{"Memory per 16-byte key with a 16-byte value", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
 		{fmt.Sprintf("CPU time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
 		{"GET over TCP (redis-benchmark, 50 clients)", [3]string{served("GET", resideServer), "", served("GET", redisServer)}},

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -12,9 +11,9 @@ import (
 type queues interface {
 	push(key, value string) (length int)
 	pop(key string) (string, bool)              // may return the stored string
-	popCopy(key string) (string, bool)          // returns a copy
+	popCopy(key string) (string, bool)          // a copying peer returns a copy
 	slice(key string, from, n int) []string     // may return the stored strings
-	sliceCopy(key string, from, n int) []string // returns copies
+	sliceCopy(key string, from, n int) []string // a copying peer returns copies
 }
 
 // queueSize is the length of each list.
@@ -26,8 +25,8 @@ func listImpls(size int) []impl {
 	steps := func(q queues, d data) []step { return listSteps(q, d, size) }
 	return []impl{
 		newImpl(reside, func() queues { return resideQueues{store.New(store.Options{})} }, steps),
-		newImpl(oneMap, func() queues { return sliceQueues{newMaps[[]string](1)} }, steps),
-		newImpl(manyMap, func() queues { return sliceQueues{newMaps[[]string](shardCount)} }, steps),
+		newPeer(oneMap, func(c copying) queues { return sliceQueues{newMaps[[]string](1, c)} }, steps),
+		newPeer(manyMap, func(c copying) queues { return sliceQueues{newMaps[[]string](shardCount, c)} }, steps),
 	}
 }
 
@@ -35,7 +34,7 @@ func listImpls(size int) []impl {
 func oneListWorkload() workload {
 	return workload{"one list", []impl{
 		newImpl(reside, func() queues { return resideQueues{store.New(store.Options{})} }, oneListSteps),
-		newImpl(oneMap, func() queues { return sliceQueues{newMaps[[]string](1)} }, oneListSteps),
+		newPeer(oneMap, func(c copying) queues { return sliceQueues{newMaps[[]string](1, c)} }, oneListSteps),
 	}}
 }
 
@@ -110,13 +109,13 @@ func (r resideQueues) sliceCopy(key string, from, n int) []string { return r.sli
 type sliceQueues struct{ *maps[[]string] }
 
 func (q sliceQueues) push(key, value string) int {
-	value = strings.Clone(value)
+	value = q.clone(value)
 	s := q.shardFor(key)
 	s.Lock()
 	defer s.Unlock()
 	list, ok := s.m[key]
 	if !ok {
-		key = strings.Clone(key)
+		key = q.clone(key)
 	}
 	list = append(list, value)
 	s.m[key] = list
@@ -141,7 +140,7 @@ func (q sliceQueues) pop(key string) (string, bool) {
 	return v, true
 }
 
-func (q sliceQueues) popCopy(key string) (string, bool) { return copied(q.pop(key)) }
+func (q sliceQueues) popCopy(key string) (string, bool) { return q.cloneResult(q.pop(key)) }
 
 func (q sliceQueues) slice(key string, from, n int) []string {
 	s := q.shardFor(key)
@@ -153,7 +152,7 @@ func (q sliceQueues) slice(key string, from, n int) []string {
 func (q sliceQueues) sliceCopy(key string, from, n int) []string {
 	list := q.slice(key, from, n) // strings are immutable, so they can be copied without the lock
 	for i, v := range list {
-		list[i] = strings.Clone(v)
+		list[i] = q.clone(v)
 	}
 	return list
 }

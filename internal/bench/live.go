@@ -27,11 +27,11 @@ type liveMap interface {
 func liveWorkloads() []workload {
 	of := func(name string, ttl time.Duration) workload {
 		return workload{name, []impl{
-			{reside, func(d data) ([]step, func()) {
+			{name: reside, open: func(d data) ([]step, func()) {
 				c := newLiveCache(d.n, ttl)
 				return liveSteps(c, d), c.close
 			}},
-			{otterV2, func(d data) ([]step, func()) {
+			{name: otterV2, open: func(d data) ([]step, func()) {
 				c := newLiveOtter(d.n, ttl)
 				return liveSteps(c, d), func() { c.StopAllGoroutines() }
 			}},

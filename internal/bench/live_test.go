@@ -23,7 +23,7 @@ func TestLiveHitRatios(t *testing.T) {
 }
 
 func liveRatios(t *testing.T, tr trace, n int) (ours, theirs float64) {
-	c, peer := newLiveCache(n, 0), newOtterCache(n)
+	c, peer := newLiveCache(n, 0), newOtterCache(n, withCopy)
 	defer c.close()
 	defer peer.close()
 	ours, theirs = tr.hitRatio(c), tr.hitRatio(peer)

@@ -8,6 +8,7 @@ import (
 // maps is the usual hand-written alternative to Reside: a Go map with a lock, or several such shards selected by
 // the key's hash.
 type maps[V any] struct {
+	copying
 	seed   maphash.Seed
 	shards []shard[V]
 }
@@ -18,11 +19,18 @@ type shard[V any] struct {
 	_ [64]byte // prevents false sharing
 }
 
+func (s *shard[V]) load(key string) (V, bool) {
+	s.RLock()
+	v, ok := s.m[key]
+	s.RUnlock()
+	return v, ok
+}
+
 // shardCount is a power of two.
 const shardCount = 64
 
-func newMaps[V any](shards int) *maps[V] {
-	m := &maps[V]{maphash.MakeSeed(), make([]shard[V], shards)}
+func newMaps[V any](shards int, c copying) *maps[V] {
+	m := &maps[V]{c, maphash.MakeSeed(), make([]shard[V], shards)}
 	for i := range m.shards {
 		m.shards[i].m = map[string]V{}
 	}

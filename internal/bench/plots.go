@@ -50,6 +50,10 @@ func peerColor(peer string) color.Color {
 		xsyncV4:   color.RGBA{0x2c, 0xa0, 0x6c, 0xff},
 		bunt:      color.RGBA{0x9a, 0x7a, 0xc8, 0xff},
 		redisPeer: color.RGBA{0xb0, 0x3a, 0x48, 0xff},
+
+		noCopy(oneMap):  color.RGBA{0xa6, 0xcd, 0xeb, 0xff},
+		noCopy(manyMap): color.RGBA{0x7d, 0x8f, 0xa3, 0xff},
+		noCopy(xsyncV4): color.RGBA{0x95, 0xd0, 0xb5, 0xff},
 	}[peer]
 }
 
@@ -58,8 +62,9 @@ func throughputBars(r results) bars {
 	b := bars{
 		title: fmt.Sprintf("Operations on %d elements, by 4 goroutines", r.elements()),
 		axis:  "million operations per second",
-		peers: []string{reside, oneMap, manyMap, xsyncV4, bunt},
+		peers: []string{reside, oneMap, noCopy(oneMap), manyMap, noCopy(manyMap), xsyncV4, noCopy(xsyncV4), bunt},
 	}
+	b.peers = slices.DeleteFunc(b.peers, func(peer string) bool { return r.pick(wallUnit, keyed("peer", peer)) == nil })
 	shown := [][3]string{
 		{"get", "string", "get, hit"}, {"get, miss", "string", "get, miss"}, {"set", "string", "set existing"}, {"incr", "counter", "incr"},
 		{"hash of 1000: get", "hash of 1000", "get"}, {"hash of 1000: set", "hash of 1000", "set existing"},

@@ -27,7 +27,8 @@ const (
 	ofMemory  = "memory"
 	ofGC      = "gc"
 
-	ofDurables = "durables" // persistence
+	ofDurables       = "durables" // persistence
+	ofConfigurations = "configurations"
 )
 
 // headlinesPart names the generated section of the project's README.
@@ -39,7 +40,7 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	for _, name := range []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables} {
+	for _, name := range []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations} {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
 			return nil, err
@@ -54,8 +55,11 @@ func (r results) machine() string {
 	return fmt.Sprintf("%s: %s CPUs (%s), %s GiB, %s", r.config("date"), r.config("cpus"), r.config("cpu"), r.config("gib"), r.config("go"))
 }
 
-// part returns the Markdown section for the named measurement.
+// part returns the Markdown section for the named measurement, or "" if there are no results.
 func part(name string, r results) string {
+	if len(r.samples) == 0 {
+		return ""
+	}
 	var body string
 	switch name {
 	case ofHandles:
@@ -68,6 +72,8 @@ func part(name string, r results) string {
 		body = gcTable(r)
 	case ofDurables:
 		body = durableTable(r)
+	case ofConfigurations:
+		body = configurationTables(r)
 	}
 	return r.caption(name) + body
 }
@@ -84,7 +90,7 @@ func (r results) scale(name string) string {
 		turns = "one run"
 	}
 	switch n := r.elements(); name {
-	case ofHandles:
+	case ofHandles, ofConfigurations:
 		return fmt.Sprintf("%d elements, %s", n, turns)
 	case ofMemory:
 		return fmt.Sprintf("worst case between %d and %d elements, %s", n/2, n, turns)

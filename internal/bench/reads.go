@@ -2,7 +2,6 @@ package bench
 
 import (
 	"math/rand/v2"
-	"strings"
 
 	"github.com/puzpuzpuz/xsync/v4"
 
@@ -14,7 +13,7 @@ import (
 type readMap interface {
 	get(key string) (string, bool)
 	set(key, value string)
-	// getMany copies the values of keys and returns the number of keys found.
+	// getMany reads the values of keys and returns the number of keys found.
 	getMany(keys []string) int
 }
 
@@ -22,8 +21,8 @@ type readMap interface {
 func readsWorkload() workload {
 	return workload{"reads", []impl{
 		newImpl(reside, func() readMap { return resideStrings{store.New(store.Options{})} }, readSteps),
-		newImpl(manyMap, func() readMap { return mapStrings{newMaps[string](shardCount)} }, readSteps),
-		newImpl(xsyncV4, func() readMap { return xsyncStrings{xsync.NewMap[string, string]()} }, readSteps),
+		newPeer(manyMap, func(c copying) readMap { return mapStrings{newMaps[string](shardCount, c)} }, readSteps),
+		newPeer(xsyncV4, func(c copying) readMap { return xsyncStrings{xsync.NewMap[string, string](), c} }, readSteps),
 	}}
 }
 
@@ -33,7 +32,7 @@ func cacheWorkload() workload {
 		newImpl(reside, func() readMap {
 			return resideStrings{store.New(store.Options{MaxMemory: 1 << 40, Eviction: store.AllKeysTinyLFU})}
 		}, readSteps),
-		newImpl(otterV2, func() readMap { return newOtterCache(1 << 30) }, readSteps),
+		newPeer(otterV2, func(c copying) readMap { return newOtterCache(1<<30, c) }, readSteps),
 	}}
 }
 
@@ -100,8 +99,8 @@ func (r resideStrings) getMany(keys []string) (n int) {
 func (m mapStrings) getMany(keys []string) int   { return oneByOne(m, keys) }
 func (m xsyncStrings) getMany(keys []string) int { return oneByOne(m, keys) }
 
-func (o otterCache) get(key string) (string, bool) { return copied(o.GetIfPresent(key)) }
-func (o otterCache) set(key, value string)         { o.Set(strings.Clone(key), strings.Clone(value)) }
+func (o otterCache) get(key string) (string, bool) { return o.cloneResult(o.GetIfPresent(key)) }
+func (o otterCache) set(key, value string)         { o.Set(o.clone(key), o.clone(value)) }
 func (o otterCache) getMany(keys []string) int     { return oneByOne(o, keys) }
 
 // Close stops the cache's goroutines.

@@ -26,12 +26,10 @@ type costs map[string][]float64
 
 func (f costs) add(name string, v float64) { f[name] = append(f[name], v) }
 
-func (f costs) median(name string) float64 {
-	return slices.Sorted(slices.Values(f[name]))[len(f[name])/2]
-}
+func (f costs) median(name string) float64 { return median(f[name]) }
 
 // TestReplication compares the cost of a replica in Reside and redis-server. Without -table it is only a smoke
-// test.
+// test. The subtests can be selected with -run, and the pipeline depth with -pipeline.
 func TestReplication(t *testing.T) {
 	keys, turns, of := 2000, 1, map[string]costs{"Reside": {}, "redis-server": {}}
 	if *tableFlag {
@@ -55,11 +53,16 @@ func TestReplication(t *testing.T) {
 }
 
 // checkLimits fails the test if the cost of replication has regressed. The limits allow for a noisy machine.
+// A cost that was not measured is NaN, and passes.
 func (f costs) checkLimits(t *testing.T, redis costs) {
-	assert.Less(t, f.median("first sync, s")/redis.median("first sync, s"), 0.65, "first sync")
-	assert.Greater(t, f.median("pipelines of 1: speed kept by processor time"), 0.75, "unpipelined")
-	assert.Greater(t, f.median("pipelines of 16: speed kept by processor time"), 0.55, "pipelined")
-	assert.Less(t, f.median("typed Set, ns more")/f.median("typed Set, ns"), 1.0, "typed Set")
+	for name, regressed := range map[string]bool{
+		"first sync":  f.median("first sync, s")/redis.median("first sync, s") >= 0.65,
+		"unpipelined": f.median("pipelines of 1: speed kept by processor time") <= 0.75,
+		"pipelined":   f.median("pipelines of 16: speed kept by processor time") <= 0.55,
+		"typed Set":   f.median("typed Set, ns more")/f.median("typed Set, ns") >= 1,
+	} {
+		assert.False(t, regressed, "%s: the cost exceeds its limit", name)
+	}
 }
 
 func startResideProcess(t *testing.T) (addr string) {
@@ -94,7 +97,7 @@ func (f costs) measurePair(t *testing.T, primary, replica string, keys int) {
 		return time.Since(began).Seconds(), (at.cpuTime() - before).Seconds()
 	}
 	alone := map[int][2]float64{}
-	for _, pipeline := range []int{1, 16} {
+	for _, pipeline := range selectedDepths(t) {
 		took, spent := sets(pipeline)
 		alone[pipeline] = [2]float64{took, spent}
 	}
@@ -103,7 +106,7 @@ func (f costs) measurePair(t *testing.T, primary, replica string, keys int) {
 	r.Await("master_link_status", "up")
 	f.add("first sync, s", time.Since(began).Seconds())
 	require.Equal(t, fmt.Sprint(keys), r.Must("DBSIZE"))
-	for _, pipeline := range []int{1, 16} {
+	for _, pipeline := range selectedDepths(t) {
 		p.Must("PUBLISH ready now")
 		r.CatchUp(p)
 		took, spent := sets(pipeline)

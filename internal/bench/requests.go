@@ -11,6 +11,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -29,6 +31,8 @@ type request struct {
 	keyRange    int               // upper bound of the random numbers; 0 means the number of requests
 	divisor     int               // divides the run's request count; 0 means 1
 	subscribers int               // number of clients subscribed to the channel
+	hot         bool              // the built-in test runs without -r, so that all requests use the same key and member
+	needs       string            // name of an earlier request that creates the data
 }
 
 // publish is the command of the PUBLISH tests.
@@ -47,13 +51,17 @@ const (
 // requests returns all request kinds. The order matters: RPOP consumes the elements of LPUSH, XREADGROUP reads the
 // entries of XADD, and XACK acknowledges them.
 func requests() []request {
-	return []request{
-		{name: "SET"}, {name: "GET"}, {name: "INCR"}, {name: "LPUSH"}, {name: "RPOP"}, {name: "SADD"}, {name: "HSET"}, {name: "ZADD"}, {name: "MSET"},
+	builtIn := []request{
+		{name: "SET"}, {name: "GET", needs: "SET"}, {name: "INCR"}, {name: "LPUSH"}, {name: "RPOP", needs: "LPUSH"},
+		{name: "SADD"}, {name: "HSET"}, {name: "ZADD"},
+	}
+	return slices.Concat(builtIn, withHotKey(builtIn), []request{
+		{name: "MSET"},
 		{name: "LRANGE_100", command: "LRANGE mylist 0 99", before: fillList},
 		{name: "XADD", command: "XADD stream 0-* temperature " + random},
-		{name: "XREADGROUP", command: "XREADGROUP GROUP group worker COUNT 1 STREAMS stream >",
+		{name: "XREADGROUP", command: "XREADGROUP GROUP group worker COUNT 1 STREAMS stream >", needs: "XADD",
 			before: func() [][]string { return [][]string{strings.Fields("XGROUP CREATE stream group 0")} }},
-		{name: "XACK", command: "XACK stream group 0-" + random},
+		{name: "XACK", command: "XACK stream group 0-" + random, needs: "XREADGROUP"},
 		{name: "SETBIT", command: "SETBIT flags 1000000 1"},
 		{name: "BITCOUNT, 1 MB", command: "BITCOUNT megabyte", divisor: 50,
 			before: func() [][]string { return [][]string{strings.Fields("SETBIT megabyte 8388607 1")} }},
@@ -72,7 +80,48 @@ redis.call('PEXPIRE', KEYS[1], 1000)
 return 1`),
 		scripted("script: 100,000 additions", 1000, "local n = 0 for i = 1, 100000 do n = n + i end return n"),
 		{name: "GEOSEARCH, 10 found", command: "GEOSEARCH places FROMMEMBER " + random + " BYRADIUS 5 km", before: fillGeo, keyRange: geoMembers},
+	})
+}
+
+// hotKey is the suffix of the names of the requests that withHotKey returns.
+const hotKey = ", hot key"
+
+// withHotKey returns the built-in tests as redis-benchmark runs them by default. Each first deletes the collections
+// that the tests with random members have filled.
+func withHotKey(builtIn []request) (all []request) {
+	for _, q := range builtIn {
+		q.name, q.hot = q.name+hotKey, true
+		q.before = func() [][]string { return [][]string{strings.Fields("DEL myset myhash myzset")} }
+		if q.needs != "" {
+			q.needs += hotKey
+		}
+		all = append(all, q)
 	}
+	return all
+}
+
+// selectRequests returns the requests whose names match only, and the requests that create their data. It omits the
+// hot key tests if the pipeline depth is 1, because system calls then dominate the time for any key.
+func selectRequests(only *regexp.Regexp, pipeline int) (selected []request) {
+	needed := map[string]bool{}
+	for _, q := range slices.Backward(requests()) {
+		if (only.MatchString(q.name) || needed[q.name]) && (pipeline > 1 || !q.hot) {
+			selected, needed[q.needs] = append(selected, q), true
+		}
+	}
+	slices.Reverse(selected)
+	return selected
+}
+
+// args returns the redis-benchmark arguments that select the request and its keys, for a run of n requests.
+func (q request) args(n int) []string {
+	switch {
+	case q.command != "":
+		return append([]string{"-r", strconv.Itoa(cmp.Or(q.keyRange, n))}, strings.Fields(q.command)...)
+	case q.hot:
+		return []string{"-t", strings.ToLower(strings.TrimSuffix(q.name, hotKey))}
+	}
+	return []string{"-r", strconv.Itoa(serverKeys), "-t", strings.ToLower(q.name)}
 }
 
 // scripted returns a benchmark request that runs the Lua script source with EVALSHA on a random key. Each script
@@ -126,12 +175,8 @@ func (r serverRun) measure(s server, q request) (speed, spent float64, err error
 		return 0, 0, err
 	}
 	r.requests /= max(q.divisor, 1)
-	args := []string{"-r", strconv.Itoa(serverKeys), "-t", strings.ToLower(q.name)}
-	if q.command != "" {
-		args = append([]string{"-r", strconv.Itoa(cmp.Or(q.keyRange, r.requests))}, strings.Fields(q.command)...)
-	}
 	before := s.cpuTime()
-	speed, err = r.benchmark(s.port, args...)
+	speed, err = r.benchmark(s.port, q.args(r.requests)...)
 	return speed, (s.cpuTime() - before).Seconds() / float64(r.requests), err
 }
 

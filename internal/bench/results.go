@@ -123,6 +123,17 @@ func (r results) pick(unit string, keys ...keyValue) (found []float64) {
 	return found
 }
 
+// ratio returns the median over all runs of the sample that matches keys divided by the sample that matches base. It
+// returns NaN if either was not measured.
+func (r results) ratio(unit string, keys, base []keyValue) float64 {
+	dividends, divisors := r.pick(unit, keys...), r.pick(unit, base...)
+	var all []float64
+	for turn := range min(len(dividends), len(divisors)) {
+		all = append(all, dividends[turn]/divisors[turn])
+	}
+	return median(all)
+}
+
 // distinct returns the distinct values of key among the samples that match keys, in order of first appearance.
 func (r results) distinct(key string, keys ...keyValue) (found []string) {
 	seen := map[string]bool{}

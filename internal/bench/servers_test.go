@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -71,16 +70,21 @@ func serve(t *testing.T, cmd *exec.Cmd, port int) {
 	}, 10*time.Second, 10*time.Millisecond)
 }
 
-// startServers starts redis-server, Valkey (if fetched), Reside's server and the bare server. It skips the test if
-// Redis is not installed.
+// startServers starts redis-server, Valkey (if fetched), Reside's server and the bare server, except for the peers
+// that -peers omits. It skips the test if Redis is not installed.
 func startServers(t *testing.T) (list [servers]server) {
 	t.Helper()
 	oracle.LookPath(t, "redis-benchmark")
-	list[redisServer] = serverAt(t, oracle.StartRedis(t))
-	if oracle.OtherPath(t, valkey) != "" {
+	if selectedPeer(redisPeer) {
+		list[redisServer] = serverAt(t, oracle.StartRedis(t))
+	}
+	if selectedPeer(valkey) && oracle.OtherPath(t, valkey) != "" {
 		list[valkeyServer] = serverAt(t, oracle.StartOther(t, valkey))
 	}
 	for i, variable := range map[int]string{resideServer: portOfServer, bareServer: portOfBare} {
+		if !selectedPeer(serverNames()[i]) {
+			continue
+		}
 		list[i].port = oracle.FreePort(t)
 		own := exec.Command(os.Args[0])
 		own.Env = append(os.Environ(), fmt.Sprint(variable, "=", list[i].port))
@@ -165,6 +169,30 @@ func TestServers(t *testing.T) {
 	}
 }
 
+func TestSelectRequests(t *testing.T) {
+	names := func(only string, pipeline int) []string {
+		return newServerComparison(serverRun{}, selectRequests(regexp.MustCompile(only), pipeline)).tests
+	}
+	require.Equal(t, []string{"XADD", "XREADGROUP", "XACK"}, names("XACK", 1))
+	require.Equal(t, []string{"LPUSH, hot key", "RPOP, hot key"}, names("RPOP, hot", 16))
+	require.Equal(t, []string{"ZADD"}, names("ZADD", 1))
+	require.Len(t, names("hot key", 16), 8)
+	require.Len(t, names("", 16), len(requests()))
+}
+
+// TestHotKeyRequests checks that a hot key test writes one key, or one member of an emptied collection.
+func TestHotKeyRequests(t *testing.T) {
+	oracle.LookPath(t, "redis-benchmark")
+	addr := oracle.StartRedis(t)
+	redis, node := serverAt(t, addr), oracle.NodeAt(t, addr)
+	for _, q := range selectRequests(regexp.MustCompile("^SET, hot|^ZADD"), 16) {
+		_, _, err := serverRun{16, 1600}.measure(redis, q)
+		require.NoError(t, err)
+	}
+	require.Equal(t, "2", node.Must("DBSIZE"))
+	require.Equal(t, "1", node.Must("ZCARD myzset"))
+}
+
 func TestServerFloors(t *testing.T) {
 	speed := func(turns ...float64) map[string][]float64 { return map[string][]float64{"GET": turns} }
 	d := serverComparison{serverRun: serverRun{pipeline: 1}, tests: []string{"GET"},
@@ -182,15 +210,20 @@ func TestServerTable(t *testing.T) {
 		t.Skip("measures for minutes; run with -table")
 	}
 	list, only := startServers(t), regexp.MustCompile(*onlyFlag)
-	of := slices.DeleteFunc(requests(), func(q request) bool { return !only.MatchString(q.name) })
 	var duels []serverComparison
 	var r results
-	for _, run := range []serverRun{{1, 100_000}, {16, 500_000}} {
+	for _, pipeline := range selectedDepths(t) {
+		of := selectRequests(only, pipeline)
+		if len(of) == 0 {
+			continue
+		}
+		run := serverRun{pipeline, map[int]int{1: 100_000, 16: 500_000}[pipeline]}
 		d, err := compareServers(run, list, of, *turnsFlag)
 		require.NoError(t, err)
 		duels = append(duels, d)
 		r.samples = append(r.samples, d.samples()...)
 	}
+	require.NotEmpty(t, duels, "-contests and -pipeline select no test")
 	report(t, ofServers, r)
 	for _, d := range duels {
 		for _, broken := range d.slow() {

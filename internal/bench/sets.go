@@ -2,7 +2,6 @@ package bench
 
 import (
 	"math"
-	"strings"
 	"sync"
 
 	"github.com/residedb/reside/store"
@@ -22,8 +21,8 @@ func setImpls(size int) []impl {
 	steps := func(m setMap, d data) []step { return setSteps(m, d, size) }
 	return []impl{
 		newImpl(reside, func() setMap { return resideSets{store.New(store.Options{})} }, steps),
-		newImpl(oneMap, func() setMap { return mapSets{newMaps[map[string]struct{}](1)} }, steps),
-		newImpl(manyMap, func() setMap { return mapSets{newMaps[map[string]struct{}](shardCount)} }, steps),
+		newPeer(oneMap, func(c copying) setMap { return mapSets{newMaps[map[string]struct{}](1, c)} }, steps),
+		newPeer(manyMap, func(c copying) setMap { return mapSets{newMaps[map[string]struct{}](shardCount, c)} }, steps),
 	}
 }
 
@@ -62,11 +61,11 @@ func (m mapSets) add(key, member string) bool {
 	set := s.m[key]
 	if set == nil {
 		set = map[string]struct{}{}
-		s.m[strings.Clone(key)] = set
+		s.m[m.clone(key)] = set
 	}
 	_, had := set[member]
 	if !had {
-		set[strings.Clone(member)] = struct{}{}
+		set[m.clone(member)] = struct{}{}
 	}
 	return !had
 }
@@ -91,7 +90,7 @@ type setPair interface {
 func setPairWorkload() workload {
 	return workload{"two sets", []impl{
 		newImpl(reside, func() setPair { return residePair{store.New(store.Options{})} }, setPairSteps),
-		newImpl(oneMap, func() setPair { return &mapPair{} }, setPairSteps),
+		newPeer(oneMap, func(c copying) setPair { return &mapPair{copying: c} }, setPairSteps),
 	}}
 }
 
@@ -139,6 +138,7 @@ func count(members []string, err error) int {
 // mapPair implements setPair with two maps and a lock.
 type mapPair struct {
 	sync.RWMutex
+	copying
 	sets [2]map[string]struct{}
 }
 
@@ -148,7 +148,7 @@ func (m *mapPair) addTo(set int, member string) {
 	if m.sets[set] == nil {
 		m.sets[set] = map[string]struct{}{}
 	}
-	m.sets[set][strings.Clone(member)] = struct{}{}
+	m.sets[set][m.clone(member)] = struct{}{}
 }
 
 // pick appends to dst those members of src that are also in other, if shared is true, or that are not in other, if

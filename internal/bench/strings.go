@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"strings"
 	"sync"
 
 	"github.com/puzpuzpuz/xsync/v4"
@@ -13,7 +12,7 @@ import (
 
 // stringMap is the interface of the string workload.
 type stringMap interface {
-	// get returns a copy of the value.
+	// get returns the value. A copying implementation returns a copy.
 	get(key string) (string, bool)
 	// look reads the value without allocating a copy, and returns its length.
 	look(key string) (int, bool)
@@ -26,11 +25,11 @@ func stringWorkload() workload { return workload{"string", stringImpls(stringSte
 func stringImpls(steps func(stringMap, data) []step) []impl {
 	return []impl{
 		newImpl(reside, func() stringMap { return resideStrings{store.New(store.Options{})} }, steps),
-		newImpl(oneMap, func() stringMap { return mapStrings{newMaps[string](1)} }, steps),
-		newImpl(manyMap, func() stringMap { return mapStrings{newMaps[string](shardCount)} }, steps),
-		newImpl(syncMap, func() stringMap { return new(syncStrings) }, steps),
-		newImpl(xsyncV4, func() stringMap { return xsyncStrings{xsync.NewMap[string, string]()} }, steps),
-		newImpl(bunt, func() stringMap { return buntStrings{openBunt()} }, steps),
+		newPeer(oneMap, func(c copying) stringMap { return mapStrings{newMaps[string](1, c)} }, steps),
+		newPeer(manyMap, func(c copying) stringMap { return mapStrings{newMaps[string](shardCount, c)} }, steps),
+		newPeer(syncMap, func(c copying) stringMap { return &syncStrings{copying: c} }, steps),
+		newPeer(xsyncV4, func(c copying) stringMap { return xsyncStrings{xsync.NewMap[string, string](), c} }, steps),
+		newPeer(bunt, func(c copying) stringMap { return buntStrings{openBunt(), c} }, steps),
 	}
 }
 
@@ -53,9 +52,6 @@ func stringSteps(m stringMap, d data) []step {
 		{name: "delete", do: func(i int) { must(m.remove(d.keys.at(i))) }},
 	}
 }
-
-// copied returns the result of a map lookup with the value cloned.
-func copied(v string, ok bool) (string, bool) { return strings.Clone(v), ok }
 
 // length returns the result of a map lookup with the value replaced by its length.
 func length(v string, ok bool) (int, bool) { return len(v), ok }
@@ -87,25 +83,14 @@ func (r resideStrings) remove(key string) bool {
 
 type mapStrings struct{ *maps[string] }
 
-func (m mapStrings) load(key string) (string, bool) {
-	s := m.shardFor(key)
-	s.RLock()
-	v, ok := s.m[key]
-	s.RUnlock()
-	return v, ok
-}
-
-func (m mapStrings) get(key string) (string, bool) { return copied(m.load(key)) }
-func (m mapStrings) look(key string) (int, bool)   { return length(m.load(key)) }
+func (m mapStrings) get(key string) (string, bool) { return m.cloneResult(m.shardFor(key).load(key)) }
+func (m mapStrings) look(key string) (int, bool)   { return length(m.shardFor(key).load(key)) }
 
 func (m mapStrings) set(key, value string) {
-	value = strings.Clone(value)
+	value = m.clone(value)
 	s := m.shardFor(key)
 	s.Lock()
-	if _, ok := s.m[key]; !ok {
-		key = strings.Clone(key)
-	}
-	s.m[key] = value
+	s.m[cloneIfNew(m.copying, s.m, key)] = value
 	s.Unlock()
 }
 
@@ -118,9 +103,12 @@ func (m mapStrings) remove(key string) bool {
 	return ok
 }
 
-type syncStrings struct{ sync.Map }
+type syncStrings struct {
+	sync.Map
+	copying
+}
 
-func (m *syncStrings) get(key string) (string, bool) { return copied(m.load(key)) }
+func (m *syncStrings) get(key string) (string, bool) { return m.cloneResult(m.load(key)) }
 func (m *syncStrings) look(key string) (int, bool)   { return length(m.load(key)) }
 
 func (m *syncStrings) load(key string) (string, bool) {
@@ -131,25 +119,31 @@ func (m *syncStrings) load(key string) (string, bool) {
 	return v.(string), true
 }
 
-func (m *syncStrings) set(key, value string) { m.Store(strings.Clone(key), strings.Clone(value)) }
+func (m *syncStrings) set(key, value string) { m.Store(m.clone(key), m.clone(value)) }
 
 func (m *syncStrings) remove(key string) bool {
 	_, ok := m.LoadAndDelete(key)
 	return ok
 }
 
-type xsyncStrings struct{ *xsync.Map[string, string] }
+type xsyncStrings struct {
+	*xsync.Map[string, string]
+	copying
+}
 
-func (m xsyncStrings) get(key string) (string, bool) { return copied(m.Load(key)) }
+func (m xsyncStrings) get(key string) (string, bool) { return m.cloneResult(m.Load(key)) }
 func (m xsyncStrings) look(key string) (int, bool)   { return length(m.Load(key)) }
-func (m xsyncStrings) set(key, value string)         { m.Store(strings.Clone(key), strings.Clone(value)) }
+func (m xsyncStrings) set(key, value string)         { m.Store(m.clone(key), m.clone(value)) }
 
 func (m xsyncStrings) remove(key string) bool {
 	_, ok := m.LoadAndDelete(key)
 	return ok
 }
 
-type buntStrings struct{ *buntdb.DB }
+type buntStrings struct {
+	*buntdb.DB
+	copying
+}
 
 func openBunt() *buntdb.DB {
 	db, err := buntdb.Open(":memory:")
@@ -157,7 +151,7 @@ func openBunt() *buntdb.DB {
 	return db
 }
 
-func (b buntStrings) get(key string) (string, bool) { return copied(b.load(key)) }
+func (b buntStrings) get(key string) (string, bool) { return b.cloneResult(b.load(key)) }
 func (b buntStrings) look(key string) (int, bool)   { return length(b.load(key)) }
 
 func (b buntStrings) load(key string) (v string, ok bool) {
@@ -170,7 +164,7 @@ func (b buntStrings) load(key string) (v string, ok bool) {
 
 func (b buntStrings) set(key, value string) {
 	check(b.Update(func(tx *buntdb.Tx) error {
-		_, _, err := tx.Set(strings.Clone(key), strings.Clone(value), nil)
+		_, _, err := tx.Set(b.clone(key), b.clone(value), nil)
 		return err
 	}))
 }

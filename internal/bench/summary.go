@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -22,8 +23,11 @@ type summaryRow struct {
 	cell  func(peer string) string
 }
 
-// summaryTable formats rows as a Markdown table with one column per peer.
+// summaryTable formats rows as a Markdown table with one column for each peer that has a figure.
 func summaryTable(heading string, peers []string, rows []summaryRow) string {
+	peers = slices.DeleteFunc(slices.Clone(peers), func(peer string) bool {
+		return !slices.ContainsFunc(rows, func(row summaryRow) bool { return row.cell(peer) != "" })
+	})
 	var b strings.Builder
 	fmt.Fprintf(&b, "| %s | %s |\n|---|%s\n", heading, strings.Join(peers, " | "), strings.Repeat("---|", len(peers)))
 	for _, row := range rows {
@@ -42,7 +46,8 @@ func handlesSummary(r results) string {
 			return formatMedian("%.0f ns", r.pick("ns/op", handleKeys(workload, step, workers, peer)...))
 		}}
 	}
-	return summaryTable("Operation", []string{reside, oneMap, xsyncV4, bunt}, []summaryRow{
+	peers := []string{reside, oneMap, noCopy(oneMap), xsyncV4, noCopy(xsyncV4), bunt}
+	return summaryTable("Operation", peers, []summaryRow{
 		row("Get a string, 1 goroutine", "string", "get, hit", 1),
 		row("Get a missing key, 1 goroutine", "string", "get, miss", 1),
 		row("Overwrite a string, 4 goroutines", "string", "set existing", 4),

@@ -37,15 +37,19 @@ func table(all []measurement) string {
 	return b.String()
 }
 
-// cells returns one table row, calling cell for each implementation that was measured.
+// cells returns one table row, calling cell for each implementation that was measured. A peer's variant that does not
+// copy strings shares the peer's column, after a slash.
 func (m measurement) cells(title string, cell func(implIdx int) string) []string {
 	cells := []string{title, fmt.Sprint(m.workers)}
 	for _, name := range columns() {
+		var text string
 		if i := m.implIndex(name); i >= 0 {
-			cells = append(cells, cell(i))
-		} else {
-			cells = append(cells, "")
+			text = cell(i)
 		}
+		if i := m.implIndex(noCopy(name)); i >= 0 && cell(i) != "" {
+			text = strings.TrimSpace(text + " / " + cell(i))
+		}
+		cells = append(cells, text)
 	}
 	return cells
 }

@@ -19,14 +19,15 @@ type workload struct {
 // impl is one implementation of a workload: Reside or a peer. Its open function creates an empty instance and
 // returns the steps, which are the same for all implementations of the workload.
 type impl struct {
-	name string
-	open func(d data) (steps []step, end func())
+	name       string
+	open       func(d data) (steps []step, end func())
+	openNoCopy func(d data) (steps []step, end func()) // set by newPeer
 }
 
 // newImpl returns the description of an implementation to benchmark. The callback open creates an instance, and the
 // callback steps returns the operations to time on it. The instance is closed afterwards if it is an io.Closer.
 func newImpl[M any](name string, open func() M, steps func(M, data) []step) impl {
-	return impl{name, func(d data) ([]step, func()) {
+	return impl{name: name, open: func(d data) ([]step, func()) {
 		m := open()
 		return steps(m, d), func() {
 			if c, ok := any(m).(io.Closer); ok {
@@ -58,11 +59,18 @@ const (
 	redisPeer = "redis-server"
 )
 
-// workloads returns all workloads.
+// workloads returns all workloads, with both variants of each peer that can copy strings.
 func workloads() []workload {
-	return append([]workload{stringWorkload(), readsWorkload(), cacheWorkload(), counterWorkload(), hashWorkload(), smallHashWorkload(), oneHashWorkload(),
-		listWorkload(), oneListWorkload(), setWorkload(), oneSetWorkload(), setPairWorkload(),
-		zsetWorkload(), smallZSetWorkload(), largeZSetWorkload(), bigZSetWorkload(), databaseWorkload()}, slices.Concat(getWorkloads(), liveWorkloads())...)
+	all := slices.Concat([]workload{
+		stringWorkload(), readsWorkload(), cacheWorkload(), counterWorkload(),
+		hashWorkload(), smallHashWorkload(), oneHashWorkload(), listWorkload(), oneListWorkload(),
+		setWorkload(), oneSetWorkload(), setPairWorkload(),
+		zsetWorkload(), smallZSetWorkload(), largeZSetWorkload(), bigZSetWorkload(), databaseWorkload(),
+	}, collectionWorkloads(), getWorkloads(), liveWorkloads())
+	for i, c := range all {
+		all[i] = c.withNoCopyPeers()
+	}
+	return all
 }
 
 // steps returns the names of the workload's steps.

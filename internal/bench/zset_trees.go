@@ -1,8 +1,6 @@
 package bench
 
 import (
-	"strings"
-
 	google "github.com/google/btree"
 	"github.com/tidwall/btree"
 )
@@ -35,8 +33,8 @@ type boards[O order] struct {
 	newOrder func() O
 }
 
-func newBoards[O order](shards int, newOrder func() O) boards[O] {
-	return boards[O]{newMaps[*sorted[O]](shards), newOrder}
+func newBoards[O order](shards int, c copying, newOrder func() O) boards[O] {
+	return boards[O]{newMaps[*sorted[O]](shards, c), newOrder}
 }
 
 func (t boards[O]) add(key, member string, score float64) bool {
@@ -46,13 +44,13 @@ func (t boards[O]) add(key, member string, score float64) bool {
 	b := s.m[key]
 	if b == nil {
 		b = &sorted[O]{map[string]float64{}, t.newOrder()}
-		s.m[strings.Clone(key)] = b
+		s.m[t.clone(key)] = b
 	}
 	old, had := b.scores[member]
 	if had {
 		member = b.order.drop(scored{old, member}).member
 	} else {
-		member = strings.Clone(member)
+		member = t.clone(member)
 	}
 	b.scores[member] = score
 	b.order.put(scored{score, member})
@@ -103,7 +101,9 @@ func (c counted) ascend(from scored, n int) int {
 // treeBoards is a collection of sorted sets that supports rank queries.
 type treeBoards struct{ boards[counted] }
 
-func newTreeBoards(shards int) treeBoards { return treeBoards{newBoards(shards, newCounted)} }
+func newTreeBoards(shards int, c copying) treeBoards {
+	return treeBoards{newBoards(shards, c, newCounted)}
+}
 
 // rank finds the member's rank by binary search, because the tree can return the item at a rank but not the rank of
 // an item.

@@ -26,9 +26,9 @@ const pageSize = 10
 
 // zsetWorkload returns a workload with sorted sets of 10,000 members.
 func zsetWorkload() workload {
-	c := treeWorkload("zset of 10000", 10_000)
-	c.impls[2] = newImpl(manyMap, func() board { return newTreeBoards(shardCount) }, zsetStepsOf(10_000))
-	return c
+	w := treeWorkload("zset of 10000", 10_000)
+	w.impls[2] = newPeer(manyMap, func(c copying) board { return newTreeBoards(shardCount, c) }, zsetStepsOf(10_000))
+	return w
 }
 
 // smallZSetWorkload returns a workload with sorted sets of 1000 members. Together with largeZSetWorkload and
@@ -42,8 +42,8 @@ func treeWorkload(name string, size int) workload {
 	steps := zsetStepsOf(size)
 	return workload{name, []impl{
 		newImpl(reside, openResideBoards, steps),
-		newImpl(oneMap, func() board { return newTreeBoards(1) }, steps),
-		newImpl(googleTree, func() board { return newBoards(1, newUncounted) }, steps),
+		newPeer(oneMap, func(c copying) board { return newTreeBoards(1, c) }, steps),
+		newPeer(googleTree, func(c copying) board { return newBoards(1, c, newUncounted) }, steps),
 	}}
 }
 
