@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine"
 )
@@ -13,7 +14,15 @@ type syncKey struct{}
 
 // WithSync returns a copy of ctx with which writes return only when they are durable, regardless of the sync
 // policy.
-func WithSync(ctx context.Context) context.Context { return context.WithValue(ctx, syncKey{}, true) }
+func WithSync(ctx context.Context) context.Context {
+	if !syncRequested.Load() {
+		syncRequested.Store(true)
+	}
+	return context.WithValue(ctx, syncKey{}, true)
+}
+
+// syncRequested is set once WithSync has been called. Until then, a write need not search its context.
+var syncRequested atomic.Bool
 
 // AwaitCommit waits until the commit point m is on disk or has been passed to the operating system, as the sync
 // policy or WithSync requires.
@@ -23,7 +32,7 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	}
 	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
-	case m.Wrote && ctx.Value(syncKey{}) != nil:
+	case m.Wrote && syncRequested.Load() && ctx.Value(syncKey{}) != nil:
 		mode = waitExplicit
 	case policy == Never:
 		return j.checkLogged(m)

@@ -281,6 +281,7 @@ func (j *journal) rebase(history string, position int64) bool {
 	if j.state == running { // in the other states the log already waits for a snapshot
 		j.state, j.rebasing = broken, true
 	}
+	j.handedOff.Store(min(j.handedOff.Load(), j.seq))
 	if j.history != history { // nothing of the new history is persisted yet
 		j.history, j.missed = history, 0
 		j.setWritten(0)

@@ -45,14 +45,24 @@ type journal struct {
 	policy      atomic.Uint32
 	maxBuffered int // buffer size in bytes at which writers block
 
-	mu            sync.Mutex // leaf lock; also the lock of engine.Journal
+	// Every call on the store loads the fields above and these, but they change only once per flush.
+	blocked   atomic.Bool  // Admit must take the slow path
+	handedOff atomic.Int64 // the operating system has all records up to this position; see allRecords
+	written   atomic.Int64 // last position written to the log
+	durable   atomic.Int64 // last position synced to disk
+
+	// Every record changes these fields, so they do not share a cache line with the others.
+	_      [64]byte
+	mu     sync.Mutex // leaf lock; also the lock of engine.Journal; guards the fields from here on
+	seq    int64      // position of the last record
+	buffer batch
+	_      [64]byte
+
 	log           *guardedLog
 	mapped        mappedLog // log, if it implements mappedLog
 	history       string
-	buffer        batch
 	spare         batch
 	segmentStarts []int64       // positions after which a new log segment starts
-	seq           int64         // position of the last record
 	now           int64         // time of the buffer's first record, in Unix ms
 	busy          bool          // the flush lock is held
 	releaseCh     chan struct{} // closed when the flush lock is released; nil if there are no waiters
@@ -66,11 +76,7 @@ type journal struct {
 	syncScheduled  bool           // a timer will sync the log
 	writeScheduled bool           // a timer will flush the buffer
 	activeSyncs    sync.WaitGroup // running calls of syncConcurrently
-	blocked        atomic.Bool    // Admit must take the slow path
 	missed         int64          // last record that was not copied to the memory-mapped tail
-	handedOff      atomic.Int64   // the operating system has all records up to this position
-	written        atomic.Int64   // last position written to the log
-	durable        atomic.Int64   // last position synced to disk
 
 	onFlush func(error) // called with the result of each flush, without locks
 	health  health
@@ -107,7 +113,7 @@ type recordHeader struct {
 	end        int // end offset of the record's effects
 }
 
-func (b *batch) add(r engine.Record) {
+func (b *batch) add(r *engine.Record) {
 	b.bytes = append(b.bytes, r.Effects...)
 	b.records = append(b.records, recordHeader{r.Seq, r.Clock, len(b.bytes)})
 }
@@ -153,17 +159,26 @@ func (j *journal) Now() int64 {
 // Record appends r to the buffer and schedules a flush and a sync as needed. j.mu must be held.
 func (j *journal) Record(r engine.Record) {
 	j.seq = r.Seq
+	if !j.keep(&r) {
+		j.miss(r.Seq)
+	}
 	if j.state == off || j.state == broken {
 		return
 	}
-	j.buffer.add(r)
-	j.handOff(r)
+	j.buffer.add(&r)
 	if n := len(j.buffer.bytes); n >= j.maxBuffered {
 		j.blocked.Store(true)
 	}
 	if j.state != running {
 		return
 	}
+	if !j.writeScheduled || !j.syncScheduled || len(j.buffer.bytes) >= flushThreshold {
+		j.schedule()
+	}
+}
+
+// schedule arranges for the buffer to be flushed and synced. j.mu must be held.
+func (j *journal) schedule() {
 	if !j.writeScheduled {
 		j.writeScheduled = true
 		j.after(writeDelay, func() { j.flushIf(func() bool { j.writeScheduled = false; return len(j.buffer.records) > 0 }, false) })

@@ -2,6 +2,7 @@ package durable
 
 import (
 	"errors"
+	"math"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
@@ -22,17 +23,23 @@ func (j *journal) setLog(log persist.Log, history string) {
 	j.mapped, _ = log.(mappedLog)
 }
 
-// handOff copies r into the log's memory-mapped buffer, where it survives a process crash, if the policy is
-// EverySecond and the log has such a buffer. If r is not copied, the goroutine that committed r has to wait for the
-// next flush. j.mu must be held.
-func (j *journal) handOff(r engine.Record) {
-	if j.state != running || j.mapped == nil || Policy(j.policy.Load()) != EverySecond ||
-		!j.mapped.Keep(persist.Record{Position: r.Seq, Clock: r.Clock, Effects: r.Effects}) {
-		j.missed = r.Seq
-		return
-	}
-	if j.missed <= j.written.Load() {
-		j.handedOff.Store(r.Seq)
+// allRecords is the value of journal.handedOff while the operating system has every record. A record that reaches the
+// memory-mapped tail therefore does not have to update that field. This is safe because no caller learns a position
+// before Record has returned.
+const allRecords = math.MaxInt64
+
+// keep copies r into the log's memory-mapped tail, where it survives a process crash, if the policy is EverySecond
+// and the log has such a tail. It reports whether it did. j.mu must be held.
+func (j *journal) keep(r *engine.Record) bool {
+	return j.state == running && j.mapped != nil && Policy(j.policy.Load()) == EverySecond &&
+		j.mapped.Keep(persist.Record{Position: r.Seq, Clock: r.Clock, Effects: r.Effects})
+}
+
+// miss records that the record at position is not in the memory-mapped tail. Callers that need it or a later record
+// have to wait for the next flush. j.mu must be held.
+func (j *journal) miss(position int64) {
+	if j.missed = position; j.handedOff.Load() >= position {
+		j.handedOff.Store(position - 1)
 	}
 }
 
@@ -40,7 +47,7 @@ func (j *journal) handOff(r engine.Record) {
 func (j *journal) setWritten(position int64) {
 	j.written.Store(position)
 	if j.state == running && j.missed <= position {
-		position = j.seq // the later records are in the memory-mapped tail
+		position = allRecords // the later records are in the memory-mapped tail
 	}
 	j.handedOff.Store(position)
 }

@@ -23,8 +23,11 @@ const PageSize = 64 << 10
 // Guarded calls f, which accesses a memory-mapped file, and returns false if that causes a memory fault. This
 // happens if the file was truncated, or a copy-on-write file system is full. Other panics propagate.
 func Guarded(f func()) (ok bool) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // affects only this goroutine
+	was := debug.SetPanicOnFault(true) // affects only this goroutine
 	defer func() {
+		if debug.SetPanicOnFault(was); ok {
+			return
+		}
 		switch e := recover().(type) {
 		case nil:
 		case interface{ Addr() uintptr }: // the runtime's error for a memory fault

@@ -3,6 +3,7 @@ package appendlog
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -43,18 +44,35 @@ func (c *coder) appendMark(dst []byte) []byte {
 
 func (c *coder) encode(dst []byte, r *persist.Record, durable int64) []byte {
 	start := len(dst)
-	dst = append(dst, make([]byte, headSize)...)
-	dst = binary.AppendUvarint(dst, uint64(r.Position-c.begin))
-	dst = binary.AppendUvarint(dst, uint64(r.Position-durable))
-	dst = binary.AppendVarint(dst, r.Clock-c.clock)
-	dst = append(dst, r.Effects...)
-	b := dst[start:]
-	length := uint32(len(b) - headSize)
+	dst = c.appendUnsealed(dst, r, durable)
+	c.seal(dst[start:])
+	return dst
+}
+
+// appendUnsealed appends the encoding of r to dst, except for the checksum, which seal fills in.
+func (c *coder) appendUnsealed(dst []byte, r *persist.Record, durable int64) []byte {
+	start := len(dst)
+	dst = slices.Grow(dst, maxHead+len(r.Effects))
+	b := dst[start : start+maxHead+len(r.Effects)]
+	n := headSize + binary.PutUvarint(b[headSize:], uint64(r.Position-c.begin))
+	n += binary.PutUvarint(b[n:], uint64(r.Position-durable))
+	n += binary.PutVarint(b[n:], r.Clock-c.clock)
+	n += copy(b[n:], r.Effects)
+	length := uint32(n - headSize)
 	binary.LittleEndian.PutUint32(b[8:], length)
 	binary.LittleEndian.PutUint16(b[12:], check(length, c.salt))
-	binary.LittleEndian.PutUint64(b, xxhash.Sum64(b[8:])^c.salt)
 	c.last, c.clock = r.Position, r.Clock
-	return dst
+	return dst[:start+n]
+}
+
+// seal computes the checksums of the records in b. It is a separate pass because hashing bytes immediately after
+// writing them stalls the processor until the writes have completed.
+func (c *coder) seal(b []byte) {
+	for len(b) > 0 {
+		n := headSize + int(binary.LittleEndian.Uint32(b[8:]))
+		binary.LittleEndian.PutUint64(b, xxhash.Sum64(b[8:n])^c.salt)
+		b = b[n:]
+	}
 }
 
 // check returns a 16-bit checksum of a record length. A random length has a 1 in 65,536 chance of matching.

@@ -27,9 +27,11 @@ const maxRetainedBytes = 4 << 20
 // write encodes the records and writes them with one system call.
 func (w *writer) write(records []persist.Record) error {
 	w.updateDurable()
+	start := len(w.buf)
 	for i := range records {
-		w.buf = w.append(w.buf, &records[i])
+		w.buf = w.appendUnsealed(w.buf, &records[i], w.durable)
 	}
+	w.seal(w.buf[start:])
 	return w.flush()
 }
 
