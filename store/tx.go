@@ -51,16 +51,20 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 	if log := s.eng.Log(); log.Timing() {
 		defer log.Start().Stop(p.Kind())
 	}
-	var local [8]engine.Key
-	p.Keys = local[:0]
+	keys := make([]engine.Key, 0, 4)
 	for _, n := range names {
-		p.Keys = append(p.Keys, s.key(n))
+		keys = append(keys, s.key(n))
 	}
 	if p.Watch != nil {
-		p.Keys = append(p.Keys, p.Watch.Keys()...)
+		keys = append(keys, p.Watch.Keys()...)
 	}
-	return runner.Update(ctx, s.eng, p, func(ctx context.Context, in *runner.Session) error {
-		return fn(ctx, &Tx{keyspace{&command.Target{Engine: s.eng, Tx: in, DB: s.tgt.DB}}})
+	return runner.Update(ctx, s.eng, keys, p, func(ctx context.Context, in *runner.Session) error {
+		both := &struct { // one allocation instead of two
+			tx  Tx
+			tgt command.Target
+		}{tgt: command.Target{Engine: s.eng, Tx: in, DB: s.tgt.DB}}
+		both.tx.tgt = &both.tgt
+		return fn(ctx, &both.tx)
 	})
 }
 

@@ -21,11 +21,24 @@ func (e *Engine) Prefetch(db int, hashes []uint64) {
 			refs[i], _ = v.words.First(hash)
 		}
 	}
-	for i, r := range refs {
+	for i, r := range refs[:min(len(hashes), MaxPrefetch)] {
 		if r != 0 {
 			loadFirstByte(views[i].heap.Block(r))
 		}
 	}
+}
+
+// prefetchKeys calls Prefetch for the keys of a transaction, if there are several. It assumes that they are in one
+// database.
+func (e *Engine) prefetchKeys(keys []Key) {
+	if len(keys) < 2 {
+		return
+	}
+	hashes := make([]uint64, 0, MaxPrefetch)
+	for i := range keys[:min(len(keys), MaxPrefetch)] {
+		hashes = append(hashes, keys[i].Hash)
+	}
+	e.Prefetch(keys[0].DB, hashes)
 }
 
 // loadFirstByte returns the first byte of b. It is not inlined, so that the compiler cannot eliminate the unused

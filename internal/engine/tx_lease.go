@@ -21,7 +21,7 @@ import (
 // while it holds a lock.
 type Lease struct {
 	eng   *Engine
-	ctx   context.Context // the caller's context, which cancels every wait
+	ctx   leaseContext // the caller's context, which cancels every wait
 	ended atomic.Bool
 
 	mu  sync.Mutex // guards the contents of the leased stripes, and the fields below
@@ -30,7 +30,7 @@ type Lease struct {
 
 	longDone chan struct{} // closed by LongTx.End; nil unless a slow script runs
 
-	wait sync.Mutex    // a leaf lock that guards free
+	wait sync.Mutex    // a leaf lock that serializes the calls of released
 	free chan struct{} // closed when the stripes are released; nil if there is no waiter
 }
 
@@ -41,13 +41,30 @@ type leaseKey struct{ e *Engine }
 // yet. The returned context is for that user code: CheckBegin uses it to detect calls that did not join the
 // transaction. The caller must call End.
 func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
-	l := e.newLease(ctx)
-	return l, context.WithValue(ctx, leaseKey{e}, l)
+	l := new(Lease)
+	return l, l.Init(ctx, e)
 }
 
-func (e *Engine) newLease(ctx context.Context) *Lease {
+// Init is like [Engine.Lease] for a zero Lease that the caller has allocated.
+func (l *Lease) Init(ctx context.Context, e *Engine) context.Context {
 	e.slowPath.Add(1)
-	return &Lease{eng: e, ctx: ctx}
+	l.eng, l.ctx = e, leaseContext{ctx, l}
+	return &l.ctx
+}
+
+// leaseContext is a context whose value for leaseKey is its lease. It is part of the Lease, which saves the allocation
+// of context.WithValue.
+type leaseContext struct {
+	context.Context
+	lease *Lease
+}
+
+// Value implements context.Context.
+func (c *leaseContext) Value(key any) any {
+	if key == (leaseKey{c.lease.eng}) {
+		return c.lease
+	}
+	return c.Context.Value(key)
 }
 
 // End ends the lease, which must not hold any stripes.
@@ -101,6 +118,7 @@ func (l *Lease) Begin(keys []Key, all bool) error {
 	if all {
 		set = l.eng.all
 	} else {
+		l.eng.prefetchKeys(keys)
 		set = sortStripes(l.eng.stripesOf(set, keys))
 	}
 	return l.begin(set, all, 0)
@@ -183,7 +201,7 @@ func (l *Lease) take(s *stripe) error {
 // on l's stripes.
 func (l *Lease) await(free <-chan struct{}) error {
 	l.mu.Unlock()
-	err := l.eng.await(l.ctx, free)
+	err := l.eng.await(l.ctx.Context, free)
 	l.mu.Lock()
 	return cmp.Or(l.err, err)
 }
@@ -192,12 +210,13 @@ func (l *Lease) await(free <-chan struct{}) error {
 // lease releases it.
 func (l *Lease) tryTake(s *stripe) (free <-chan struct{}) {
 	s.lock()
-	defer s.unlock()
 	if other := s.lease.Load(); other != nil {
-		return other.released()
+		free = other.released()
+	} else {
+		s.lease.Store(l)
 	}
-	s.lease.Store(l)
-	return nil
+	s.unlock()
+	return free
 }
 
 // release ends the lease on the stripes in set, and wakes the goroutines that wait for them.
@@ -221,10 +240,9 @@ func (l *Lease) released() <-chan struct{} {
 	return l.free
 }
 
-// wake wakes the goroutines that wait for a stripe of the lease.
+// wake wakes the goroutines that wait for a stripe of the lease. The caller must have ended the lease on all its
+// stripes. Each call of released has then returned, because it holds one of those stripes, so wake needs no lock.
 func (l *Lease) wake() {
-	l.wait.Lock()
-	defer l.wait.Unlock()
 	if l.free != nil {
 		close(l.free)
 		l.free = nil
@@ -235,11 +253,12 @@ func (l *Lease) wake() {
 // transaction has ended or the engine was closed meanwhile.
 func (l *Lease) Enter() (*Tx, error) {
 	l.mu.Lock()
-	if err := cmp.Or(l.check(), l.eng.Failure()); err != nil {
-		l.mu.Unlock()
-		return nil, err
+	if l.tx != nil && l.err == nil && !l.eng.failed.Load() {
+		return l.tx, nil
 	}
-	return l.tx, nil
+	err := cmp.Or(l.check(), l.eng.Failure())
+	l.mu.Unlock()
+	return nil, err
 }
 
 // check returns an error if the lease's transaction has ended or been revoked. l.mu must be held.

@@ -107,6 +107,12 @@ func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
 
 // sortStripes sorts set into lock order and removes duplicates.
 func sortStripes(set []*stripe) []*stripe {
+	if len(set) == 2 && set[0] != set[1] { // the most common set
+		if set[0].index > set[1].index {
+			set[0], set[1] = set[1], set[0]
+		}
+		return set
+	}
 	slices.SortFunc(set, func(a, b *stripe) int { return int(a.index - b.index) })
 	return slices.Compact(set)
 }
@@ -129,7 +135,7 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, all, undo bool) (*
 // one of them. It is the slow path of beginSet. To avoid holding stripe locks during a long wait, it reserves the
 // stripes with a temporary lease of its own, and converts that into locks once it has them all.
 func (e *Engine) beginAfterLease(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
-	l := e.newLease(ctx)
+	l, _ := e.Lease(ctx)
 	defer l.End()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -147,7 +153,9 @@ func beginHeld(set []*stripe, all, undo bool) *Tx {
 		waiting = waiting || s.interest.hasWaiters()
 	}
 	tx := set[0].begin()
-	tx.held = append(tx.held, set[1:]...)
+	for _, s := range set[1:] {
+		tx.held = append(tx.held, s)
+	}
 	tx.all, tx.keepUndo = all, undo || waiting && !all
 	return tx
 }
@@ -212,8 +220,8 @@ func (tx *Tx) need(hash uint64) (*stripe, error) {
 }
 
 func (tx *Tx) holds(s *stripe) bool {
-	if tx.all {
-		return true
+	if tx.all || len(tx.held) <= 8 {
+		return tx.all || slices.Contains(tx.held, s)
 	}
 	_, ok := slices.BinarySearchFunc(tx.held, s.index, func(h *stripe, i int32) int { return int(h.index - i) })
 	return ok

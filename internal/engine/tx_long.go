@@ -16,7 +16,7 @@ func (tx *Tx) BeginLong() *LongTx {
 	l := tx.held[0].lease.Load()
 	g := &LongTx{l, l != nil}
 	if l == nil {
-		l = tx.eng.newLease(context.Background())
+		l, _ = tx.eng.Lease(context.Background())
 		l.mu.Lock()
 		g.lease, l.tx = l, tx
 		for _, s := range tx.held {

@@ -134,7 +134,7 @@ func TestCustomDataType(t *testing.T) {
 	digest, left := r.digest(), errors.New("left")
 	fork := r.eng.Fork(nil)
 	defer fork.Close()
-	err := runner.Update(t.Context(), r.eng, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
+	err := runner.Update(t.Context(), r.eng, nil, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
 		add := func(tx *engine.Tx) error { return tx.AddNote(engine.KeyOf([]byte("m")), []byte("friday")) }
 		require.NoError(t, s.Run(ctx, runner.Writes, add))
 		return left

@@ -65,7 +65,7 @@ var errUndone = errors.New("undone")
 
 // inUpdate calls f inside an Update transaction that has set every key to "2". The transaction is then rolled back.
 func inUpdate(s *Server, keys []engine.Key, f func()) error {
-	return runner.Update(context.Background(), s.eng, runner.Options{Keys: keys}, func(ctx context.Context, in *runner.Session) error {
+	return runner.Update(context.Background(), s.eng, keys, runner.Options{}, func(ctx context.Context, in *runner.Session) error {
 		for _, k := range keys {
 			if err := in.Run(ctx, runner.Writes, func(tx *engine.Tx) error { return tx.PutString(k, []byte("2"), 0) }); err != nil {
 				return err

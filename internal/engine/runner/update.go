@@ -65,7 +65,6 @@ func (s *Session) Check(n Needs) error {
 
 // Options configures a call to Update.
 type Options struct {
-	Keys     []engine.Key // keys that are known in advance
 	ReadOnly bool
 	Watch    *engine.Watch // keys that must be unchanged, or nil
 }
@@ -88,9 +87,10 @@ func (p *Options) Kind() string {
 	return "update"
 }
 
-// Update runs fn as one transaction, and reruns it until the transaction holds all the keys that fn touches. All
-// changes are rolled back if fn fails or panics, or if ctx is done or the engine is closed before fn returns.
-func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
+// Update runs fn as one transaction that begins on keys, and reruns it until the transaction holds all the keys that
+// fn touches. All changes are rolled back if fn fails or panics, or if ctx is done or the engine is closed before fn
+// returns.
+func Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options, fn Func) error {
 	needs := Writes
 	if p.ReadOnly {
 		needs = 0
@@ -98,11 +98,15 @@ func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 	if err := Admit(ctx, e, needs); err != nil {
 		return err
 	}
-	lease, inner := e.Lease(ctx)
+	both := new(struct { // one allocation instead of two
+		lease engine.Lease
+		first Session
+	})
+	lease, inner := &both.lease, both.lease.Init(ctx, e)
 	defer lease.End()
-	full, err := begin(ctx, lease, e, &p)
-	for err == nil {
-		s := &Session{lease: lease, readOnly: p.ReadOnly, full: full}
+	full, err := begin(ctx, lease, e, keys, p.ReadOnly)
+	for s := &both.first; err == nil; s = new(Session) {
+		s.lease, s.readOnly, s.full = lease, p.ReadOnly, full
 		if err = s.try(inner, p.Watch, fn); err != engine.ErrRestart {
 			return s.end(ctx, e, err)
 		}
@@ -111,18 +115,18 @@ func Update(ctx context.Context, e *engine.Engine, p Options, fn Func) error {
 	return err
 }
 
-// begin starts the lease's transaction on p.Keys. Unless the transaction is read-only, it first evicts keys to get
+// begin starts the lease's transaction on keys. Unless the transaction is read-only, it first evicts keys to get
 // within MaxMemory. If nothing more can be evicted, it starts the transaction anyway and returns full == true.
-func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, p *Options) (full bool, err error) {
-	if p.ReadOnly {
-		return false, lease.Begin(p.Keys, false)
+func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []engine.Key, readOnly bool) (full bool, err error) {
+	if readOnly || e.Config().MaxMemory == 0 {
+		return false, lease.Begin(keys, false)
 	}
 	for {
 		err := e.AwaitMemory(ctx)
 		if full = err == engine.ErrNoMemory; err != nil && !full {
 			return false, err
 		}
-		if err := lease.Begin(p.Keys, false); err != nil || full || !lease.OverLimit() {
+		if err := lease.Begin(keys, false); err != nil || full || !lease.OverLimit() {
 			return full, err
 		}
 		if err := lease.Rollback(); err != nil {
@@ -144,7 +148,7 @@ func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error)
 		err = fn(ctx, s)
 	}
 	returned = true
-	if s.mustRestart || errors.Is(err, engine.ErrRestart) {
+	if s.mustRestart || err != nil && errors.Is(err, engine.ErrRestart) {
 		return engine.ErrRestart
 	}
 	return err
@@ -175,7 +179,8 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 		return closed
 	}
 	var m engine.CommitPoint
-	if err = cmp.Or(e.Failure(), err, ctx.Err()); err != nil {
+	if err != nil || ctx.Err() != nil || e.Failure() != nil {
+		err = cmp.Or(e.Failure(), err, ctx.Err())
 		tx.Guard(func() { m = tx.Rollback() })
 		_ = e.AwaitCommit(ctx, m) // err may reveal data that is not durable yet
 		return err
