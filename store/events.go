@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/residedb/reside/internal/base/glob"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -53,7 +52,7 @@ type Events struct {
 // actively, so a key is reported when it expires even if it is never accessed.
 //
 // Writers never wait for a subscriber. A subscriber that is too slow loses events, and receives a [GapError] in
-// their place. Events cost nothing while the store has no subscribers.
+// their place. A write whose events no subscriber has selected, by name or by pattern, does not build them.
 //
 // Events waits for transactions in progress. Inside a transaction it returns ErrInTx.
 //
@@ -77,8 +76,8 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 		o.OldBytes = 16 << 20
 	}
 	e := &Events{ctx: ctx, s: s, queue: pubsub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
-	wants := o.filter(s.tgt.DB, []byte(pattern))
-	stop, err := s.eng.Listen(ctx, func(list []engine.Event) { e.enqueue(list, wants) })
+	f := o.filter(s.tgt.DB, pattern)
+	stop, err := s.eng.ListenFor(ctx, f, func(list []engine.Event) { e.enqueue(list, f) })
 	if err != nil {
 		return nil, err
 	}
@@ -94,27 +93,23 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 	return e, nil
 }
 
-// filter returns a predicate that reports whether the subscriber wants an event. The predicate runs under the
-// engine's locks.
-func (o *EventOptions) filter(db int, pattern []byte) func(*engine.Event) bool {
-	var named [256]bool
-	for n := range named {
-		rare := EventName(n) == EventNew || EventName(n) == EventKeyMiss || EventName(n) == event.Message
-		named[n] = len(o.Names) == 0 && !rare || slices.Contains(o.Names, EventName(n))
+// filter returns the engine's form of the selection.
+func (o *EventOptions) filter(db int, pattern string) *engine.EventFilter {
+	f := &engine.EventFilter{DB: db, AllDBs: o.AllDatabases, Pattern: []byte(pattern)}
+	for n := event.None + 1; n <= event.Last; n++ {
+		rare := n == EventNew || n == EventKeyMiss
+		f.Names[n] = len(o.Names) == 0 && !rare || slices.Contains(o.Names, n)
 	}
-	every, all := glob.All(pattern), o.AllDatabases
-	return func(e *engine.Event) bool {
-		return named[e.Name] && (all || e.DB == db) && (every || glob.Match(pattern, []byte(e.Key)))
-	}
+	return f
 }
 
-// enqueue adds the events of one transaction to the subscription's buffer. It skips those for which the callback
-// wants returns false, and drops those that do not fit. It runs under the engine's locks.
-func (e *Events) enqueue(list []engine.Event, wants func(*engine.Event) bool) {
+// enqueue adds the events of one transaction that f selects to the subscription's buffer, and drops those that do
+// not fit. It runs under the engine's locks.
+func (e *Events) enqueue(list []engine.Event, f *engine.EventFilter) {
 	e.queue.Lock()
 	defer e.queue.Unlock()
 	for i := range list {
-		if ev := &list[i]; wants(ev) {
+		if ev := &list[i]; f.Selects(ev.Name, ev.DB, []byte(ev.Key)) {
 			if at := e.queue.Add(ev.Memory); at != nil {
 				*at = newEvent(ev)
 			}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -24,13 +25,13 @@ func (c Counter) In(tx store.DB) Counter { return Counter{c.String.In(tx)} }
 //
 // Redis: INCRBY, DECRBY
 func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
-	k := c.key()
+	k := c.keyAt(new(engine.Key))
 	if c.tgt.Tx == nil {
-		if sum, ok := c.tgt.Engine.IncrByFast(ctx, &k, n, 0); ok {
-			return sum, nil
+		if sum, m, ok := c.tgt.Engine.IncrByFast(ctx, k, n, 0); ok {
+			return sum, c.tgt.Engine.AwaitCommit(ctx, m)
 		}
 	}
-	return command.Value(ctx, c.tgt, command.IncrBy, k, command.AddArgs{Key: k, By: n})
+	return command.Value(ctx, c.tgt, command.IncrBy, *k, command.AddArgs{Key: *k, By: n})
 }
 
 // Incr adds 1 to the counter, as Add does. O(1).

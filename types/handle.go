@@ -56,13 +56,19 @@ func (h *handle) key() engine.Key {
 	return k
 }
 
+// keyAt stores the handle's key in k and returns k. Fast paths use it because it does not copy the struct, as key does.
+func (h *handle) keyAt(k *engine.Key) *engine.Key {
+	k.B, k.Hash, k.DB = unsafe.Slice(h.name, h.size&(1<<codecShift-1)), h.hash, h.tgt.DB
+	return k
+}
+
 // Delete deletes the key and reports whether it existed. O(1).
 //
 // Redis: DEL
 func (h handle) Delete(ctx context.Context) (bool, error) {
-	if k := h.key(); h.tgt.Tx == nil {
-		if was, ok := h.tgt.Engine.DeleteFast(ctx, &k); ok {
-			return was, nil
+	if h.tgt.Tx == nil {
+		if was, m, ok := h.tgt.Engine.DeleteFast(ctx, h.keyAt(new(engine.Key))); ok {
+			return was, h.tgt.Engine.AwaitCommit(ctx, m)
 		}
 	}
 	n, err := command.Value(ctx, h.tgt, command.Del, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})

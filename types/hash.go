@@ -40,8 +40,8 @@ func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.in(tx)} }
 //
 // Redis: HSET
 func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err error) {
-	if added, handled := h.setFast(ctx, field, v); handled {
-		return added, nil
+	if added, m, handled := h.setFast(ctx, field, v); handled {
+		return added, h.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
 		n, err := command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
@@ -109,8 +109,8 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 		return 0, ctx.Err()
 	}
 	if len(fields) == 1 {
-		if removed, handled := h.removeFast(ctx, fields[0]); handled {
-			return removed, nil
+		if removed, m, handled := h.removeFast(ctx, fields[0]); handled {
+			return removed, h.tgt.Engine.AwaitCommit(ctx, m)
 		}
 	}
 	err = h.f().encodeAll(fields, func(parts [][]byte) error {
@@ -126,8 +126,8 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
-	if sum, handled := h.addFast(ctx, field, n); handled {
-		return sum, nil
+	if sum, m, handled := h.addFast(ctx, field, n); handled {
+		return sum, h.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	err = h.f().encode(field, func(b []byte) error {
 		sum, err = command.Value(ctx, h.tgt, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // This file has the fast paths of Hash, which need no transaction. If handled is false, nothing has happened and
@@ -15,8 +16,7 @@ func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled boo
 	if !handled {
 		return v, false, false, nil
 	}
-	k := h.key()
-	value, l, handled := command.AcquireField(ctx, h.tgt.Engine, &k, f)
+	value, l, handled := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), f)
 	if !handled {
 		return v, false, false, nil
 	}
@@ -37,34 +37,31 @@ func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled boo
 	return v, ok, true, err
 }
 
-func (h *Hash[F, V]) setFast(ctx context.Context, field F, v V) (added, handled bool) {
+func (h *Hash[F, V]) setFast(ctx context.Context, field F, v V) (added bool, m engine.CommitPoint, handled bool) {
 	var numbers [2][20]byte
 	f, handled := fastBytes(&h.handle, h.format(), field, &numbers[0])
 	value, fits := fastBytes(&h.handle, h.secondFormat(), v, &numbers[1])
 	if !handled || !fits {
-		return false, false
+		return false, m, false
 	}
-	k := h.key()
-	n, handled := command.HSetFast(ctx, h.tgt.Engine, &k, 0, f, value)
-	return n > 0, handled
+	n, m, handled := command.HSetFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, f, value)
+	return n > 0, m, handled
 }
 
-func (h *Hash[F, V]) removeFast(ctx context.Context, field F) (removed int64, handled bool) {
+func (h *Hash[F, V]) removeFast(ctx context.Context, field F) (removed int64, m engine.CommitPoint, handled bool) {
 	var number [20]byte
 	f, handled := fastBytes(&h.handle, h.format(), field, &number)
 	if !handled {
-		return 0, false
+		return 0, m, false
 	}
-	k := h.key()
-	return command.HDelFast(ctx, h.tgt.Engine, &k, 0, f)
+	return command.HDelFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, f)
 }
 
-func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, handled bool) {
+func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, m engine.CommitPoint, handled bool) {
 	var number [20]byte
 	f, handled := fastBytes(&h.handle, h.format(), field, &number)
 	if !handled {
-		return 0, false
+		return 0, m, false
 	}
-	k := h.key()
-	return command.HIncrByFast(ctx, h.tgt.Engine, &k, 0, f, n)
+	return command.HIncrByFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, f, n)
 }

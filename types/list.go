@@ -69,8 +69,8 @@ func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64,
 }
 
 func (l List[T]) push(ctx context.Context, end End, vs []T) (length int64, err error) {
-	if length, ok := l.pushFast(ctx, end, vs); ok {
-		return length, nil
+	if length, m, ok := l.pushFast(ctx, end, vs); ok {
+		return length, l.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	row := command.LPush
 	if end == Back {

@@ -10,31 +10,26 @@ import (
 
 // pushFast is the fast path for pushing a single string outside a transaction. It returns the list's new length. If
 // ok is false, nothing has changed and the caller must use the regular command path.
-func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, ok bool) {
+func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, m engine.CommitPoint, ok bool) {
 	if len(vs) != 1 || l.format() != formatString || l.tgt.Tx != nil {
-		return 0, false
+		return 0, m, false
 	}
-	v, k := as[string](vs[0]), l.key()
+	v := as[string](vs[0])
 	if len(v) > engine.MaxString {
-		return 0, false
+		return 0, m, false
 	}
-	return command.PushFast(ctx, l.tgt.Engine, &k, 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
+	return command.PushFast(ctx, l.tgt.Engine, l.keyAt(new(engine.Key)), 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
 }
 
 // popFast is the fast path for popping a single string outside a transaction. If ok is false, which includes a
 // missing key, nothing has happened and the caller must run the command.
-func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok bool) {
+func (l *List[T]) popFast(ctx context.Context, end End) (v T, m engine.CommitPoint, ok bool) {
 	if l.format() != formatString || l.tgt.Tx != nil {
-		return v, false
+		return v, m, false
 	}
-	k := l.key()
-	b, c := command.PopFast(ctx, l.tgt.Engine, &k, 0, end == Back)
-	if b == nil {
-		return v, false
-	}
-	v = as[T](string(b))
-	c.Release(true)
-	return v, true
+	k, text := l.keyAt(new(engine.Key)), ""
+	m, ok = command.PopFast(ctx, l.tgt.Engine, k, 0, end == Back, func(b []byte) { text = string(b) })
+	return as[T](text), m, ok
 }
 
 // spanFast is the fast path of Range, for use outside a transaction. It returns the elements from index first to
@@ -43,8 +38,7 @@ func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecode
 	if l.tgt.Tx != nil {
 		return r, false, nil
 	}
-	k := l.key()
-	s, guard, ok := command.AcquireRange(ctx, l.tgt.Engine, &k, first, last)
+	s, guard, ok := command.AcquireRange(ctx, l.tgt.Engine, l.keyAt(new(engine.Key)), first, last)
 	if !ok {
 		return r, false, nil
 	}

@@ -24,8 +24,8 @@ func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
 }
 
 func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
-	if v, ok = l.popFast(ctx, end); ok {
-		return v, true, nil
+	if v, m, ok := l.popFast(ctx, end); ok {
+		return v, true, l.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	row := command.LPop
 	if end == Back {

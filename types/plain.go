@@ -1,7 +1,6 @@
 package types
 
 import (
-	"context"
 	"strconv"
 	"unsafe"
 
@@ -29,16 +28,4 @@ func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok 
 // secondFormat returns the format of the handle's second codec, which encodes the values of a hash.
 func (h *handle) secondFormat() format {
 	return format(h.size >> (codecShift + 8) & (1<<widthShift - 1))
-}
-
-// setFast is the fast path of Set for a short value. If it returns false, nothing has happened and the caller must
-// run the command.
-func (s String[T]) setFast(ctx context.Context, v T) bool {
-	var number [20]byte
-	b, ok := fastBytes(&s.handle, s.format(), v, &number)
-	if !ok {
-		return false
-	}
-	k := s.key()
-	return s.tgt.Engine.SetFast(ctx, &k, b, 0)
 }

@@ -35,9 +35,8 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	if len(vs) == 1 {
 		var number [20]byte
 		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
-			k := s.key()
-			if added, ok = command.SAddFast(ctx, s.tgt.Engine, &k, 0, b); ok {
-				return added, nil
+			if added, m, ok := command.SAddFast(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), 0, b); ok {
+				return added, s.tgt.Engine.AwaitCommit(ctx, m)
 			}
 		}
 	}
@@ -51,9 +50,8 @@ func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) 
 	if len(vs) == 1 {
 		var number [20]byte
 		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
-			k := s.key()
-			if removed, ok = command.SRemFast(ctx, s.tgt.Engine, &k, 0, b); ok {
-				return removed, nil
+			if removed, m, ok := command.SRemFast(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), 0, b); ok {
+				return removed, s.tgt.Engine.AwaitCommit(ctx, m)
 			}
 		}
 	}
@@ -77,8 +75,7 @@ func (s Set[T]) change(ctx context.Context, row *command.Def[command.MembersArgs
 func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	var number [20]byte
 	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
-		k := s.key()
-		if is, l, ok := command.AcquireMember(ctx, s.tgt.Engine, &k, b); ok {
+		if is, l, ok := command.AcquireMember(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), b); ok {
 			return is, awaitCommit(ctx, s.tgt.Engine, l.Release())
 		}
 	}

@@ -57,20 +57,23 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 // get is the slow path of Get, which locks the key or runs in the handle's transaction.
 func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
 	var r decoder[T]
-	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
-	return r.finish(s.c(), err)
+	c, k := s.c(), s.keyAt(new(engine.Key))
+	err = command.Do(ctx, s.tgt, command.Get, *k, command.KeyArgs{Key: *k}, func(b []byte) error { return r.take(c, b) })
+	return r.finish(c, err)
 }
 
 // Set stores v, overwriting a value of any type and removing the key's TTL. O(1).
 //
 // Redis: SET
 func (s String[T]) Set(ctx context.Context, v T) error {
-	if s.setFast(ctx, v) {
-		return nil
+	var number [20]byte
+	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
+		if m, ok := s.tgt.Engine.SetFast(ctx, s.keyAt(new(engine.Key)), b, 0, 0); ok {
+			return s.tgt.Engine.AwaitCommit(ctx, m)
+		}
 	}
-	return s.c().encode(v, func(b []byte) error {
-		return command.Do(ctx, s.tgt, command.Set, s.key(), command.SetArgs{Key: s.key(), Value: b}, func(command.SetResult) error { return nil })
-	})
+	_, err := s.SetWith(ctx, v, SetOptions{})
+	return err
 }
 
 // SetOptions configure String.SetWith. The zero value gives the behavior of Set.
@@ -88,14 +91,28 @@ func (o SetOptions) args(s command.SetArgs) command.SetArgs {
 //
 // Redis: SET with NX, XX, EX, PX, EXAT, PXAT, KEEPTTL; SETNX, SETEX, PSETEX
 func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
+	if f := s.format(); f.isVerbatim() { // needs neither the codec nor a buffer
+		if b, ok := fastBytes(&s.handle, f, v, nil); ok {
+			return s.setEncoded(ctx, b, &o)
+		}
+	}
 	err = s.c().encode(v, func(b []byte) error {
-		a := o.args(command.SetArgs{Key: s.key(), Value: b})
-		return command.Do(ctx, s.tgt, command.Set, s.key(), a, func(r command.SetResult) error {
-			written = r.Written
-			return nil
-		})
+		written, err = s.setEncoded(ctx, b, &o)
+		return err
 	})
 	return written, err
+}
+
+// setEncoded runs SET with the encoded value b.
+func (h *handle) setEncoded(ctx context.Context, b []byte, o *SetOptions) (written bool, err error) {
+	k := h.keyAt(new(engine.Key))
+	if ttl, ok := o.Expiry.ttl.Relative(); ok && o.If == Always && h.tgt.Tx == nil {
+		if m, ok := h.tgt.Engine.SetFast(ctx, k, b, ttl, 0); ok {
+			return true, h.tgt.Engine.AwaitCommit(ctx, m)
+		}
+	}
+	r, err := command.Value(ctx, h.tgt, command.Set, *k, o.args(command.SetArgs{Key: *k, Value: b}))
+	return r.Written, err
 }
 
 // Swap stores v as Set does, and returns the previous value. ok is false if there was none. O(1).

@@ -40,8 +40,8 @@ type Scored[T any] struct {
 //
 // Redis: ZADD
 func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, err error) {
-	if added, handled := z.addFast(ctx, member, score); handled {
-		return added, nil
+	if added, m, handled := z.addFast(ctx, member, score); handled {
+		return added, z.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	n, err := z.AddMany(ctx, Scored[T]{member, score})
 	return n > 0, err
@@ -116,8 +116,8 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
 	}
-	if score, handled := z.incrFast(ctx, member, by); handled {
-		return score, nil
+	if score, m, handled := z.incrFast(ctx, member, by); handled {
+		return score, z.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	err = z.c().encode(member, func(b []byte) error {
 		score, err = command.Value(ctx, z.tgt, command.ZIncrBy, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
@@ -152,8 +152,8 @@ func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err e
 		return 0, ctx.Err()
 	}
 	if len(members) == 1 {
-		if removed, handled := z.removeFast(ctx, members[0]); handled {
-			return removed, nil
+		if removed, m, handled := z.removeFast(ctx, members[0]); handled {
+			return removed, z.tgt.Engine.AwaitCommit(ctx, m)
 		}
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {

@@ -5,40 +5,38 @@ import (
 	"math"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // This file has the fast paths of ZSet, which need no transaction. If handled is false, nothing has happened and
 // the caller must run the command.
 
-func (z *ZSet[T]) addFast(ctx context.Context, member T, score float64) (added, handled bool) {
+func (z *ZSet[T]) addFast(ctx context.Context, member T, score float64) (added bool, m engine.CommitPoint, handled bool) {
 	var number [20]byte
-	m, handled := fastBytes(&z.handle, z.format(), member, &number)
+	b, handled := fastBytes(&z.handle, z.format(), member, &number)
 	if !handled || math.IsNaN(score) {
-		return false, false
+		return false, m, false
 	}
-	k := z.key()
-	r, handled := command.ZAddFast(ctx, z.tgt.Engine, &k, 0, command.Scored{Score: score, Member: m})
-	return r.Added > 0, handled
+	r, m, handled := command.ZAddFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, command.Scored{Score: score, Member: b})
+	return r.Added > 0, m, handled
 }
 
-func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score float64, handled bool) {
+func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score float64, m engine.CommitPoint, handled bool) {
 	var number [20]byte
-	m, handled := fastBytes(&z.handle, z.format(), member, &number)
+	b, handled := fastBytes(&z.handle, z.format(), member, &number)
 	if !handled {
-		return 0, false
+		return 0, m, false
 	}
-	k := z.key()
-	return command.ZIncrByFast(ctx, z.tgt.Engine, &k, 0, m, by)
+	return command.ZIncrByFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b, by)
 }
 
-func (z *ZSet[T]) removeFast(ctx context.Context, member T) (removed int64, handled bool) {
+func (z *ZSet[T]) removeFast(ctx context.Context, member T) (removed int64, m engine.CommitPoint, handled bool) {
 	var number [20]byte
-	m, handled := fastBytes(&z.handle, z.format(), member, &number)
+	b, handled := fastBytes(&z.handle, z.format(), member, &number)
 	if !handled {
-		return 0, false
+		return 0, m, false
 	}
-	k := z.key()
-	return command.ZRemFast(ctx, z.tgt.Engine, &k, 0, m)
+	return command.ZRemFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b)
 }
 
 func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], handled bool, err error) {

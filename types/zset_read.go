@@ -19,12 +19,10 @@ func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: ZSCORE
 func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, err error) {
-	k, c := z.key(), z.c()
-	if z.tgt.Tx == nil && c.isVerbatim() {
-		if b, _ := c.append(nil, member); len(b) <= engine.MaxString {
-			if score, found, l, ok := command.AcquireScore(ctx, z.tgt.Engine, &k, b); ok {
-				return score, found, awaitCommit(ctx, z.tgt.Engine, l.Release())
-			}
+	var number [20]byte
+	if b, ok := fastBytes(&z.handle, z.format(), member, &number); ok {
+		if score, found, l, ok := command.AcquireScore(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), b); ok {
+			return score, found, awaitCommit(ctx, z.tgt.Engine, l.Release())
 		}
 	}
 	err = z.c().encode(member, func(b []byte) error {

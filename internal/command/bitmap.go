@@ -70,21 +70,20 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 	return have>>shift&1 == 1, err
 }
 
-// setBitFast is the fast path of SETBIT, for an offset within the existing string. It writes the reply to out. If
-// ok is false, the caller must run the command in a transaction instead. m is always zero.
+// setBitFast is the fast path of SETBIT, for an offset within the existing string.
 func setBitFast(ctx context.Context, e *engine.Engine, a *SetBitArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
-		at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
-		if at >= int64(len(b)) {
-			return false, false
-		}
-		was := b[at]&bit != 0
-		if changed = was != (a.Bit == 1); changed {
-			b[at] ^= bit
-		}
-		reply.Flag.Put(out, was)
-		return changed, true
-	})
+	at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
+	c, b := e.AcquireBytes(ctx, &a.Key, event.SetBit, accessTime, func(b []byte) bool { return at < int64(len(b)) })
+	if b == nil {
+		return m, false
+	}
+	defer c.Guard()
+	was := b[at]&bit != 0
+	if was != (a.Bit == 1) {
+		c.WriteString(&a.Key, b, int(at), []byte{b[at] ^ bit})
+	}
+	reply.Flag.Put(out, was)
+	return c.Release(), true
 }
 
 // GetBitArgs are the arguments of GETBIT.

@@ -139,9 +139,8 @@ func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
 }
 
 // replyInt finishes the fast path of a command with an integer reply. ok reports whether the fast path handled the
-// command; if so, replyInt writes n to out. It returns a zero CommitPoint and ok, so that a fastFunc can return its
-// results directly.
-func replyInt(out *wire.Writer, n int64, ok bool) (m engine.CommitPoint, _ bool) {
+// command; if so, replyInt writes n to out. It returns m and ok, so that a fastFunc can return its results directly.
+func replyInt(out *wire.Writer, n int64, m engine.CommitPoint, ok bool) (engine.CommitPoint, bool) {
 	if ok {
 		out.Int(n)
 	}

@@ -1,9 +1,12 @@
 package command_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -11,79 +14,139 @@ import (
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
-// frozenClock always returns the same time.
-type frozenClock struct{ *leapClock }
+// An observed is an engine together with the records and events that it has produced since the last call of take.
+type observed struct {
+	caller
+	seen []string
+	stop func()
+}
 
-func (frozenClock) Now() time.Time { return time.Unix(1e9, 0) }
-
-// TestFastPathsMatchOps runs random commands on two engines and compares the results. One engine uses the fast path
-// where possible; the other always uses a transaction.
-func TestFastPathsMatchOps(t *testing.T) {
-	testenv.Sequential(t)
-	clock := frozenClock{newLeapClock()}
-	quick := caller{eng: engine.New(engine.Options{Clock: clock, Seed: 1})}
-	plain := caller{eng: engine.New(engine.Options{Clock: clock, Seed: 1})}
-	defer quick.eng.Close()
-	defer plain.eng.Close()
-	for _, e := range []*engine.Engine{quick.eng, plain.eng} {
-		e.Configure(func(c *engine.Config) { // so that encodings change
-			l := &c.Limits
-			l.List.Size, l.Hash.Packed, l.Set.Packed, l.HyperLogLog = 4, 4, 4, 30
-		})
+func newObserved(logging bool) *observed {
+	o := &observed{caller: caller{eng: engine.New(engine.Options{Seed: 1})}, stop: func() {}}
+	o.eng.Configure(func(c *engine.Config) { // so that encodings change
+		l := &c.Limits
+		l.List.Size, l.Hash.Packed, l.Set.Packed, l.HyperLogLog = 4, 4, 4, 30
+	})
+	if logging {
+		o.eng.Attach(o.eng.Tap(func(r engine.Record) { o.seen = append(o.seen, fmt.Sprintf("%d %q", r.Seq, r.Effects)) }))
 	}
-	l, quickly := commandGen{Rand: rand.New(rand.NewPCG(1, 2))}, map[string]int{}
-	rows := command.NewTable(command.Defs()).All()
-	rows = slices.DeleteFunc(rows, func(row *command.Named) bool {
+	return o
+}
+
+// listen replaces the engine's listener with one for the events that f selects.
+func (o *observed) listen(t *testing.T, f *engine.EventFilter) {
+	o.stop()
+	stop, err := o.eng.ListenFor(t.Context(), f, func(events []engine.Event) {
+		for _, e := range events {
+			o.seen = append(o.seen, e.Name.String()+" "+e.Key)
+		}
+	})
+	require.NoError(t, err)
+	o.stop = stop
+}
+
+func (o *observed) take() (seen []string) {
+	seen, o.seen = o.seen, nil
+	return seen
+}
+
+// randomFilter returns a filter for a few events, which often include those that accompany other events.
+func randomFilter(l *commandGen) *engine.EventFilter {
+	f := &engine.EventFilter{Pattern: []byte(pick(l, []string{"*", "*", "*[a-m0-4]"}))}
+	f.Names[pick(l, []event.Name{event.New, event.Del, event.Expire, event.Expired})] = true
+	for range 8 {
+		f.Names[1+l.IntN(int(event.Last))] = true
+	}
+	return f
+}
+
+// fastPathRows returns the commands that have a fast path, and others that change the same keys.
+func fastPathRows() []*command.Named {
+	rows := slices.DeleteFunc(command.NewTable(command.Defs()).All(), func(row *command.Named) bool {
 		m := row.Meta()
-		return !slices.Contains([]string{"del", "setbit", "pfadd", "pfcount", "xadd", "xack", "xgroup|create", "xreadgroup"}, m.Name) &&
+		return !slices.Contains([]string{"del", "expire", "pexpire", "setbit", "pfadd", "pfcount", "xadd", "xack", "xgroup|create", "xreadgroup"}, m.Name) &&
 			(m.Flags.Has(command.Blocking) || !slices.Contains([]string{"string", "list", "hash", "set", "sorted_set"}, m.Group))
 	})
 	for _, row := range rows {
-		if m := row.Meta(); m.Name == "setbit" || m.Group == "stream" { // few of their random calls change data
+		if m := row.Meta(); m.Name == "setbit" || m.Name == "set" || m.Group == "stream" { // few of their random calls change data
 			rows = append(rows, slices.Repeat([]*command.Named{row}, 10)...)
 		}
 	}
+	return rows
+}
+
+// TestFastPathsMatchOps runs random commands on two engines and compares the replies, the data, the log records and
+// the events. One engine uses the fast path where possible; the other always uses a transaction.
+func TestFastPathsMatchOps(t *testing.T) {
+	testenv.Sequential(t)
+	t.Run("bare", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { compareFastPaths(t, false) }) })
+	t.Run("log and listener", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { compareFastPaths(t, true) }) })
+}
+
+func compareFastPaths(t *testing.T, observe bool) {
+	fast, plain := newObserved(observe), newObserved(observe)
+	defer fast.eng.Close()
+	defer plain.eng.Close()
+	l, rows, handled := commandGen{Rand: rand.New(rand.NewPCG(1, 2))}, fastPathRows(), map[string]int{}
 	for n := range 150_000 {
-		if n%5000 == 0 {
-			for _, e := range []*engine.Engine{quick.eng, plain.eng} {
-				e.Configure(func(c *engine.Config) { c.Limits.Set.Intset = n / 5000 % 4 })
+		if n%200 == 0 {
+			f := randomFilter(&l)
+			for _, o := range []*observed{fast, plain} {
+				o.eng.Configure(func(c *engine.Config) { c.Limits.Set.Intset = n / 5000 % 4 })
+				tx := o.eng.Begin(nil, true, false)
+				tx.SetActiveExpire(false) // so that commands find expired keys
+				if tx.Commit(); observe {
+					o.listen(t, f)
+				}
 			}
+			time.Sleep(700 * time.Millisecond)
 		}
-		line := l.make(pick(&l, rows))
-		a, ok := quick.prepare(l.row, line)
-		if !ok {
-			continue
+		if line := l.make(pick(&l, rows)); compareFastPath(t, fast, plain, l.row, line) {
+			handled[l.row.Meta().Name]++
 		}
-		b, _ := plain.prepare(l.row, line)
-		want, wantErr := plain.run(t.Context(), b, 0)
-		out := wire.Writer{Proto: 2}
-		if _, ok := a.call.RunFast(t.Context(), quick.eng, 0, &out); ok {
-			require.NoError(t, wantErr, line)
-			require.Equal(t, want, string(out.Buf), line)
-			require.Equal(t, encoding(t, plain.eng, b.keys[0]), encoding(t, quick.eng, b.keys[0]), line)
-			quickly[l.row.Meta().Name]++
-			continue
-		}
-		require.Empty(t, out.Buf)
-		got, err := quick.run(t.Context(), a, 0)
-		require.Equal(t, wantErr, err, line)
-		require.Equal(t, want, got, line)
 	}
-	require.Equal(t, plain.eng.Position(), quick.eng.Position())
-	require.Equal(t, plain.eng.Stats(), quick.eng.Stats())
-	require.Equal(t, plain.eng.Memory(), quick.eng.Memory())
-	require.Equal(t, digestOf(t, plain.eng), digestOf(t, quick.eng))
+	require.Equal(t, plain.eng.Position(), fast.eng.Position())
+	require.Equal(t, plain.eng.Stats(), fast.eng.Stats())
+	require.Equal(t, plain.eng.Memory(), fast.eng.Memory())
+	require.Equal(t, digestOf(t, plain.eng), digestOf(t, fast.eng))
 	if invariants.Enabled {
 		return // this build always takes a Tx
 	}
-	for _, name := range []string{"lpush", "rpush", "lpop", "rpop", "hset", "hget", "hdel", "hincrby", "sadd", "srem", "sismember", "zrem", "zincrby", "del",
-		"setbit", "pfadd", "xadd", "xack"} {
-		require.Greater(t, quickly[name], 20, name)
+	for _, name := range strings.Fields(`get set mset incr del lpush rpush lpop rpop hset hget hdel hincrby sadd srem
+		sismember zadd zrem zincrby setbit pfadd xadd xack`) {
+		require.Greater(t, handled[name], 5, name)
 	}
+}
+
+// compareFastPath runs one command on both engines, and reports whether the fast path handled it.
+func compareFastPath(t *testing.T, fast, plain *observed, row *command.Named, line []string) (handled bool) {
+	a, ok := fast.prepare(row, line)
+	if !ok {
+		return false
+	}
+	b, _ := plain.prepare(row, line)
+	want, wantErr := plain.run(t.Context(), b, 0)
+	out, before := wire.Writer{Proto: 2}, fast.eng.Latest()
+	m, handled := a.call.RunFast(t.Context(), fast.eng, 0, &out)
+	got, err := string(out.Buf), error(nil)
+	if handled {
+		after := fast.eng.Latest()
+		require.Equal(t, after != before, m.Wrote, line)
+		require.True(t, !m.Wrote || m.Position == after.Position, line)
+		require.Equal(t, encoding(t, plain.eng, b.keys[0]), encoding(t, fast.eng, b.keys[0]), line)
+	} else {
+		require.Empty(t, out.Buf)
+		got, err = fast.run(t.Context(), a, 0)
+	}
+	require.Equal(t, wantErr, err, line)
+	require.Equal(t, want, got, line)
+	require.Equal(t, plain.take(), fast.take(), line)
+	return handled
 }
 
 // encoding returns the encoding of k, or "" if the key does not exist.

@@ -6,7 +6,9 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -94,10 +96,10 @@ func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 
 // HSetFast is the fast path of HSET. It returns the number of new fields. If ok is false, the caller must run the
 // command in a transaction instead.
-func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, pairs ...[]byte) (added int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
+func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, pairs ...[]byte) (added int64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, event.HSet, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	h, lim := obj.(*hash.Hash), e.Config().Limits.Hash
@@ -106,13 +108,13 @@ func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 			added++
 		}
 	}
-	c.Release(true)
-	return added, true
+	c.Record(k, effect.HashPut, nil, pairs...)
+	return added, c.Release(), true
 }
 
 func hsetFast(ctx context.Context, e *engine.Engine, a *HSetArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := HSetFast(ctx, e, &a.Key, accessTime, a.Pairs...)
-	return replyInt(out, n, ok)
+	n, m, ok := HSetFast(ctx, e, &a.Key, accessTime, a.Pairs...)
+	return replyInt(out, n, m, ok)
 }
 
 // FieldValueArgs are a key, a field and a value.
@@ -288,10 +290,10 @@ func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 
 // HDelFast is the fast path of HDEL. It returns the number of deleted fields. If ok is false, the caller must run
 // the command in a transaction instead.
-func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, fields ...[]byte) (removed int64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.Hash, accessTime)
+func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, fields ...[]byte) (removed int64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.Hash, event.HDel, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	h := obj.(*hash.Hash)
@@ -300,11 +302,13 @@ func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 			removed++
 		}
 	}
-	c.Release(removed > 0)
-	return removed, true
+	if removed > 0 {
+		c.Record(k, effect.HashDelete, nil, fields...)
+	}
+	return removed, c.Release(), true
 }
 
 func hdelFast(ctx context.Context, e *engine.Engine, a *FieldsArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := HDelFast(ctx, e, &a.Key, accessTime, a.Fields...)
-	return replyInt(out, n, ok)
+	n, m, ok := HDelFast(ctx, e, &a.Key, accessTime, a.Fields...)
+	return replyInt(out, n, m, ok)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
@@ -53,10 +54,10 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 
 // HIncrByFast is the fast path of HINCRBY. It returns the new value. If ok is false, as it is whenever the command
 // would fail, the caller must run the command in a transaction instead.
-func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, accessTime)
+func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, event.HIncrBy, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	h := obj.(*hash.Hash)
@@ -66,17 +67,17 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 		ok = true
 	}
 	if ok = ok && !overflows(n, by); ok {
-		var text [20]byte
 		n += by
-		h.Put(f, strconv.AppendInt(text[:0], n, 10), e.Config().Limits.Hash)
+		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
+		h.Put(f, text, e.Config().Limits.Hash)
+		c.Record(k, effect.HashPut, nil, f, text)
 	}
-	c.Release(ok)
-	return n, ok
+	return n, c.Release(), ok
 }
 
 func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
-	return replyInt(out, n, ok)
+	n, m, ok := HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
+	return replyInt(out, n, m, ok)
 }
 
 // overflows reports whether n+delta overflows int64.

@@ -82,25 +82,30 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 	return true, putSketch(tx, event.PFAdd, a.Key, e, s)
 }
 
-// pfAddFast is the fast path of PFADD, for an existing HyperLogLog in the dense encoding. It writes the reply to
-// out. If ok is false, the caller must run the command in a transaction instead. m is always zero.
+// pfAddFast is the fast path of PFADD, for an existing HyperLogLog in the dense encoding.
 func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	return m, e.EditBytesFast(ctx, &a.Key, accessTime, func(b []byte) (changed, ok bool) {
+	c, b := e.AcquireBytes(ctx, &a.Key, event.PFAdd, accessTime, func(b []byte) bool {
 		s, ok := hyperloglog.Of(b)
-		if !ok || s.IsSparse() {
-			return false, false
-		}
-		for _, element := range a.Elements {
-			var scratch [2]byte
-			if at, raised := s.DensePatch(element, &scratch); len(raised) > 0 {
-				copy(s[at:], raised)
-				s.Invalidate()
-				changed = true
-			}
-		}
-		reply.Flag.Put(out, changed)
-		return changed, true
+		return ok && !s.IsSparse()
 	})
+	if b == nil {
+		return m, false
+	}
+	defer c.Guard()
+	s, changed := hyperloglog.Sketch(b), false
+	for _, element := range a.Elements {
+		var scratch [2]byte
+		if at, raised := s.DensePatch(element, &scratch); len(raised) > 0 {
+			c.WriteString(&a.Key, s, at, raised)
+			changed = true
+		}
+	}
+	if n := s.Estimate(); changed && n&hyperloglog.Stale == 0 {
+		at, stale := hyperloglog.AppendEstimate(make([]byte, 0, 8), n|hyperloglog.Stale)
+		c.WriteString(&a.Key, s, at, stale)
+	}
+	reply.Flag.Put(out, changed)
+	return c.Release(), true
 }
 
 // addDense adds the elements to the dense HyperLogLog in e, in place, and reports whether a register changed.

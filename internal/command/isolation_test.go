@@ -3,6 +3,7 @@ package command_test
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +12,11 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
+
+// frozenClock always returns the same time.
+type frozenClock struct{ *leapClock }
+
+func (frozenClock) Now() time.Time { return time.Unix(1e9, 0) }
 
 // TestSnapshotAndForkIsolation runs random commands during a snapshot, in the parent of a fork, and in the fork,
 // and checks that the other side sees none of the changes.

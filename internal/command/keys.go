@@ -33,12 +33,11 @@ func delFast(ctx context.Context, e *engine.Engine, a *KeysArgs, _ uint32, out *
 	if len(a.Keys) != 1 {
 		return m, false
 	}
-	n := int64(0)
-	was, ok := e.DeleteFast(ctx, &a.Keys[0])
-	if was {
-		n = 1
+	was, m, ok := e.DeleteFast(ctx, &a.Keys[0])
+	if ok {
+		reply.Flag.Put(out, was)
 	}
-	return replyInt(out, n, ok)
+	return m, ok
 }
 
 func deleting(one func(*engine.Tx, engine.Key) (bool, error)) func(*engine.Tx, KeysArgs) (int64, error) {

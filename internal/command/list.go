@@ -7,7 +7,9 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/list"
 	"github.com/residedb/reside/internal/ds/packed"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -66,23 +68,27 @@ func push(back, ifPresent bool) func(*engine.Tx, PushArgs) (int64, error) {
 
 // PushFast is the fast path of LPUSH or, if back is true, RPUSH. It returns the new length. If ok is false, the
 // caller must run the command in a transaction instead.
-func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, elements ...[]byte) (length int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.List, accessTime)
+func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, elements ...[]byte) (length int64, m engine.CommitPoint, ok bool) {
+	name, side := event.LPush, int64(0)
+	if back {
+		name, side = event.RPush, 1
+	}
+	c, obj := e.AcquireOrCreate(ctx, k, engine.List, name, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	l := obj.(*list.List)
 	l.PushAll(back, elements, e.Config().Limits.List)
 	length = int64(l.Len())
-	c.Release(true)
-	return length, true
+	c.Record(k, effect.ListPush, []int64{side}, elements...)
+	return length, c.Release(), true
 }
 
 func pushFast(back bool) fastFunc[PushArgs] {
 	return func(ctx context.Context, e *engine.Engine, a *PushArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-		n, ok := PushFast(ctx, e, &a.Key, accessTime, back, a.Elements...)
-		return replyInt(out, n, ok)
+		n, m, ok := PushFast(ctx, e, &a.Key, accessTime, back, a.Elements...)
+		return replyInt(out, n, m, ok)
 	}
 }
 
@@ -152,20 +158,23 @@ func pop(back bool) func(*engine.Tx, PopArgs) ([][]byte, error) {
 	}
 }
 
-// PopFast is the fast path of LPOP or, if back is true, RPOP without a count. The element v is valid until the
-// caller releases c. If v is nil, the caller must run the command in a transaction instead.
-func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool) (v []byte, c engine.WriteGuard) {
-	c, obj := e.AcquireWrite(ctx, k, engine.List, accessTime)
-	if obj == nil {
-		return nil, c
+// PopFast is the fast path of LPOP or, if back is true, RPOP without a count. It passes the element to use, which
+// must not retain it. If ok is false, the caller must run the command in a transaction instead.
+func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, back bool, use func([]byte)) (m engine.CommitPoint, ok bool) {
+	name, side := event.LPop, int64(0)
+	if back {
+		name, side = event.RPop, 1
 	}
-	held := c
-	defer held.Guard()
+	c, obj := e.AcquireWrite(ctx, k, engine.List, name, accessTime)
+	if obj == nil {
+		return m, false
+	}
+	defer c.Guard()
 	l := obj.(*list.List)
-	v = l.Pop(back)
+	use(l.Pop(back))
 	l.AfterRemove(e.Config().Limits.List)
-	held = engine.WriteGuard{} // the caller releases it
-	return v, c
+	c.Record(k, effect.ListPop, []int64{side, 1})
+	return c.Release(), true
 }
 
 func popFast(back bool) fastFunc[PopArgs] {
@@ -173,14 +182,7 @@ func popFast(back bool) fastFunc[PopArgs] {
 		if a.HasCount {
 			return m, false
 		}
-		v, c := PopFast(ctx, e, &a.Key, accessTime, back)
-		defer c.Guard()
-		if v == nil {
-			return m, false
-		}
-		out.Bulk(v)
-		c.Release(true)
-		return m, true
+		return PopFast(ctx, e, &a.Key, accessTime, back, out.Bulk)
 	}
 }
 

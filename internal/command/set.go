@@ -7,6 +7,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/set"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
@@ -59,51 +60,55 @@ var (
 
 // SAddFast is the fast path of SADD. It returns the number of new members. If ok is false, the caller must run the
 // command in a transaction instead.
-func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (added int64, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, accessTime)
+func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (added int64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, event.SAdd, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	s, lim := obj.(*set.Set), e.Config().Limits.Set
 	if s.Len() == 0 {
 		*s = *set.New(members[0], lim)
 	}
-	for _, m := range members {
-		if s.Add(m, lim) {
+	for _, member := range members {
+		if s.Add(member, lim) {
 			added++
 		}
 	}
-	c.Release(added > 0)
-	return added, true
+	if added > 0 {
+		c.Record(k, effect.SetAdd, nil, members...)
+	}
+	return added, c.Release(), true
 }
 
 func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return replyInt(out, n, ok)
+	n, m, ok := SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
+	return replyInt(out, n, m, ok)
 }
 
 // SRemFast is the fast path of SREM. It returns the number of removed members. If ok is false, the caller must run
 // the command in a transaction instead.
-func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.Set, accessTime)
+func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.Set, event.SRem, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	s := obj.(*set.Set)
-	for _, m := range members {
-		if s.Remove(m) {
+	for _, member := range members {
+		if s.Remove(member) {
 			removed++
 		}
 	}
-	c.Release(removed > 0)
-	return removed, true
+	if removed > 0 {
+		c.Record(k, effect.SetRemove, nil, members...)
+	}
+	return removed, c.Release(), true
 }
 
 func sremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := SRemFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return replyInt(out, n, ok)
+	n, m, ok := SRemFast(ctx, e, &a.Key, accessTime, a.Members...)
+	return replyInt(out, n, m, ok)
 }
 
 // SCard defines SCARD.

@@ -6,7 +6,9 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -171,13 +173,12 @@ func xadd(tx *engine.Tx, a XAddArgs) (r MaybeID, err error) {
 	return r, err
 }
 
-// xaddFast is the fast path of XADD, for an existing stream and no trimming options. It writes the reply to out. If
-// ok is false, the caller must run the command in a transaction instead. m is always zero.
+// xaddFast is the fast path of XADD, for an existing stream and no trimming options.
 func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.ByLen || a.ByID || a.tooLarge() {
 		return m, false
 	}
-	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, accessTime)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.XAdd, accessTime)
 	if obj == nil {
 		return m, false
 	}
@@ -186,10 +187,10 @@ func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uin
 	id, err := a.nextID(e.WallMillis, s.State().Last)
 	if ok = err == nil; ok {
 		s.Add(id, a.Pairs, e.Config().Limits.Stream)
+		c.Record(&a.Key, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, a.Pairs...)
 		putID(out, id)
 	}
-	c.Release(ok)
-	return m, ok
+	return c.Release(), ok
 }
 
 func (a *XAddArgs) tooLarge() bool {

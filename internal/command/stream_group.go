@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
@@ -292,8 +293,7 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 	return int64(n), err
 }
 
-// xackFast is the fast path of XACK, for a single ID. It writes the reply to out. If ok is false, the caller must
-// run the command in a transaction instead. m is always zero.
+// xackFast is the fast path of XACK, for a single ID.
 func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if len(a.IDs) != 1 || a.Consumer != nil {
 		return m, false
@@ -302,7 +302,7 @@ func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uin
 	if err != nil {
 		return m, false
 	}
-	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, accessTime)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.None, accessTime)
 	if obj == nil {
 		return m, false
 	}
@@ -310,8 +310,8 @@ func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uin
 	s, n := obj.(*stream.Stream), int64(0)
 	if g := s.Group(a.Group); g != nil && s.Acknowledge(g, id) {
 		n = 1
+		c.Record(&a.Key, effect.StreamAcknowledge, []int64{int64(id.Ms), int64(id.Seq)}, a.Group)
 	}
 	c.CountHit()
-	c.Release(n > 0)
-	return replyInt(out, n, true)
+	return replyInt(out, n, c.Release(), true)
 }

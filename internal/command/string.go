@@ -92,11 +92,14 @@ var Set = withFastPath(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0
 	(*SetArgs).walk, setString, setReply), setFast)
 
 func setFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	if a.Cond != Always || a.Get || a.TTL != (TTL{}) || !e.SetFast(ctx, &a.Key, a.Value, accessTime) {
+	ttl, ok := a.TTL.Relative()
+	if !ok || a.Cond != Always || a.Get {
 		return m, false
 	}
-	out.SimpleString("OK")
-	return e.FastCommitPoint(), true
+	if m, ok = e.SetFast(ctx, &a.Key, a.Value, ttl, accessTime); ok {
+		out.SimpleString("OK")
+	}
+	return m, ok
 }
 
 func setReply(a *SetArgs) *reply.Codec[SetResult] {

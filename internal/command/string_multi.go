@@ -45,11 +45,10 @@ var (
 )
 
 func msetFast(ctx context.Context, e *engine.Engine, a *MSetArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	if !e.SetManyFast(ctx, a.Pairs, accessTime) {
-		return m, false
+	if m, ok = e.SetManyFast(ctx, a.Pairs, accessTime); ok {
+		out.SimpleString("OK")
 	}
-	out.SimpleString("OK")
-	return m, true
+	return m, ok
 }
 
 func mset(tx *engine.Tx, a MSetArgs) (r reply.None, err error) {

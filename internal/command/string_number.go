@@ -49,11 +49,8 @@ var (
 )
 
 func incrFast(ctx context.Context, e *engine.Engine, a *AddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	n, ok := e.IncrByFast(ctx, &a.Key, 1, accessTime)
-	if ok {
-		out.Int(n)
-	}
-	return e.FastCommitPoint(), ok
+	n, m, ok := e.IncrByFast(ctx, &a.Key, 1, accessTime)
+	return replyInt(out, n, m, ok)
 }
 
 func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {

@@ -109,6 +109,15 @@ func (t TTL) deadline(tx *engine.Tx, name string) (int64, error) {
 	return shiftTime(ms, -tx.Skew()), nil
 }
 
+// Relative returns the TTL in milliseconds, or 0 if there is none. ok is false if t is Keep, an absolute time, or
+// invalid for SET.
+func (t TTL) Relative() (ms int64, ok bool) {
+	if t.Unit == Seconds {
+		return t.Value * 1000, 0 < t.Value && t.Value <= math.MaxInt64/1000
+	}
+	return t.Value, t == TTL{} || t.Unit == Millis && t.Value > 0
+}
+
 // shiftTime returns the timestamp at plus delta, clamped to [1, math.MaxInt64]. A timestamp that is not positive is
 // returned unchanged.
 func shiftTime(at, delta int64) int64 {

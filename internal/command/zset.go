@@ -8,6 +8,7 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/zset"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/wire"
@@ -166,27 +167,31 @@ func zadd(tx *engine.Tx, a ZAddArgs) (r ZAddResult, err error) {
 
 // ZAddFast is the fast path of ZADD without options. The scores must not be NaN. If ok is false, the caller must
 // run the command in a transaction instead.
-func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...Scored) (r ZAddResult, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
+func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...Scored) (r ZAddResult, m engine.CommitPoint, ok bool) {
+	if len(members) > 1 && e.Logging() { // the op logs all members as one effect
+		return r, m, false
+	}
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZAdd, accessTime)
 	if obj == nil {
-		return r, false
+		return r, m, false
 	}
 	defer c.Guard()
 	z, lim := obj.(*zset.ZSet), e.Config().Limits.ZSet
 	for i := range members {
-		m := &members[i]
-		old, had := z.Put(m.Member, m.Score, lim)
-		r.count(had, old, m.Score)
+		p := &members[i]
+		old, had := z.Put(p.Member, p.Score, lim)
+		if r.count(had, old, p.Score); !had || old != p.Score {
+			c.Record(k, effect.ZSetPut, []int64{int64(math.Float64bits(p.Score))}, p.Member)
+		}
 	}
-	c.Release(r.Added+r.Updated > 0)
-	return r, true
+	return r, c.Release(), true
 }
 
 func zaddFast(ctx context.Context, e *engine.Engine, a *ZAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 	if a.NX || a.XX || a.GT || a.LT || a.Incr {
 		return m, false
 	}
-	r, ok := ZAddFast(ctx, e, &a.Key, accessTime, a.Members...)
+	r, m, ok := ZAddFast(ctx, e, &a.Key, accessTime, a.Members...)
 	if ok {
 		zaddReply(a).Put(out, r)
 	}
@@ -246,10 +251,10 @@ var ZIncrBy = withFastPath(define(Info{Name: "zincrby", Group: "sorted_set", Sin
 
 // ZIncrByFast is the fast path of ZINCRBY. It returns the new score. If ok is false, as it is whenever the command
 // would fail, the caller must run the command in a transaction instead.
-func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte, by float64) (score float64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
+func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte, by float64) (score float64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZIncr, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	z := obj.(*zset.ZSet)
@@ -260,13 +265,13 @@ func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	changed := !had || score != old
 	if ok = !math.IsNaN(score); ok && changed {
 		z.Put(member, score, e.Config().Limits.ZSet)
+		c.Record(k, effect.ZSetPut, []int64{int64(math.Float64bits(score))}, member)
 	}
-	c.Release(ok && changed)
-	return score, ok
+	return score, c.Release(), ok
 }
 
 func zincrByFast(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	score, ok := ZIncrByFast(ctx, e, &a.Key, accessTime, a.Member, a.By)
+	score, m, ok := ZIncrByFast(ctx, e, &a.Key, accessTime, a.Member, a.By)
 	if ok {
 		out.Double(score)
 	}
@@ -286,25 +291,27 @@ var ZRem = withFastPath(define(Info{Name: "zrem", Group: "sorted_set", Since: "1
 
 // ZRemFast is the fast path of ZREM. It returns the number of removed members. If ok is false, the caller must run
 // the command in a transaction instead.
-func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, accessTime)
+func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, m engine.CommitPoint, ok bool) {
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZRem, accessTime)
 	if obj == nil {
-		return 0, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	z := obj.(*zset.ZSet)
-	for _, m := range members {
-		if z.Remove(m) {
+	for _, member := range members {
+		if z.Remove(member) {
 			removed++
 		}
 	}
-	c.Release(removed > 0)
-	return removed, true
+	if removed > 0 {
+		c.Record(k, effect.ZSetRemove, nil, members...)
+	}
+	return removed, c.Release(), true
 }
 
 func zremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, ok := ZRemFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return replyInt(out, n, ok)
+	n, m, ok := ZRemFast(ctx, e, &a.Key, accessTime, a.Members...)
+	return replyInt(out, n, m, ok)
 }
 
 // ZCard defines ZCARD.

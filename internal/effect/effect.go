@@ -25,7 +25,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
+
+	"github.com/residedb/reside/internal/ds/short"
 )
 
 // Effect is one decoded state change. Its Key and Blobs alias the buffer it was decoded from.
@@ -46,27 +49,51 @@ var ErrMalformed = errors.New("effect: malformed record")
 // Append appends the encoding of one effect to dst and returns the extended slice. If sameKey is true, db and key
 // are omitted; the previous effect of the transaction must then have the same database and key.
 func Append(dst []byte, sameKey bool, op Op, db int, key []byte, ints []int64, blobs [][]byte) []byte {
-	if sameKey {
-		dst = append(dst, byte(op), flagSameKey)
-	} else {
-		dst = append(dst, byte(op), 0)
-		dst = binary.AppendUvarint(dst, uint64(db))
-		dst = appendBlob(dst, key)
-	}
-	dst = binary.AppendUvarint(dst, uint64(len(ints)))
-	for _, n := range ints {
-		dst = binary.AppendVarint(dst, n)
-	}
-	dst = binary.AppendUvarint(dst, uint64(len(blobs)))
+	size := 2 + (4+len(ints)+len(blobs))*binary.MaxVarintLen64 + len(key)
 	for _, b := range blobs {
-		dst = appendBlob(dst, b)
+		size += len(b)
 	}
-	return dst
+	at := len(dst)
+	if size > cap(dst)-at {
+		dst = slices.Grow(dst, size)
+	}
+	dst = dst[:at+size]
+	if dst[at] = byte(op); sameKey {
+		dst[at+1], at = flagSameKey, at+2
+	} else {
+		dst[at+1] = 0
+		at = putUvarint(dst, putUvarint(dst, at+2, uint64(db)), uint64(len(key)))
+		short.Copy(dst[at:at+len(key)], key)
+		at += len(key)
+	}
+	at = putUvarint(dst, at, uint64(len(ints)))
+	for _, n := range ints {
+		at = putUvarint(dst, at, uint64(n<<1^n>>63))
+	}
+	at = putUvarint(dst, at, uint64(len(blobs)))
+	for _, b := range blobs {
+		at = putUvarint(dst, at, uint64(len(b)))
+		short.Copy(dst[at:at+len(b)], b)
+		at += len(b)
+	}
+	return dst[:at]
 }
 
-func appendBlob(dst, b []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(b)))
-	return append(dst, b...)
+// HasKey reports whether the effect at the start of b has the given database and key. That effect must have been
+// appended with sameKey set to false.
+func HasKey(b []byte, db int, key []byte) bool {
+	n, at := uvarint(b, 2)
+	k, _ := blob(b, at)
+	return n == uint64(db) && string(k) == string(key)
+}
+
+// putUvarint writes v to b[at:] as a varint, and returns the offset that follows it.
+func putUvarint(b []byte, at int, v uint64) int {
+	for ; v >= 0x80; v, at = v>>7, at+1 {
+		b[at] = byte(v) | 0x80
+	}
+	b[at] = byte(v)
+	return at + 1
 }
 
 // Reader iterates over the effects of one transaction.

@@ -85,7 +85,7 @@ func (e *Engine) coarseNow() int64 {
 		return ms
 	}
 	now := e.Now()
-	if _, is := e.clock.(SystemClock); is && e.cachedNow.CompareAndSwap(0, now) {
+	if e.systemClock && e.cachedNow.CompareAndSwap(0, now) {
 		e.clock.AfterFunc(coarseClockMs*time.Millisecond, func() { e.cachedNow.Store(0) })
 	}
 	return now
@@ -94,6 +94,20 @@ func (e *Engine) coarseNow() int64 {
 // Reached reports whether the engine's clock has reached the given time, in Unix milliseconds. It avoids reading
 // the clock if that time is far in the future.
 func (e *Engine) Reached(at int64) bool { return at < e.coarseNow()+distantMs && at <= e.Now() }
+
+// liveAt reports whether a key with the given expiration time has not expired at now. Both are in Unix milliseconds.
+// If now is 0, liveAt reads the clock.
+func (e *Engine) liveAt(deadline, now int64) bool {
+	if now == 0 {
+		now = e.Now()
+	}
+	return now+e.expiryOffset <= deadline
+}
+
+// liveCoarse is like liveAt for the current time, but does not read the clock if the deadline is far in the future.
+func (e *Engine) liveCoarse(deadline int64) bool {
+	return deadline >= e.coarseNow()+distantMs || e.liveAt(deadline, 0)
+}
 
 // At starts a timer that calls f at the given time, in Unix milliseconds. The timer may fire earlier (see
 // maxTimerDelay), so f must check the time.

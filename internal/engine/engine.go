@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/pubsub"
@@ -42,6 +43,7 @@ type Engine struct {
 
 	expiryOffset int64     // 1 with Options.ExactExpiry, otherwise 0
 	wall         WallClock // the clock if it is a WallClock, otherwise nil
+	systemClock  bool      // the clock is SystemClock
 
 	config atomic.Pointer[Config]
 
@@ -82,7 +84,7 @@ type Engine struct {
 	shared        any                       // see Shared
 	missListeners atomic.Int64              // listeners that want event.KeyMiss
 	hub           pubsub.Hub
-	notifier      Listener // a no-op that is among the listeners while keyspace notifications are on
+	notifier      *subscription // see updateNotifier
 	evictor       evictor
 	acks          Acks
 	snapshotState
@@ -125,7 +127,7 @@ func New(o Options) *Engine {
 		e.expiryOffset = 1
 	}
 	e.wall, _ = o.Clock.(WallClock)
-	e.notifier = func([]Event) {}
+	_, e.systemClock = o.Clock.(SystemClock)
 	e.replica.Store(o.Replica)
 	e.snapshotSem = make(chan struct{}, 1)
 	e.config.Store(DefaultConfig())
@@ -187,7 +189,12 @@ func (e *Engine) Databases() int { return len(e.counts) }
 func (e *Engine) Len(db int) int64 { return e.counts[db].Load() }
 
 // Now returns the clock's time in Unix milliseconds.
-func (e *Engine) Now() int64 { return e.clock.Now().UnixMilli() }
+func (e *Engine) Now() int64 {
+	if e.systemClock {
+		return time.Now().UnixMilli()
+	}
+	return e.clock.Now().UnixMilli()
+}
 
 // Clock returns the engine's clock.
 func (e *Engine) Clock() Clock { return e.clock }

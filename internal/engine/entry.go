@@ -175,17 +175,22 @@ func (e *Entry) size() int64 {
 		return n
 	}
 	b := e.asObject()
-	n := objectSize + int64(len(b.key))
+	if b.coll != nil {
+		return b.collectionOverhead() + b.coll.Bytes()
+	}
+	return objectSize + int64(len(b.key)) + int64(b.str.cap)
+}
+
+// collectionOverhead returns the number of bytes to account to b in addition to those of its collection.
+func (b *object) collectionOverhead() int64 {
+	n := objectSize + embeddedOverhead
+	if len(b.key) > maxEmbeddedKey { // otherwise the key is stored in embeddedObject.keyBuf
+		n += int64(len(b.key))
+	}
 	if b.movedOut {
 		n += int64(unsafe.Sizeof(object{})) + maxEmbeddedKey
 	}
-	if b.coll != nil {
-		if len(b.key) <= maxEmbeddedKey {
-			n -= int64(len(b.key)) // the key is stored in embeddedObject.keyBuf
-		}
-		return n + embeddedOverhead + b.coll.Bytes()
-	}
-	return n + int64(b.str.cap)
+	return n
 }
 
 // blob is a byte slice stored in two words instead of three.

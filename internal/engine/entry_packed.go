@@ -93,13 +93,21 @@ func (p packedSpec) write(block []byte) *Entry {
 
 // setValue copies value into the entry's value, and fills any remaining bytes with zeros.
 func (e *Entry) setValue(value []byte) {
-	b := e.Bytes()
-	clear(b[copy(b, value):])
+	b := e.slice(e.keyOffset()+int(e.keyLen), int(e.valueLen))
+	if n := copy(b, value); n < len(b) {
+		clear(b[n:])
+	}
 }
 
-// rewritable reports whether e is a packed string whose block can be overwritten in place with the layout p.
-func (e *Entry) rewritable(p packedSpec) bool {
-	return e.packed() && (e.flags&expiryBit != 0) == (p.deadline != 0) && slab.Size(e.length()) == slab.Size(p.length())
+// fits reports whether the block of the packed string e can hold a new value of n bytes with the given expiration
+// time, which is 0 for no TTL.
+func (e *Entry) fits(n int, deadline int64) bool {
+	return (e.flags&expiryBit != 0) == (deadline != 0) && (n == int(e.valueLen) || e.sameBlockSize(n))
+}
+
+// sameBlockSize reports whether e would need a block of the same size if its value had n bytes.
+func (e *Entry) sameBlockSize(n int) bool {
+	return slab.Size(e.length()) == slab.Size(e.length()-int(e.valueLen)+n)
 }
 
 func (e *Entry) setPackedDeadline(at int64) {
@@ -112,7 +120,14 @@ func (e *Entry) detach() *Entry {
 	if !e.packed() {
 		return e
 	}
-	b := make([]uint32, (e.length()+3)/4)
+	return e.copyTo(make([]uint32, e.words()))
+}
+
+// words returns the length of the packed string e in 4-byte words.
+func (e *Entry) words() int { return (e.length() + 3) / 4 }
+
+// copyTo copies the packed string e to b, which must have e.words() elements, and returns the copy.
+func (e *Entry) copyTo(b []uint32) *Entry {
 	copy(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(b))), 4*len(b)), e.slice(0, e.length()))
 	d := (*Entry)(unsafe.Pointer(unsafe.SliceData(b)))
 	if d.flags&expiryBit != 0 {

@@ -20,25 +20,32 @@ type hasFieldTTL interface{ NextDeadline() int64 }
 // expired if its expiration time is before the cutoff.
 func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 
-// schedule updates the position of b in the expiry heap after a change to its TTL or field TTLs, and arms the timer
-// if b expires next.
+// schedule updates the expiry heap after a change to the TTL or field TTLs of b, and arms the timer if b expires
+// next. It leaves b in place if its time in the heap is early enough.
 func (s *stripe) schedule(b *object) {
 	b.countVolatile(b.deadline != 0)
-	at := b.deadline
-	if d, ok := b.coll.(hasFieldTTL); ok {
-		f := d.NextDeadline()
-		if f != 0 && (at == 0 || f < at) {
-			at = f
-		}
-		b.countFieldTTL(f != 0)
-	}
-	if at == b.space.expiryOf(&b.Entry) {
+	d, ok := b.coll.(hasFieldTTL)
+	b.countFieldTTL(ok && d.NextDeadline() != 0)
+	at, was := b.dueAt(), b.space.expiryOf(&b.Entry)
+	if at == was || was != 0 && at > was {
 		return
 	}
 	b.space.setExpiry(&b.Entry, objectRef+slab.Ref(b.slot), at)
 	if at != 0 {
 		s.eng.timer.arm(at)
 	}
+}
+
+// dueAt returns the earliest expiration time of the key or any of its fields, or 0 if none has a TTL.
+func (e *Entry) dueAt() int64 {
+	at := e.Deadline()
+	if e.packed() || !e.asObject().fieldTTL {
+		return at
+	}
+	if f := e.asObject().coll.(hasFieldTTL).NextDeadline(); f != 0 && (at == 0 || f < at) {
+		return f
+	}
+	return at
 }
 
 // ExpireDue synchronously deletes all expired keys and fields, which otherwise happens in the background. It does
@@ -95,9 +102,14 @@ func (s *stripe) expire() (next int64, more bool) {
 	return next, false
 }
 
-// expireEntry deletes the key e if it has expired, and returns 1. Otherwise e must be a hash with field TTLs;
-// expireEntry then deletes a batch of its expired fields and returns their number.
+// expireEntry handles e, whose time in the expiry heap has passed, and returns the number of keys or fields that it
+// processed. It moves e in the heap if its TTL has been extended, and deletes e if it has expired. Otherwise e is a
+// hash, and expireEntry deletes a batch of its expired fields.
 func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
+	if at := e.dueAt(); at >= tx.expiryCutoff() {
+		sp.setExpiry(e, 0, at)
+		return 1
+	}
 	if at := e.Deadline(); at == 0 || tx.expiryCutoff() <= at {
 		return tx.expireFields(s, e)
 	}
@@ -107,7 +119,8 @@ func (tx *Tx) expireEntry(s *stripe, sp *space, e *Entry) int {
 	return 1
 }
 
-// Overdue returns the number of keys that have expired but have not been deleted yet. It takes O(1) per such key.
+// Overdue returns the number of keys that have expired but have not been deleted yet. It takes O(1) per key
+// whose time in the expiry heap has passed.
 func (e *Engine) Overdue() (n int64) {
 	now := e.Now() + e.expiryOffset
 	for i := range e.stripes {

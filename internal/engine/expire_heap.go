@@ -6,6 +6,10 @@ import "github.com/residedb/reside/internal/ds/slab"
 // Each entry stores its heap index, so an update costs O(log n). The array also serves for uniform sampling of keys
 // with a TTL.
 //
+// An entry's time in the heap may be earlier than its expiration time. Extending a TTL, as a cache does on most
+// writes, therefore leaves the heap unchanged. When active expiration finds such an entry at the top, it moves the
+// entry to its real time.
+//
 // The heap is 4-ary, which halves the depth of a binary heap. That matters because moving an item updates the index
 // in its entry, which costs a cache miss.
 type expiryHeap struct {
@@ -13,7 +17,8 @@ type expiryHeap struct {
 	refs  []slab.Ref
 }
 
-// nextExpiry returns the entry that expires first and its expiration time, or nil if no entry has a TTL.
+// nextExpiry returns the entry at the top of the expiry heap and its time there, or nil if no entry has a TTL. No
+// entry expires before that time.
 func (sp *space) nextExpiry() (*Entry, int64) {
 	if len(sp.expiries.refs) == 0 {
 		return nil, never

@@ -20,12 +20,12 @@ type ReadGuard struct {
 // key's last access, or 0 for none.
 //
 // Acquire returns a nil collection, with nothing locked, if the caller must use a transaction instead: the stripe
-// is busy, the key does not hold a collection of this kind, the key or a field has a TTL, or the eviction policy
-// tracks accesses.
+// is busy, the key does not hold a collection of this kind, the key has expired, a field has a TTL, or the eviction
+// policy tracks accesses.
 func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection) {
 	l, ent := e.acquire(ctx, k)
 	if ent != nil && ent.Kind() == kind && kind != String {
-		if b := ent.asObject(); b.heapPos == 0 { // neither the key nor a field has a TTL
+		if b := ent.asObject(); b.heapPos == 0 || !b.fieldTTL && e.readable(b.deadline) {
 			ent.touch(second)
 			return l, b.coll
 		}
@@ -34,7 +34,7 @@ func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) 
 	return l, nil
 }
 
-// AcquireString is the fast path for reading a packed (short) string without a TTL under its stripe's lock. If ok
+// AcquireString is the fast path for reading a packed (short) string under its stripe's lock. If ok
 // is true, the caller must release l, and value is nil if the key does not exist. If ok is false, the caller must
 // use a transaction. The parameter second is as for Acquire.
 func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l ReadGuard, value []byte, ok bool) {
@@ -45,13 +45,17 @@ func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l Re
 	case ent == nil && !e.Partial():
 		l.miss = true
 		return l, nil, true
-	case ent == nil, ent.flags&(packedBit|expiryBit) != packedBit:
+	case ent == nil, !ent.packed(), ent.flags&expiryBit != 0 && !e.readable(ent.Deadline()):
 		l.cancel()
 		return l, nil, false
 	}
 	ent.touch(second)
 	return l, ent.Bytes(), true
 }
+
+// readable reports whether a key with the given expiration time is known to be live. Like fastWritable, it reads only
+// the system clock.
+func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveCoarse(deadline) }
 
 // touch atomically sets the entry's access time to the given Unix second. It does nothing if second is 0.
 func (e *Entry) touch(second uint32) {
@@ -63,7 +67,7 @@ func (e *Entry) touch(second uint32) {
 // acquire tries to lock the stripe of k without blocking, and looks up the entry. If the fast path does not apply,
 // it returns the zero ReadGuard.
 func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) {
-	if ctxDone(ctx) || e.slowPath.Load() != 0 || e.config.Load().Policy.TracksUse() {
+	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || e.config.Load().Policy.TracksUse() {
 		return l, nil
 	}
 	s := e.stripe(k.Hash)
@@ -72,7 +76,7 @@ func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) 
 		if !s.gate.TryLockRaw() {
 			return l, nil
 		}
-		if s.gate.IsOpen() || e.slowPath.Load() != 0 { // a lease may have begun since the first check
+		if s.gate.IsOpen() || s.lease.Load() != nil {
 			s.gate.Unlock()
 			return l, nil
 		}

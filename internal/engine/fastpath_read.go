@@ -49,11 +49,29 @@ type view struct {
 // seqlock returns the stripe's seqlock.
 func (s *stripe) seqlock() *Seqlock { return &s.eng.seqlocks[s.index] }
 
-// beginWrite makes the seqlock version odd, which invalidates optimistic reads. It must be called before packed
-// strings or their locations change. The caller must hold the stripe exclusively.
+// beginWrite invalidates optimistic reads. It must be called before packed strings or their locations change. The
+// caller must hold the stripe exclusively.
 func (s *stripe) beginWrite() {
-	if v := s.seqlock().version.Load(); v&1 == 0 {
-		s.seqlock().version.Store(v + 1)
+	s.beginOverwrite()
+	s.moving = true
+}
+
+// beginOverwrite is like beginWrite for a change within the block of a packed string. It makes the seqlock version
+// odd.
+func (s *stripe) beginOverwrite() {
+	if !s.writing {
+		s.writing = true
+		s.seqlock().advance()
+	}
+}
+
+// advance increments the version. Only the holder of the stripe writes it. Where optimistic reads exist, stores are
+// not reordered, so an ordinary store is enough; an atomic one would wait for all earlier cache misses.
+func (l *Seqlock) advance() {
+	if optimisticReads {
+		*(*uint64)(unsafe.Pointer(&l.version))++
+	} else {
+		l.version.Add(1)
 	}
 }
 
@@ -64,15 +82,23 @@ func (s *stripe) endWrite() {
 	if s.eng.failed.Load() {
 		return // the version stays odd, so no optimistic read succeeds
 	}
+	if s.moving {
+		s.updateView()
+	}
+	l := s.seqlock()
+	l.position, s.writing = s.seq, false
+	l.advance()
+}
+
+// updateView replaces the view of lock-free readers if it is outdated.
+func (s *stripe) updateView() {
 	for _, sp := range s.spaces {
 		s.viewStale = s.viewStale || sp != nil && !sp.keys.viewCurrent()
 	}
 	if s.viewStale {
 		s.seqlock().view.Store(s.view())
-		s.viewStale = false
 	}
-	s.seqlock().position = s.seq
-	s.seqlock().version.Add(1)
+	s.moving, s.viewStale = false, false
 }
 
 // viewCurrent reports whether lock-free readers still have valid pointers to the index's hash table and slab heap.
@@ -178,8 +204,7 @@ func (e *Engine) skipExpiry(b []byte) []byte {
 	if len(b) < headerSize+expiryLen {
 		return nil
 	}
-	d := entryIn(b).expiry()
-	if at := int64(d.low) | int64(d.high)<<32; at < e.coarseNow()+distantMs && at < e.Now()+e.expiryOffset {
+	if d := entryIn(b).expiry(); !e.liveCoarse(int64(d.low) | int64(d.high)<<32) {
 		return nil
 	}
 	return b[expiryLen:]

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/engine/event"
 )
 
 // TestOptimisticReadsRecordAccess checks that an optimistic read updates a key's access stamp as a transaction
@@ -78,10 +79,10 @@ func TestFastWritesRecordAccess(t *testing.T) {
 					c.advance(2 * time.Minute)
 				}
 				byTx(plain)
-				require.True(t, quick.SetFast(t.Context(), &k, value, 0))
-				change, coll := quick.AcquireWrite(t.Context(), &h, Hash, 0)
+				require.True(t, handled(quick.SetFast(t.Context(), &k, value, 0, 0)))
+				change, coll := quick.AcquireWrite(t.Context(), &h, Hash, event.HSet, 0)
 				require.NotNil(t, coll)
-				change.Release(true)
+				change.Release()
 			}
 			for _, key := range []Key{k, h} {
 				a, b := plain.stripes[0].lookup(key).access, quick.stripes[0].lookup(key).access

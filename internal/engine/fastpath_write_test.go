@@ -12,6 +12,8 @@ import (
 
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/ds/hash"
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
@@ -48,18 +50,21 @@ func TestStringFastPathsMatchMutators(t *testing.T) {
 		if add {
 			old := read(t, plain, k)
 			by := r.Int64N(2000) - 1000
-			if n, ok := quick.IncrByFast(ctx, &k, by, 0); ok {
+			if n, _, ok := quick.IncrByFast(ctx, &k, by, 0); ok {
 				was, err := strconv.ParseInt(cmp.Or(old, "0"), 10, 64)
 				require.NoError(t, err)
 				require.Equal(t, was+by, n)
 				value, deadline = strconv.AppendInt(nil, n, 10), 0
+				if ent := plain.stripe(k.Hash).lookup(k); ent != nil {
+					deadline = ent.Deadline()
+				}
 				quickly++
 				put(plain)
 				continue
 			}
 		}
 		put(plain)
-		if deadline == 0 && !add && quick.SetFast(ctx, &k, value, 0) {
+		if deadline == 0 && !add && handled(quick.SetFast(ctx, &k, value, 0, 0)) {
 			quickly++
 		} else {
 			put(quick)
@@ -77,6 +82,9 @@ func TestStringFastPathsMatchMutators(t *testing.T) {
 	}
 }
 
+// handled returns the second result of a fast path.
+func handled(_ CommitPoint, ok bool) bool { return ok }
+
 func read(t testing.TB, e *Engine, k Key) string {
 	tx := e.BeginKey(k)
 	defer tx.Commit()
@@ -88,6 +96,11 @@ func read(t testing.TB, e *Engine, k Key) string {
 	return string(ent.Bytes())
 }
 
+// fullJournal is a Journal that would delay a write.
+type fullJournal struct{ Journal }
+
+func (fullJournal) MustWait(CommitPoint) bool { return true }
+
 // TestFastPathDisabledByObservers covers each observer and restriction that forces writes to use a Tx.
 func TestFastPathDisabledByObservers(t *testing.T) {
 	if invariants.Enabled {
@@ -95,8 +108,8 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 	}
 	k, h, value := KeyOf([]byte("key")), KeyOf([]byte("hash")), []byte("12345")
 	for name, prepare := range map[string]func(e *Engine) (undo func()){
-		"a journal": func(e *Engine) func() {
-			e.Attach(e.Tap(func(Record) {}))
+		"a full journal": func(e *Engine) func() {
+			e.Attach(fullJournal{e.Tap(func(Record) {})})
 			return func() { e.Attach(nil) }
 		},
 		"a listener": func(e *Engine) func() {
@@ -104,7 +117,7 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 			require.NoError(t, err)
 			return stop
 		},
-		"a cut": func(e *Engine) func() {
+		"a snapshot": func(e *Engine) func() {
 			c, err := e.TrySnapshot()
 			require.NoError(t, err)
 			return c.Close
@@ -117,16 +130,16 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 				l.End()
 			}
 		},
-		"who holds writers": func(e *Engine) func() { return e.PauseWrites() },
-		"a refusal": func(e *Engine) func() {
+		"paused writes": func(e *Engine) func() { return e.PauseWrites() },
+		"a disk error": func(e *Engine) func() {
 			e.SetDiskError(ErrDisk)
 			return func() { e.SetDiskError(nil) }
 		},
-		"no room": func(e *Engine) func() {
+		"no free memory": func(e *Engine) func() {
 			e.Configure(func(c *Config) { c.MaxMemory = 1 })
 			return func() { e.Configure(func(c *Config) { c.MaxMemory = 0 }) }
 		},
-		"who watches": func(e *Engine) func() {
+		"a watcher": func(e *Engine) func() {
 			w := new(Watch)
 			require.NoError(t, e.Watch(t.Context(), w, k))
 			return func() { e.Unwatch(w) }
@@ -139,20 +152,20 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 			_, err := tx.HashPut(h, value, value)
 			require.NoError(t, err)
 			tx.Commit()
-			require.True(t, e.SetFast(t.Context(), &k, value, 0))
+			require.True(t, handled(e.SetFast(t.Context(), &k, value, 0, 0)))
 			undo := prepare(e)
-			require.False(t, e.SetFast(t.Context(), &k, value, 0))
-			require.False(t, e.SetManyFast(t.Context(), []Pair{{k, value}}, 0))
-			_, ok := e.IncrByFast(t.Context(), &k, 1, 0)
+			require.False(t, handled(e.SetFast(t.Context(), &k, value, 0, 0)))
+			require.False(t, handled(e.SetManyFast(t.Context(), []Pair{{k, value}}, 0)))
+			_, _, ok := e.IncrByFast(t.Context(), &k, 1, 0)
 			require.False(t, ok)
-			_, coll := e.AcquireWrite(t.Context(), &h, Hash, 0)
+			_, coll := e.AcquireWrite(t.Context(), &h, Hash, event.HSet, 0)
 			require.Nil(t, coll)
 			undo()
-			require.True(t, e.SetFast(t.Context(), &k, value, 0))
-			require.True(t, e.SetManyFast(t.Context(), []Pair{{k, value}}, 0))
-			c, coll := e.AcquireWrite(t.Context(), &h, Hash, 0)
+			require.True(t, handled(e.SetFast(t.Context(), &k, value, 0, 0)))
+			require.True(t, handled(e.SetManyFast(t.Context(), []Pair{{k, value}}, 0)))
+			c, coll := e.AcquireWrite(t.Context(), &h, Hash, event.HSet, 0)
 			require.NotNil(t, coll)
-			c.Release(false)
+			c.Release()
 		})
 	}
 }
@@ -183,18 +196,19 @@ func TestCollectionFastPathsMatchMutators(t *testing.T) {
 		if remove {
 			lend = quick.AcquireWrite
 		}
-		c, coll := lend(ctx, &k, Hash, 0)
+		c, coll := lend(ctx, &k, Hash, event.HSet, 0)
 		if coll == nil {
 			change(quick)
 			continue
 		}
 		quickly++
-		if h := coll.(*hash.Hash); remove {
-			c.Release(h.Delete(field))
-		} else {
+		if h := coll.(*hash.Hash); !remove {
 			h.Put(field, value, quick.Config().Limits.Hash)
-			c.Release(true)
+			c.Record(&k, effect.HashPut, nil, field, value)
+		} else if h.Delete(field) {
+			c.Record(&k, effect.HashDelete, nil, field)
 		}
+		c.Release()
 	}
 	require.Equal(t, plain.Position(), quick.Position())
 	require.Equal(t, plain.Memory(), quick.Memory())
@@ -222,22 +236,22 @@ func TestDeleteFastReleasesMemory(t *testing.T) {
 	keys := make([]Key, n)
 	for i := range keys {
 		keys[i] = KeyOf(fmt.Appendf(nil, "key:%012d", i))
-		require.True(t, e.SetFast(t.Context(), &keys[i], []byte("value"), 0))
+		require.True(t, handled(e.SetFast(t.Context(), &keys[i], []byte("value"), 0, 0)))
 	}
 	full := e.stripes[0].spaces[0].keys.heap.Reserved()
 	for i := range keys[:n-10] {
-		was, ok := e.DeleteFast(t.Context(), &keys[i])
+		was, _, ok := e.DeleteFast(t.Context(), &keys[i])
 		require.True(t, was && ok)
 	}
-	was, ok := e.DeleteFast(t.Context(), &keys[0])
+	was, _, ok := e.DeleteFast(t.Context(), &keys[0])
 	require.True(t, ok && !was)
 	require.Equal(t, 11, e.stripes[0].spaces[0].keys.len())
 	require.Less(t, e.stripes[0].spaces[0].keys.heap.Reserved(), full/100)
 }
 
-// TestEditBytesFast checks which strings can be edited without a Tx, and that such an edit invalidates optimistic
+// TestAcquireBytes checks which strings can be edited without a Tx, and that such an edit invalidates optimistic
 // reads.
-func TestEditBytesFast(t *testing.T) {
+func TestAcquireBytes(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build always takes a Tx")
 	}
@@ -248,17 +262,21 @@ func TestEditBytesFast(t *testing.T) {
 			require.NoError(t, tx.putString(k, make([]byte, n), deadline, as))
 			tx.Commit()
 			at, version, _ := e.beginRead(0, k.Hash)
-			ok := e.EditBytesFast(t.Context(), &k, 0, func(b []byte) (changed, ok bool) {
-				b[0] = 1
-				return true, true
-			})
-			require.Equal(t, ok, read(t, e, k)[0] == 1)
+			c, b := e.AcquireBytes(t.Context(), &k, event.SetBit, 0, func([]byte) bool { return true })
+			ok := b != nil
+			if ok {
+				c.WriteString(&k, b, 0, []byte{1})
+				c.Release()
+			}
 			require.Equal(t, ok && n == 1, at.version.Load() != version)
+			require.Equal(t, ok, strings.HasPrefix(read(t, e, k), "\x01"))
 			return ok
 		}
 		require.True(t, edits(formRaw, 0))
 		require.False(t, edits(formAuto, 0), "its encoding has to change")
-		require.False(t, edits(formRaw, never-1), "its time may have come")
+		require.True(t, edits(formRaw, never-1))
+		e.PauseExpiry()
+		require.False(t, edits(formRaw, 1), "it has expired")
 	}
 }
 
@@ -292,7 +310,7 @@ func TestSetManyFast(t *testing.T) {
 			}
 		}
 		put(plain)
-		if deadline == 0 && quick.SetManyFast(ctx, pairs, 0) {
+		if deadline == 0 && handled(quick.SetManyFast(ctx, pairs, 0)) {
 			quickly++
 		} else {
 			put(quick)

@@ -204,7 +204,9 @@ func checkSpace(t testing.TB, sp *space) {
 		if d, ok := e.Collection().(hasFieldTTL); ok && d.NextDeadline() != 0 && (at == 0 || d.NextDeadline() < at) {
 			at = d.NextDeadline()
 		}
-		require.Equal(t, at, sp.expiryOf(e), "due time of %q", e.Key())
+		require.Equal(t, at, e.dueAt(), "due time of %q", e.Key())
+		require.Equal(t, at == 0, sp.expiryOf(e) == 0)
+		require.LessOrEqual(t, sp.expiryOf(e), at, "time of %q in the heap", e.Key())
 		if at != 0 {
 			due++
 			require.Same(t, e, sp.keys.entry(sp.expiries.refs[*e.heapPos()-1]))

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/residedb/reside/internal/ds/dict"
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
@@ -37,7 +38,7 @@ func (x *index) entry(r slab.Ref) *Entry {
 // find returns the hash table slot and the entry for key. The entry is nil if the key does not exist.
 func (x *index) find(key []byte, hash uint64) (dict.Slot, *Entry) {
 	for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
-		if e := x.entry(at.Ref()); string(e.Key()) == string(key) {
+		if e := x.entry(at.Ref()); short.Equal(e.Key(), key) {
 			return at, e
 		}
 	}

@@ -1,9 +1,6 @@
 package engine
 
 import (
-	"context"
-	"slices"
-
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -20,56 +17,6 @@ type Event struct {
 	Memory int64  // bytes that were accounted to Old
 }
 
-// A Listener receives the events of each transaction, in order, at commit and while the keys are still locked. It
-// must not retain the slice, must return quickly, and must not call the engine.
-type Listener func([]Event)
-
-// listeners is a copy-on-write list of the registered listeners. The engine's pointer to it is nil if there are
-// none.
-type listeners []*Listener
-
-// Listen registers listener for the events of every transaction that commits after Listen returns, until stop is
-// called. The events of a transaction that is in progress when stop is called may still be delivered.
-//
-// A transaction that began before Listen may not be recording events, so Listen waits for all such transactions to
-// end. If ctx is done first, it returns an error and registers nothing.
-func (e *Engine) Listen(ctx context.Context, listener Listener) (stop func(), err error) {
-	e.changeListeners(func(list listeners) listeners { return append(list, &listener) })
-	stop = func() {
-		e.changeListeners(func(list listeners) listeners {
-			return slices.DeleteFunc(list, func(x *Listener) bool { return x == &listener })
-		})
-	}
-	for _, s := range e.all {
-		tx, err := e.beginOne(ctx, s)
-		if err != nil {
-			stop()
-			return nil, err
-		}
-		tx.unlock()
-	}
-	return stop, nil
-}
-
-func (e *Engine) changeListeners(change func(listeners) listeners) {
-	e.configMu.Lock()
-	defer e.configMu.Unlock()
-	e.replaceListeners(change)
-}
-
-// replaceListeners calls change with a copy of the listener list and installs the result. configMu must be held.
-func (e *Engine) replaceListeners(change func(listeners) listeners) {
-	var list listeners
-	if old := e.listeners.Load(); old != nil {
-		list = slices.Clone(*old)
-	}
-	if list = change(list); len(list) == 0 {
-		e.listeners.Store(nil)
-		return
-	}
-	e.listeners.Store(&list)
-}
-
 // As sets the name of the keyspace event that the next mutator sends, in place of the default for its effect. It
 // returns tx. For example, INCR stores a string, but its event is event.IncrBy:
 //
@@ -79,8 +26,12 @@ func (tx *Tx) As(name event.Name) *Tx {
 	return tx
 }
 
-// notify queues an event for delivery at commit, and returns it. The caller has checked that there are listeners.
+// notify queues an event for delivery at commit, and returns it. If no listener wants the event, it returns nil. It
+// uses the current filters, because the transaction itself may have changed notify-keyspace-events.
 func (tx *Tx) notify(name event.Name, kind Kind, k Key) *Event {
+	if l := tx.eng.listeners.Load(); l == nil || !l.wants(name, &k) {
+		return nil
+	}
 	tx.retained += len(k.B)
 	tx.events = append(tx.events, Event{Name: name, Key: string(k.B), DB: k.DB, Kind: kind})
 	return &tx.events[len(tx.events)-1]
@@ -113,7 +64,7 @@ func (tx *Tx) notifyEffect(e *Entry, k Key, op effect.Op, ints []int64) {
 // events include the old value.
 func (tx *Tx) notifyRemoval(name event.Name, e *Entry, k Key) {
 	ev := tx.notify(name, e.Kind(), k)
-	if name == event.Expired || name == event.Evicted {
+	if ev != nil && (name == event.Expired || name == event.Evicted) {
 		ev.Old, ev.Memory = e.detach(), e.Memory()
 	}
 }
@@ -125,10 +76,12 @@ func (tx *Tx) notifyRename(src, dst Key, kind Kind) {
 		from, to = event.MoveFrom, event.MoveTo
 	}
 	tx.notify(event.New, kind, dst) // even if dst existed, because it was deleted first
-	ev := tx.notify(from, kind, src)
-	ev.Other, ev.InDB = string(dst.B), dst.DB
-	ev = tx.notify(to, kind, dst)
-	ev.Other, ev.InDB = string(src.B), src.DB
+	if ev := tx.notify(from, kind, src); ev != nil {
+		ev.Other, ev.InDB = string(dst.B), dst.DB
+	}
+	if ev := tx.notify(to, kind, dst); ev != nil {
+		ev.Other, ev.InDB = string(src.B), src.DB
+	}
 }
 
 // defaultEvent returns the keyspace event for an effect whose command did not choose one with Tx.As. It is the
@@ -152,8 +105,10 @@ func (tx *Tx) deliverEvents() {
 		return
 	}
 	if tx.listeners != nil {
-		for _, l := range *tx.listeners {
-			(*l)(tx.events)
+		for _, s := range tx.listeners.list {
+			if s.listener != nil {
+				s.listener(tx.events)
+			}
 		}
 	}
 	for i := range tx.events {

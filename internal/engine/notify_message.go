@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"slices"
 	"strconv"
 
 	"github.com/residedb/reside/internal/engine/event"
@@ -52,18 +51,16 @@ func (e *Engine) publishEvent(channel string, db int, suffix, payload string) {
 }
 
 // updateNotifier handles a change of notify-keyspace-events; its parameters are the old and the new setting.
-// Keyspace notifications are built from the events that transactions record, and transactions record events only
-// while a listener is registered. updateNotifier therefore registers a no-op listener when notifications are turned
-// on, and removes it when they are turned off. configMu must be held.
+// Keyspace notifications are built from the events that transactions record, and transactions record only the events
+// that a subscription selects. updateNotifier therefore maintains a subscription for the enabled classes. configMu
+// must be held.
 func (e *Engine) updateNotifier(was, is event.Classes) {
-	if was == 0 {
-		e.replaceListeners(func(list listeners) listeners { return append(list, &e.notifier) })
+	var sub *subscription
+	if is != 0 {
+		sub = &subscription{filter: filterByName(func(name event.Name) bool { return is.Has(name.Class()) })}
 	}
-	if is == 0 {
-		e.replaceListeners(func(list listeners) listeners {
-			return slices.DeleteFunc(list, func(x *Listener) bool { return x == &e.notifier })
-		})
-	}
+	e.replaceSubscription(e.notifier, sub)
+	e.notifier = sub
 	if misses := is.Has(event.MissClass); misses != was.Has(event.MissClass) {
 		e.WatchMisses(misses)
 	}
@@ -81,8 +78,8 @@ func (e *Engine) WatchMisses(on bool) {
 	e.slowPath.Add(by)
 }
 
-// needsTx reports whether a read must use a transaction instead of the lock-free fast path. That is the case if a
-// listener wants key-miss events, or if the read must fail, for example because the engine is closed. As an
+// needsTx reports whether a call must use a transaction instead of a fast path. That is the case if a
+// listener wants key-miss events, or if the call must fail, for example because the engine is closed. As an
 // optimization, callers skip this check while e.slowPath is 0.
 func (e *Engine) needsTx(ctx context.Context) bool {
 	return e.missListeners.Load() != 0 || e.behind.Load() || e.checkBeginSlow(ctx) != nil

@@ -91,10 +91,7 @@ func (j *journal) combined(e *Engine) Journal {
 
 // propagatorJournal is the Journal used when only the Propagator receives records. It does not read the clock, because the
 // Propagator ignores their time.
-type propagatorJournal struct {
-	tap
-	put []byte // see propagatePut
-}
+type propagatorJournal struct{ tap }
 
 func (*propagatorJournal) Now() int64 { return 0 }
 

@@ -11,8 +11,6 @@ type Propagator interface {
 	// Record receives the next record, under the same rules as Journal.Record and before it. replayed is true if the
 	// transaction applied a primary's commands. wrote is false if it only removed expired or evicted data.
 	Record(r Record, replayed, wrote bool)
-	// Put replaces Record for a fast-path write on a primary, which sets key to a string without a TTL.
-	Put(seq int64, db int, key, value []byte)
 	// Publish receives a pub/sub message. It must not retain the message's bytes.
 	Publish(pubsub.Message)
 	// AppendReplInfo appends an effect with the replication ID and offset. effects is the last record for the log, or nil
@@ -66,21 +64,23 @@ func (tx *Tx) SetPropagating(on bool) {
 	tx.connectJournal()
 }
 
-// propagate delivers the committed record r while Redis-protocol replication is on. It passes r to the given Propagator,
+// propagate delivers the committed record r while Redis-protocol replication is on. It passes r to the Propagator,
 // then to the attached Journal, and then to the Observer that feeds followers. Only the Journal's copy includes the
-// replication ID and offset. The journal must be locked.
-func (tx *Tx) propagate(to Propagator, r Record) {
-	j := &tx.eng.journal
-	if len(r.Effects) > 0 && effect.Op(r.Effects[0]) != effect.SetReplInfo {
-		to.Record(r, tx.replaying, tx.changes > 0)
+// replication ID and offset. propagate returns the buffer of r.Effects, which may have grown. The journal must be
+// locked.
+func (j *journal) propagate(r Record, replayed, wrote bool) (effects []byte) {
+	to, effects := *j.propagator.Load(), r.Effects
+	if len(effects) > 0 && effect.Op(effects[0]) != effect.SetReplInfo {
+		to.Record(r, replayed, wrote)
 	}
 	if j.main != nil {
-		tx.log = to.AppendReplInfo(tx.log)
-		j.main.Record(Record{r.Seq, r.Clock, tx.log})
+		effects = to.AppendReplInfo(effects)
+		j.main.Record(Record{r.Seq, r.Clock, effects})
 	}
 	if j.observer != nil {
 		j.observer.Record(r)
 	}
+	return effects
 }
 
 // appliesExpiration reports whether a deletion in this transaction counts as an expiration instead of a write. That
@@ -88,35 +88,6 @@ func (tx *Tx) propagate(to Propagator, r Record) {
 // parameter deadline is that data's expiration time in Unix milliseconds, or 0 for no TTL.
 func (tx *Tx) appliesExpiration(deadline int64) bool {
 	return tx.replaying && deadline != 0 && deadline <= tx.eng.Now()
-}
-
-// onlyPropagated reports whether a write may use the fast path while Redis-protocol replication is on. It may if
-// nothing can reject or delay the write, and the Propagator, which feeds those replicas, is the only receiver of
-// its log record. The caller must hold a stripe. If it then writes on the fast path, the caller is responsible for
-// passing the write to the Propagator.
-func (e *Engine) onlyPropagated() bool {
-	return e.journal.main == nil && e.journal.observer == nil && e.acceptsWrites()
-}
-
-// propagatePut assigns a sequence number to a fast-path write of value to k, and passes the write to the given Propagator
-// for Redis-protocol replicas.
-func (s *stripe) propagatePut(to Propagator, k *Key, value []byte) {
-	j := &s.eng.journal
-	t := j.attached().(*propagatorJournal)
-	t.Lock()
-	j.seq++
-	t.put = append(append(t.put[:0], k.B...), value...) // copied so that the caller's bytes do not escape
-	to.Put(j.seq, k.DB, t.put[:len(k.B)], t.put[len(k.B):])
-	t.Unlock()
-}
-
-// FastCommitPoint returns the commit point to pass to AwaitCommit after a fast-path write. It is zero unless
-// Redis-protocol replication is on.
-func (e *Engine) FastCommitPoint() CommitPoint {
-	if e.journal.propagator.Load() == nil {
-		return CommitPoint{}
-	}
-	return CommitPoint{Position: e.Latest().Position, Wrote: true}
 }
 
 // ReplInfo returns the effect that stores the replication ID and offset in a snapshot, or nil if there are none.

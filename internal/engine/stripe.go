@@ -10,26 +10,27 @@ import (
 	"github.com/residedb/reside/internal/engine/bravo"
 )
 
-// stripe is a shard of the keyspace with its own lock. The fields that a single-key transaction touches are packed
-// into few cache lines, because those lines move between processors with the lock. A read that finds its key writes
-// only the first line, and a write also the first line of the Tx. Shared readers write none of them (see sharedTx).
+// stripe is a shard of the keyspace with its own lock. A cache line that is written moves between processors with the
+// lock, so the fields that a fast path writes are all in the first line, and the fields that it only reads in the
+// second. A transaction also writes the first line of the Tx. Shared readers write none of them (see sharedTx).
 type stripe struct {
-	gate    bravo.Gate
-	spaces  []*space // indexed by database; nil until the database has a key here
-	commits int64    // transactions committed here while no journal is attached
-	stats   stats    // its last two fields are in the next cache line
-
-	eng             *Engine
-	interest        *interest // watchers and waiters, nil while there are none
-	rng             *rand.Rand
+	gate            bravo.Gate
+	commits         int64 // transactions committed here while no journal is attached
 	seq             int64 // the last transaction that changed the stripe, while a journal is attached
-	index           int32
-	needsCompaction bool // an index is fragmented
-	viewStale       bool // a space was added or removed since the seqlock's view was built
+	writing         bool  // the seqlock's version is odd
+	moving          bool  // packed strings may have been added, removed or moved since the version became odd
+	viewStale       bool  // a space was added or removed since the seqlock's view was built
+	needsCompaction bool  // an index is fragmented
+	stats           stats // its last field is in the next cache line
 
-	lease atomic.Pointer[Lease] // the lease that reserves the stripe for user code, or nil
+	spaces   []*space // indexed by database; nil until the database has a key here
+	eng      *Engine
+	interest *interest             // watchers and waiters, nil while there are none
+	lease    atomic.Pointer[Lease] // the lease that reserves the stripe for user code, or nil
+	index    int32
 
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
+	rng        *rand.Rand
 	contention bravo.Contention
 }
 
@@ -109,7 +110,7 @@ func (s *stripe) tryLock() bool {
 }
 
 func (s *stripe) unlock() {
-	if s.seqlock().version.Load()&1 != 0 && s.lease.Load() == nil {
+	if s.writing && s.lease.Load() == nil {
 		s.endWrite()
 	}
 	if invariants.Enabled && !s.eng.failed.Load() {

@@ -20,25 +20,25 @@ type Tx struct {
 	removals int32  // keys expired or evicted
 	stamp    uint32 // access time for the entries looked up, or 0 for none
 
-	now       int64 // Unix ms; 0 until Now is called
-	undo      []func()
-	retained  int           // bytes that undo, events and modified keep alive
-	undoKeys  map[keyID]int // bytes of inverse operations by key, or keySaved; nil while undo is small
-	modified  []touch
-	listeners *listeners // nil if there are none
-	shared    *sharedTx  // set if the transaction holds a shared lock
-	want      *stripe    // the stripe that grow failed to lock
-	wantAll   bool       // NeedAll failed, so the restart locks all stripes
-	skipStats bool       // lookups count as neither hits nor misses
-	tracker   *Tracker   // the client's tracker, or nil
+	now        int64 // Unix ms; 0 until Now is called
+	undo       []undoRecord
+	undoMemory []uint32      // memory for the packed strings in undo
+	retained   int           // bytes that undo, events and modified keep alive
+	undoKeys   map[keyID]int // bytes of inverse operations by key, or keySaved; nil while undo is small
+	modified   []touch
+	listeners  *listeners // nil if there are none
+	shared     *sharedTx  // set if the transaction holds a shared lock
+	want       *stripe    // the stripe that grow failed to lock
+	wantAll    bool       // NeedAll failed, so the restart locks all stripes
+	skipStats  bool       // lookups count as neither hits nor misses
+	tracker    *Tracker   // the client's tracker, or nil
 
-	log    []byte // encoded effects so far
-	logDB  int    // database and key of the last effect
-	logKey []byte
-	events []Event // queued for delivery at commit
-	arena  arena   // scratch memory for results
+	log      []byte  // encoded effects so far
+	logKeyAt int     // offset in log of the last effect that includes its key
+	events   []Event // queued for delivery at commit
+	arena    arena   // scratch memory for results
 
-	_ [40]byte // pads the stripe to whole cache lines
+	_ [32]byte // pads the stripe to whole cache lines
 }
 
 // flags holds the transaction state that is reset when a transaction begins.

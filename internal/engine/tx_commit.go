@@ -74,12 +74,25 @@ func (tx *Tx) unlink(s *stripe, k Key, e *Entry) {
 
 // logEffect appends an effect to the transaction's record. It does nothing if no journal is attached.
 func (tx *Tx) logEffect(k Key, op effect.Op, ints []int64, blobs [][]byte) {
-	if !tx.logging {
-		return
+	if tx.logging {
+		tx.appendEffect(&k, op, ints, blobs)
 	}
-	same := len(tx.log) > 0 && tx.logDB == k.DB && string(tx.logKey) == string(k.B)
+}
+
+// appendEffect appends an effect to tx.log. It omits the key if the previous effect has the same one.
+func (tx *Tx) appendEffect(k *Key, op effect.Op, ints []int64, blobs [][]byte) {
+	same := len(tx.log) > 0 && effect.HasKey(tx.log[tx.logKeyAt:], k.DB, k.B)
+	if !same {
+		tx.logKeyAt = len(tx.log)
+	}
 	tx.log = effect.Append(tx.log, same, op, k.DB, k.B, ints, blobs)
-	tx.logDB, tx.logKey = k.DB, append(tx.logKey[:0], k.B...)
+}
+
+// resetLog empties the buffer of effects, and frees it if it is too large to retain.
+func (tx *Tx) resetLog() {
+	if tx.log = tx.log[:0]; cap(tx.log) > maxRetainedBytes {
+		tx.log = nil
+	}
 }
 
 // Commit publishes the transaction's changes and releases its stripes. The waiters of each changed key are served
@@ -114,9 +127,9 @@ func (tx *Tx) publish() {
 	tx.seal()
 	if len(tx.modified) > 0 || tx.flushed {
 		tx.notifyModified()
+		tx.modified = resetSlice(tx.modified)
 	}
 	tx.reset()
-	tx.modified = resetSlice(tx.modified)
 	tx.compact()
 	tx.phase = 0
 }
@@ -161,7 +174,7 @@ func (tx *Tx) undoAll() {
 		return
 	}
 	for i := len(tx.undo) - 1; i >= 0; i-- {
-		tx.undo[i]()
+		tx.revert(tx.undo[i])
 	}
 	tx.reset()
 	tx.modified = resetSlice(tx.modified)
@@ -171,12 +184,18 @@ func (tx *Tx) undoAll() {
 // reset clears the transaction's undo log, effects, events and counters. It keeps tx.modified, whose watchers and
 // waiters are still to be notified.
 func (tx *Tx) reset() {
-	tx.undo = resetSlice(tx.undo)
+	if len(tx.undo) != 0 {
+		tx.undo, tx.undoMemory = resetSlice(tx.undo), tx.undoMemory[:0]
+	}
 	if tx.retained != 0 {
 		tx.retained, tx.undoKeys = 0, nil
 	}
-	tx.log, tx.logKey = resetSlice(tx.log), resetSlice(tx.logKey)
-	tx.events = resetSlice(tx.events)
+	if len(tx.log) != 0 {
+		tx.resetLog()
+	}
+	if len(tx.events) != 0 {
+		tx.events = resetSlice(tx.events)
+	}
 	tx.changes, tx.removals, tx.flushed, tx.mode = 0, 0, false, reading
 }
 

@@ -31,7 +31,8 @@ type Journal interface {
 	// AwaitCommit waits until the data at m is durable enough to be exposed. No lock is held. It fails only for a
 	// call that wrote, whose change remains applied.
 	AwaitCommit(ctx context.Context, m CommitPoint) error
-	// MustWait reports whether AwaitCommit may block for m or, if m is zero, whether Admit may block.
+	// MustWait reports whether AwaitCommit may block for m or, if m is zero, whether Admit may block or fail.
+	// It must not block, and may be called while stripes are held.
 	MustWait(m CommitPoint) bool
 }
 
@@ -52,11 +53,14 @@ func (m CommitPoint) Merge(o CommitPoint) CommitPoint {
 // commits, and the position is their sum. Otherwise numbers are assigned under the Journal's lock.
 type journal struct {
 	to         atomic.Pointer[Journal]    // main, observer or both; written under all stripes and the old Journal's lock
-	seq        int64                      // guarded by the journal's lock, and by all stripes
 	epoch      atomic.Int64               // incremented when the Journal is replaced or the position is set
 	main       Journal                    // see Attach; guarded by all stripes
 	observer   Observer                   // see Follow; guarded by all stripes
 	propagator atomic.Pointer[Propagator] // see Tx.SetPropagating; written under all stripes
+
+	_   [64]byte // keeps seq, which every logged write changes, in its own cache line
+	seq int64    // guarded by the journal's lock, and by all stripes
+	_   [56]byte
 }
 
 // attached returns the attached Journal, or nil. The result stays valid while the caller holds any stripe, because
@@ -79,23 +83,29 @@ func (tx *Tx) assignSeq() {
 		tx.held[0].commits++
 		return
 	}
-	j := &tx.eng.journal
-	to := j.attached()
-	to.Lock()
-	defer to.Unlock()
-	if tx.now == 0 {
-		tx.now = to.Now()
-	}
-	j.seq++
-	seq := j.seq
-	if r, propagator := (Record{Seq: seq, Clock: tx.now, Effects: tx.log}), j.propagator.Load(); propagator != nil {
-		tx.propagate(*propagator, r)
-	} else {
-		to.Record(r)
-	}
+	seq := tx.eng.journal.commit(&tx.log, tx.now, tx.replaying, tx.changes > 0)
 	for _, s := range tx.held {
 		s.seq = seq
 	}
+}
+
+// commit assigns the next sequence number to a record with the given effects, passes the record to its receivers,
+// and returns the number. now is the record's time in Unix milliseconds, or 0 to let the Journal choose it. replayed
+// and wrote are as for [Propagator.Record]. commit may append to *effects. A Journal must be attached.
+func (j *journal) commit(effects *[]byte, now int64, replayed, wrote bool) int64 {
+	to := j.attached()
+	to.Lock()
+	defer to.Unlock()
+	if now == 0 {
+		now = to.Now()
+	}
+	j.seq++
+	if r := (Record{Seq: j.seq, Clock: now, Effects: *effects}); j.propagator.Load() != nil {
+		*effects = j.propagate(r, replayed, wrote)
+	} else {
+		to.Record(r)
+	}
+	return j.seq
 }
 
 // commitPoint returns the commit point that AwaitCommit must wait for before the transaction's results are exposed.
@@ -125,6 +135,9 @@ func (tx *Tx) Attach(to Journal) (position int64) {
 	return tx.connectJournal()
 }
 
+// Logging reports whether changes are currently passed to a log or to replicas.
+func (e *Engine) Logging() bool { return e.journal.to.Load() != nil }
+
 // Admit waits until a call that may write can begin, or returns the reason why writes are rejected, such as
 // ErrReplica on a read-only replica. The caller must not hold a transaction.
 func (e *Engine) Admit(ctx context.Context) error {
@@ -137,19 +150,23 @@ func (e *Engine) Admit(ctx context.Context) error {
 	return e.AdmitRecord(ctx)
 }
 
-// Unrestricted reports whether nothing can reject or delay a call, as is true for most in-memory stores. The caller
+// Unrestricted reports whether nothing can reject or delay a call, as is true most of the time. The caller
 // may then skip CheckBegin, Evict and Admit.
-func (e *Engine) Unrestricted() bool { return e.config.Load().MaxMemory == 0 && e.unrestricted() }
-
-// unrestricted reports whether no journal is attached and nothing else can reject or delay a write. Unlike
-// Unrestricted, it leaves the check of MaxMemory to the caller.
-func (e *Engine) unrestricted() bool {
-	return e.journal.to.Load() == nil && e.acceptsWrites()
+func (e *Engine) Unrestricted() bool {
+	return e.config.Load().MaxMemory == 0 && e.slowPath.Load() == 0 && !e.blocksWrites() && e.journalAdmits()
 }
 
-// acceptsWrites reports whether nothing can reject or delay a write, apart from the journal and MaxMemory.
-func (e *Engine) acceptsWrites() bool {
-	return e.slowPath.Load() == 0 && e.writePause.Load() == nil && e.diskErr.Load() == nil && e.replErr.Load() == nil && !e.replica.Load()
+// blocksWrites reports whether the engine is closed, or writes are paused or rejected because of the disk or
+// replication.
+func (e *Engine) blocksWrites() bool {
+	return e.writePause.Load() != nil || e.diskErr.Load() != nil || e.replErr.Load() != nil || e.replica.Load() ||
+		e.closed.Load()
+}
+
+// journalAdmits reports whether the journal, if one is attached, would admit a write immediately.
+func (e *Engine) journalAdmits() bool {
+	to := e.journal.to.Load()
+	return to == nil || !(*to).MustWait(CommitPoint{})
 }
 
 // AdmitRecord waits until a replica may apply a log record from its primary, or returns the reason why it cannot.
@@ -179,6 +196,13 @@ func (e *Engine) AdmitRecord(ctx context.Context) error {
 // AwaitCommit waits until the data that a transaction wrote or read is durable enough to be exposed. It returns an
 // error if the transaction made a change that may not be durable. The caller must not hold a transaction.
 func (e *Engine) AwaitCommit(ctx context.Context, m CommitPoint) error {
+	if m.Position == 0 && !m.FlushAll {
+		return nil
+	}
+	return e.awaitCommit(ctx, m)
+}
+
+func (e *Engine) awaitCommit(ctx context.Context, m CommitPoint) error {
 	if m.FlushAll {
 		if f := e.onFlushAll.Load(); f != nil {
 			if err := (*f)(ctx); err != nil {
@@ -206,8 +230,7 @@ func (e *Engine) MustWait(m CommitPoint) bool {
 
 // MustWaitToWrite reports whether Admit may block.
 func (e *Engine) MustWaitToWrite() bool {
-	to := e.journal.attached()
-	return e.writePause.Load() != nil || to != nil && to.MustWait(CommitPoint{})
+	return e.writePause.Load() != nil || !e.journalAdmits()
 }
 
 // Latest returns the commit point of the last transaction passed to the journal, or zero if no journal is attached.

@@ -11,7 +11,7 @@ import (
 func TestOneTransactionTouchesFewCacheLines(t *testing.T) {
 	const line = 64
 	var s stripe
-	require.LessOrEqual(t, unsafe.Offsetof(s.stats)+unsafe.Offsetof(s.stats.expired), uintptr(line), "what a read writes")
+	require.LessOrEqual(t, unsafe.Offsetof(s.stats)+unsafe.Offsetof(s.stats.expired), uintptr(line), "a fast path writes one line")
 	require.Zero(t, unsafe.Offsetof(s.tx)%line)
 	require.LessOrEqual(t, unsafe.Offsetof(s.tx.now), uintptr(line), "what a write writes")
 	require.Zero(t, unsafe.Sizeof(s)%line, "stripes share no line")

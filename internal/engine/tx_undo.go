@@ -22,10 +22,12 @@ import (
 const (
 	trackUndoFrom = 32 << 10
 
+	minUndoWords = 64 // smallest capacity of Tx.undoMemory
+
 	keySaved = -1 // in Tx.undoKeys
 
 	// Estimates, in bytes.
-	undoRecordSize = 48 // a slot in the log and a small closure
+	undoRecordSize = 64 // a slot in the log and a small closure
 	inverseSize    = 64 // the closure of an inverse operation
 	undoKeySize    = 64 // an entry of Tx.undoKeys
 	sliceSize      = int(unsafe.Sizeof([]byte(nil)))
@@ -39,10 +41,41 @@ func (tx *Tx) UndoBytes() int {
 		len(tx.events)*int(unsafe.Sizeof(Event{})) + len(tx.modified)*int(unsafe.Sizeof(touch{}))
 }
 
+// An undoRecord reverts one change by calling f. A packed string, the most common saved key, is restored from was and
+// db instead, which needs no allocation.
+type undoRecord struct {
+	f   func()
+	was *Entry
+	db  int
+}
+
 // onUndo appends a record to the undo log.
 func (tx *Tx) onUndo(f func()) {
-	tx.undo = append(tx.undo, f)
+	tx.undo = append(tx.undo, undoRecord{f: f})
 	tx.retained += undoRecordSize
+}
+
+// revert runs the undo record r.
+func (tx *Tx) revert(r undoRecord) {
+	if r.f != nil {
+		r.f()
+		return
+	}
+	k := KeyOf(r.was.Key()).In(r.db)
+	tx.eng.stripe(k.Hash).restoreKey(k, r.was)
+}
+
+// savePacked logs an undo record that restores the packed string e in database db, and returns the record's copy of e.
+func (tx *Tx) savePacked(e *Entry, db int) *Entry {
+	at, n := len(tx.undoMemory), e.words()
+	if at+n > cap(tx.undoMemory) { // the records keep the previous block alive
+		at, tx.undoMemory = 0, make([]uint32, 0, max(4*n, minUndoWords))
+	}
+	tx.undoMemory = tx.undoMemory[:at+n]
+	was := e.copyTo(tx.undoMemory[at:])
+	tx.undo = append(tx.undo, undoRecord{was: was, db: db})
+	tx.retained += undoRecordSize + 4*n
+	return was
 }
 
 // needsUndo reports whether a change to k needs a record in the undo log. It does not if the transaction has no
@@ -98,10 +131,7 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 		tx.retained += inverseSize + len(k.B)
 		tx.onUndo(func() { s.restoreKey(k, nil) })
 	case e.packed():
-		was := e.detach()
-		k.B = was.Key()
-		tx.retained += inverseSize + was.length()
-		tx.onUndo(func() { s.restoreKey(k, was) })
+		k.B = tx.savePacked(e, k.DB).Key()
 	default:
 		k.B = e.Key()
 		restore := e.asObject().saveFields()

@@ -218,7 +218,7 @@ func (e *Engine) details() map[string]string {
 		for i := range e.stripes {
 			if sp := e.stripes[i].space(db); sp != nil {
 				for ent := range sp.keys.all() {
-					all[ent.dump(db)] = fmt.Sprintf("%s due %d", ent.Encoding(), sp.expiryOf(ent))
+					all[ent.dump(db)] = fmt.Sprintf("%s due %d", ent.Encoding(), ent.dueAt())
 				}
 			}
 		}

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/residedb/reside/internal/ds/short"
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -106,22 +107,40 @@ func (s *stripe) pack(k Key, e *Entry, p packedSpec, value []byte) *Entry {
 	switch {
 	case e == nil:
 		return s.add(k, p, value)
-	case !e.rewritable(p):
+	case !e.packed() || !e.fits(p.n, p.deadline):
 		return s.replace(k, p, value)
 	}
 	if sp := s.space(k.DB); sp.snapshot != nil {
 		sp.prepareWrite(k, e)
 	}
-	s.beginWrite()
-	e.valueLen = uint16(p.n)
-	e.setForm(p.form)
-	e.setValue(value)
-	if e.Deadline() != p.deadline {
-		e.setPackedDeadline(p.deadline)
-		s.space(k.DB).setExpiry(e, 0, p.deadline)
-		s.eng.timer.arm(p.deadline)
+	s.overwrite(e, value, p.n, p.form)
+	if p.deadline != 0 {
+		s.moveDeadline(k.DB, e, p.deadline)
 	}
 	return e
+}
+
+// overwrite changes the packed string e in place. The new value is value, padded with zeros to n bytes, and must fit
+// e's block.
+func (s *stripe) overwrite(e *Entry, value []byte, n int, as form) {
+	s.beginOverwrite()
+	e.valueLen = uint16(n)
+	e.setForm(as)
+	if len(value) == n && n > 0 {
+		short.Copy(e.slice(e.keyOffset()+int(e.keyLen), n), value)
+	} else {
+		e.setValue(value)
+	}
+}
+
+// moveDeadline changes the expiration time of e, a packed string with a TTL in database db. The caller must have
+// called beginOverwrite. A later time leaves the expiry heap unchanged.
+func (s *stripe) moveDeadline(db int, e *Entry, deadline int64) {
+	was := e.Deadline()
+	if e.setPackedDeadline(deadline); deadline < was && deadline < s.space(db).expiryOf(e) {
+		s.space(db).setExpiry(e, 0, deadline)
+		s.eng.timer.arm(deadline)
+	}
 }
 
 // putLong stores value at k as a string object, and returns the entry. e is the current entry, or nil. If owned is

@@ -97,16 +97,6 @@ func (n *Node) Record(rec engine.Record, replayed, wrote bool) {
 	n.mu.Unlock()
 }
 
-// Put implements engine.Propagator. It is a fast path of Record for setting a string key without a TTL.
-func (n *Node) Put(seq int64, db int, key, value []byte) {
-	n.mu.Lock()
-	n.scratch = n.writer.AppendSet(n.scratch[:0], db, key, value)
-	n.add(n.scratch)
-	n.markWrite()
-	n.last = mark{n.log.end, seq}
-	n.mu.Unlock()
-}
-
 // markWrite records the current offset as the end of the last write, for the data-loss guard. n.mu must be held.
 func (n *Node) markWrite() { n.ids.Wrote = Write{n.ids.ID, n.log.end} }
 

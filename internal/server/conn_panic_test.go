@@ -43,8 +43,9 @@ func faultyDefs() []command.Command {
 			panic("half done")
 		})),
 		row("panic-fast", func(c *conn, key engine.Key) error {
-			c.srv.eng.EditBytesFast(context.Background(), &key, 0, func([]byte) (bool, bool) { panic("half done") })
-			return nil
+			guard, _ := c.srv.eng.AcquireBytes(context.Background(), &key, 0, 0, func([]byte) bool { return true })
+			defer guard.Guard()
+			panic("half done")
 		}),
 	}
 }

@@ -144,6 +144,19 @@ var texts = [...]string{
 // String returns Redis's name for the event.
 func (n Name) String() string { return texts[n] }
 
+// RemovesElements reports whether the event stands for a removal of elements. Del follows such an event if the
+// collection has become empty.
+func (n Name) RemovesElements() bool {
+	switch n {
+	case LPop, RPop, LRem, LTrim, SRem, SPop, HDel, HExpired:
+		return true
+	}
+	return ZRem <= n && n <= ZPopMax
+}
+
+// Names is a set of events, indexed by Name.
+type Names [256]bool
+
 // Class is the letter that selects a group of events in notify-keyspace-events.
 type Class byte
 

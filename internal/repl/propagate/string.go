@@ -2,21 +2,11 @@ package propagate
 
 import "github.com/residedb/reside/internal/effect"
 
-// AppendSet is a fast path of Append for the most common record: setting a string key without a TTL.
-func (w *Writer) AppendSet(dst []byte, db int, key, value []byte) []byte {
-	if w.selected != db+1 {
-		w.buf = dst
-		w.selectDB(db)
-		dst, w.buf = w.buf, nil
-	}
-	return appendBulk(appendBulk(append(dst, "*3\r\n$3\r\nSET\r\n"...), key), value)
-}
-
 func (w *Writer) stringPut(ef *effect.Effect) error {
 	at := ef.Ints[0]
 	switch {
 	case at == 0:
-		w.buf = w.AppendSet(w.buf, ef.DB, ef.Key, ef.Blobs[0])
+		w.buf = appendBulk(appendBulk(append(w.buf, "*3\r\n$3\r\nSET\r\n"...), ef.Key), ef.Blobs[0])
 	case w.Version >= Redis62:
 		w.command(4, "SET")
 		w.args(ef.Key, ef.Blobs[0])

@@ -25,7 +25,7 @@ func (r record) and(op effect.Op, db int, key string, ints []int64, blobs ...str
 	for i, b := range blobs {
 		parts[i] = []byte(b)
 	}
-	return effect.Append(r, false, op, db, []byte(key), ints, parts)
+	return effect.Append(slices.Clip(r), false, op, db, []byte(key), ints, parts)
 }
 
 func numbers(all ...int64) []int64 { return all }

@@ -1,0 +1,230 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/residedb/reside/internal/ds/dict"
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine/event"
+)
+
+// SetFast is the fast path of SET, for a key that is missing or holds a packed (short) string. ttl is in
+// milliseconds, or 0 for none. If ok is false, the caller must use a transaction.
+func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, second uint32) (m CommitPoint, ok bool) {
+	var now int64
+	if ttl != 0 {
+		if now = e.Now(); now <= 0 || now+ttl < now {
+			return m, false
+		}
+	}
+	if len(value) > maxPackedValue {
+		return m, false
+	}
+	c, old := e.lockFast(ctx, k, String, event.Set, true, now, second)
+	if c.s == nil {
+		return m, false
+	}
+	defer c.Guard()
+	c.s.put(k, old, value, now+ttl, second)
+	c.Record(k, effect.StringPut, []int64{now + ttl, int64(formAuto)}, value)
+	return c.Release(), true
+}
+
+// put stores value as the packed string of k. old is the current entry, or nil.
+func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second uint32) {
+	switch {
+	case old == nil:
+		s.add(*k, packedSpec{k.B, len(value), deadline, formAuto, s.accessFast(k, nil, second)}, value)
+	case !old.fits(len(value), deadline):
+		s.replace(*k, packedSpec{k.B, len(value), deadline, formAuto, old.access}, value)
+	default:
+		if s.overwrite(old, value, len(value), formAuto); deadline != 0 {
+			s.moveDeadline(k.DB, old, deadline)
+		}
+	}
+}
+
+// IncrByFast is the fast path of INCRBY. It adds delta to the integer at k, which is 0 if the key is missing, and
+// returns the sum. If ok is false, the caller must use a transaction.
+func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, m CommitPoint, ok bool) {
+	c, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0, second)
+	if c.s == nil {
+		return 0, m, false
+	}
+	defer c.Guard()
+	var deadline int64
+	if ok = old == nil; !ok {
+		n, ok = ParseShortInt(old.Bytes())
+		deadline = old.Deadline()
+	}
+	if ok = ok && -maxFastIncr < delta && delta < maxFastIncr; ok {
+		n += delta
+		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
+		c.s.put(k, old, text, deadline, second)
+		c.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, text)
+	}
+	return n, c.Release(), ok
+}
+
+// maxFastIncr is larger than any 18-digit integer, and small enough that the sum of two such values cannot
+// overflow.
+const maxFastIncr = 1_000_000_000_000_000_000
+
+// ParseShortInt parses a decimal integer of at most 18 digits. It accepts only the canonical form that strconv
+// produces.
+func ParseShortInt(b []byte) (n int64, ok bool) {
+	digits := b
+	if len(b) > 0 && b[0] == '-' {
+		digits = b[1:]
+	}
+	if len(digits) == 0 || len(digits) > 18 || digits[0] == '0' && len(b) > 1 {
+		return 0, false
+	}
+	for _, c := range digits {
+		if c < '0' || c > '9' {
+			return 0, false
+		}
+		n = n*10 + int64(c-'0')
+	}
+	if len(digits) < len(b) {
+		n = -n
+	}
+	return n, true
+}
+
+// AcquireBytes is the fast path for overwriting bytes of a raw-encoded string. name is the keyspace event of the
+// change. If usable reports true for the string, AcquireBytes returns its bytes with the stripe locked, and the caller
+// must call Release promptly. Otherwise it returns nil, and the caller must use a transaction.
+func (e *Engine) AcquireBytes(ctx context.Context, k *Key, name event.Name, second uint32, usable func([]byte) bool) (c WriteGuard, b []byte) {
+	c, ent := e.lockFast(ctx, k, rawString, name, false, 0, 0)
+	if ent == nil {
+		return c, nil
+	}
+	if b = ent.Bytes(); len(b) == 0 || !usable(b) {
+		c.unlock()
+		return c, nil
+	}
+	if ent.packed() {
+		c.s.beginOverwrite()
+	}
+	ent.access = c.s.accessFast(k, ent, second)
+	return c, b
+}
+
+// WriteString copies b to the given offset of str, which AcquireBytes returned for k, and records the change.
+func (c *WriteGuard) WriteString(k *Key, str []byte, offset int, b []byte) {
+	copy(str[offset:], b)
+	c.Record(k, effect.StringWrite, []int64{int64(offset)}, b)
+}
+
+// DeleteFast is the fast path of DEL for a packed (short) string. It reports whether the key existed. If ok is
+// false, the caller must use a transaction.
+func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoint, ok bool) {
+	c, old := e.lockFast(ctx, k, String, event.Del, true, 0, 0)
+	if c.s == nil {
+		return false, m, false
+	}
+	defer c.Guard()
+	if old != nil {
+		c.s.unlink(*k, old)
+		c.Record(k, effect.Delete, nil)
+	}
+	return old != nil, c.Release(), true
+}
+
+// Pair is a key and its value.
+type Pair struct {
+	Key   Key
+	Value []byte
+}
+
+// SetManyFast is the fast path of MSET: it sets all pairs atomically, like SetFast. If ok is false, as it is for more
+// than MaxPrefetch pairs, the caller must use a transaction.
+func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (m CommitPoint, ok bool) {
+	if len(pairs) > MaxPrefetch || ctxDone(ctx) || e.slowPath.Load() != 0 {
+		return m, false
+	}
+	var buf [MaxPrefetch]*stripe
+	held, ok := e.tryLockAll(buf[:0], pairs)
+	returned := false
+	defer func() {
+		if !returned {
+			e.fail()
+		}
+		for _, s := range held {
+			s.unlock()
+		}
+	}()
+	if ok = ok && !e.blocksWrites() && e.withinLimit() && e.journalAdmits() && e.canSetMany(pairs); ok {
+		m = e.setMany(held, pairs, second)
+	}
+	returned = true
+	return m, ok
+}
+
+// tryLockAll tries to lock the stripes of all pairs, and appends those that it locked to held. It never blocks, so
+// lock ordering does not apply. ok is false if a stripe is busy or does not allow the fast path.
+func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, ok bool) {
+	for i := range pairs {
+		s := e.stripe(pairs[i].Key.Hash)
+		if !slices.Contains(held, s) {
+			if !s.gate.TryLockRaw() {
+				return held, false
+			}
+			held = append(held, s)
+		}
+		if s.fastSpace(pairs[i].Key.DB) == nil {
+			return held, false
+		}
+	}
+	return held, len(held) > 0
+}
+
+// canSetMany reports whether setMany may store all pairs. It loads all hash table slots and then all entries, so
+// that the cache misses overlap.
+func (e *Engine) canSetMany(pairs []Pair) bool {
+	var slots [MaxPrefetch]dict.Slot
+	l := e.listeners.Load()
+	for i := range pairs {
+		k := &pairs[i].Key
+		if !canPack(k.B, len(pairs[i].Value)) || l != nil && l.wantsWrite(k, event.Set, true, false) {
+			return false
+		}
+		slots[i] = e.stripe(k.Hash).spaces[k.DB].keys.words.First(k.Hash)
+	}
+	for i := range pairs {
+		if at, k := slots[i], &pairs[i].Key; at.Found() {
+			ent := e.stripe(k.Hash).spaces[k.DB].keys.entry(at.Ref())
+			if string(ent.Key()) != string(k.B) || !e.fastWritable(ent, String, 0) {
+				return false
+			}
+		}
+	}
+	return !e.Partial()
+}
+
+// setMany stores all pairs as packed strings, and commits them as one transaction. held lists their stripes.
+func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoint {
+	c := WriteGuard{s: held[0], logging: e.Logging()}
+	for i := range pairs {
+		k, value := &pairs[i].Key, pairs[i].Value
+		s := e.stripe(k.Hash)
+		_, old := s.spaces[k.DB].keys.find(k.B, k.Hash) // again, because earlier writes may have moved it
+		if old != nil {
+			old.access = s.accessFast(k, old, second)
+		}
+		s.put(k, old, value, 0, second)
+		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
+	}
+	if e.fireOnChange(); !c.logging {
+		c.s.commits++
+		return CommitPoint{}
+	}
+	c.s.commitLogged()
+	for _, s := range held {
+		s.seq = c.s.seq
+	}
+	return CommitPoint{Position: c.s.seq, Wrote: true}
+}
