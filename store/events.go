@@ -52,7 +52,8 @@ type Events struct {
 // actively, so a key is reported when it expires even if it is never accessed.
 //
 // Writers never wait for a subscriber. A subscriber that is too slow loses events, and receives a [GapError] in
-// their place. A write whose events no subscriber has selected, by name or by pattern, does not build them.
+// their place. A subscription slows down only the writes whose events it selects, by pattern and by
+// [EventOptions.Names].
 //
 // Events waits for transactions in progress. Inside a transaction it returns ErrInTx.
 //

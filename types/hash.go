@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -108,10 +109,8 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 	if len(fields) == 0 {
 		return 0, ctx.Err()
 	}
-	if len(fields) == 1 {
-		if removed, m, handled := h.removeFast(ctx, fields[0]); handled {
-			return removed, h.tgt.Engine.AwaitCommit(ctx, m)
-		}
+	if removed, m, ok := removeFast(ctx, &h.handle, engine.Hash, fields); ok {
+		return removed, h.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	err = h.f().encodeAll(fields, func(parts [][]byte) error {
 		removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})

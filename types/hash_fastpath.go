@@ -48,15 +48,6 @@ func (h *Hash[F, V]) setFast(ctx context.Context, field F, v V) (added bool, m e
 	return n > 0, m, handled
 }
 
-func (h *Hash[F, V]) removeFast(ctx context.Context, field F) (removed int64, m engine.CommitPoint, handled bool) {
-	var number [20]byte
-	f, handled := fastBytes(&h.handle, h.format(), field, &number)
-	if !handled {
-		return 0, m, false
-	}
-	return command.HDelFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, f)
-}
-
 func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, m engine.CommitPoint, handled bool) {
 	var number [20]byte
 	f, handled := fastBytes(&h.handle, h.format(), field, &number)

@@ -47,13 +47,8 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 //
 // Redis: SREM
 func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) {
-	if len(vs) == 1 {
-		var number [20]byte
-		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
-			if removed, m, ok := command.SRemFast(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), 0, b); ok {
-				return removed, s.tgt.Engine.AwaitCommit(ctx, m)
-			}
-		}
+	if removed, m, ok := removeFast(ctx, &s.handle, engine.Set, vs); ok {
+		return removed, s.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	return s.change(ctx, command.SRem, vs)
 }

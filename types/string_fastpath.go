@@ -84,6 +84,13 @@ func awaitCommit(ctx context.Context, e *engine.Engine, position int64) error {
 	if position == 0 {
 		return nil
 	}
+	return awaitPosition(ctx, e, position)
+}
+
+// awaitPosition is separate so that awaitCommit is inlined.
+//
+//go:noinline
+func awaitPosition(ctx context.Context, e *engine.Engine, position int64) error {
 	return e.AwaitCommit(ctx, engine.CommitPoint{Position: position})
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -151,10 +152,8 @@ func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err e
 	if len(members) == 0 {
 		return 0, ctx.Err()
 	}
-	if len(members) == 1 {
-		if removed, m, handled := z.removeFast(ctx, members[0]); handled {
-			return removed, z.tgt.Engine.AwaitCommit(ctx, m)
-		}
+	if removed, m, ok := removeFast(ctx, &z.handle, engine.ZSet, members); ok {
+		return removed, z.tgt.Engine.AwaitCommit(ctx, m)
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {
 		removed, err = command.Value(ctx, z.tgt, command.ZRem, z.key(), command.MembersArgs{Key: z.key(), Members: parts})

@@ -30,15 +30,6 @@ func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score flo
 	return command.ZIncrByFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b, by)
 }
 
-func (z *ZSet[T]) removeFast(ctx context.Context, member T) (removed int64, m engine.CommitPoint, handled bool) {
-	var number [20]byte
-	b, handled := fastBytes(&z.handle, z.format(), member, &number)
-	if !handled {
-		return 0, m, false
-	}
-	return command.ZRemFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b)
-}
-
 func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], handled bool, err error) {
 	if z.tgt.Tx != nil || !z.format().decodesUnderLock() {
 		return nil, false, nil

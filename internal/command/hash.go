@@ -97,7 +97,7 @@ func hset(tx *engine.Tx, a HSetArgs) (int64, error) {
 // HSetFast is the fast path of HSET. It returns the number of new fields. If ok is false, the caller must run the
 // command in a transaction instead.
 func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, pairs ...[]byte) (added int64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, event.HSet, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.Hash, event.HSet, true, accessTime)
 	if obj == nil {
 		return 0, m, false
 	}
@@ -288,27 +288,7 @@ func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 	return int64(n), err
 }
 
-// HDelFast is the fast path of HDEL. It returns the number of deleted fields. If ok is false, the caller must run
-// the command in a transaction instead.
-func HDelFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, fields ...[]byte) (removed int64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.Hash, event.HDel, accessTime)
-	if obj == nil {
-		return 0, m, false
-	}
-	defer c.Guard()
-	h := obj.(*hash.Hash)
-	for _, f := range fields {
-		if h.Delete(f) {
-			removed++
-		}
-	}
-	if removed > 0 {
-		c.Record(k, effect.HashDelete, nil, fields...)
-	}
-	return removed, c.Release(), true
-}
-
 func hdelFast(ctx context.Context, e *engine.Engine, a *FieldsArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := HDelFast(ctx, e, &a.Key, accessTime, a.Fields...)
+	n, m, ok := RemoveFast(ctx, e, &a.Key, accessTime, engine.Hash, a.Fields...)
 	return replyInt(out, n, m, ok)
 }

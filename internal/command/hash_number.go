@@ -55,7 +55,7 @@ func hincrBy(tx *engine.Tx, a HIncrByArgs) (int64, error) {
 // HIncrByFast is the fast path of HINCRBY. It returns the new value. If ok is false, as it is whenever the command
 // would fail, the caller must run the command in a transaction instead.
 func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte, by int64) (n int64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Hash, event.HIncrBy, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.Hash, event.HIncrBy, true, accessTime)
 	if obj == nil {
 		return 0, m, false
 	}

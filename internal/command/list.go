@@ -73,7 +73,7 @@ func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	if back {
 		name, side = event.RPush, 1
 	}
-	c, obj := e.AcquireOrCreate(ctx, k, engine.List, name, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.List, name, true, accessTime)
 	if obj == nil {
 		return 0, m, false
 	}
@@ -165,7 +165,7 @@ func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime ui
 	if back {
 		name, side = event.RPop, 1
 	}
-	c, obj := e.AcquireWrite(ctx, k, engine.List, name, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.List, name, false, accessTime)
 	if obj == nil {
 		return m, false
 	}

@@ -55,13 +55,13 @@ var (
 		(*MembersArgs).rem, func(tx *engine.Tx, a MembersArgs) (int64, error) {
 			n, err := tx.SetRemove(a.Key, a.Members...)
 			return int64(n), err
-		}, &reply.Int), sremFast)
+		}, &reply.Int), removeMembersFast(engine.Set))
 )
 
 // SAddFast is the fast path of SADD. It returns the number of new members. If ok is false, the caller must run the
 // command in a transaction instead.
 func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (added int64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireOrCreate(ctx, k, engine.Set, event.SAdd, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.Set, event.SAdd, true, accessTime)
 	if obj == nil {
 		return 0, m, false
 	}
@@ -83,31 +83,6 @@ func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 
 func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
 	n, m, ok := SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return replyInt(out, n, m, ok)
-}
-
-// SRemFast is the fast path of SREM. It returns the number of removed members. If ok is false, the caller must run
-// the command in a transaction instead.
-func SRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.Set, event.SRem, accessTime)
-	if obj == nil {
-		return 0, m, false
-	}
-	defer c.Guard()
-	s := obj.(*set.Set)
-	for _, member := range members {
-		if s.Remove(member) {
-			removed++
-		}
-	}
-	if removed > 0 {
-		c.Record(k, effect.SetRemove, nil, members...)
-	}
-	return removed, c.Release(), true
-}
-
-func sremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := SRemFast(ctx, e, &a.Key, accessTime, a.Members...)
 	return replyInt(out, n, m, ok)
 }
 

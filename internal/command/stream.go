@@ -178,7 +178,7 @@ func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uin
 	if a.ByLen || a.ByID || a.tooLarge() {
 		return m, false
 	}
-	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.XAdd, accessTime)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.XAdd, false, accessTime)
 	if obj == nil {
 		return m, false
 	}

@@ -302,7 +302,7 @@ func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uin
 	if err != nil {
 		return m, false
 	}
-	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.None, accessTime)
+	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.None, false, accessTime)
 	if obj == nil {
 		return m, false
 	}

@@ -171,7 +171,7 @@ func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	if len(members) > 1 && e.Logging() { // the op logs all members as one effect
 		return r, m, false
 	}
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZAdd, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZAdd, false, accessTime)
 	if obj == nil {
 		return r, m, false
 	}
@@ -252,7 +252,7 @@ var ZIncrBy = withFastPath(define(Info{Name: "zincrby", Group: "sorted_set", Sin
 // ZIncrByFast is the fast path of ZINCRBY. It returns the new score. If ok is false, as it is whenever the command
 // would fail, the caller must run the command in a transaction instead.
 func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte, by float64) (score float64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZIncr, accessTime)
+	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZIncr, false, accessTime)
 	if obj == nil {
 		return 0, m, false
 	}
@@ -287,32 +287,7 @@ var ZRem = withFastPath(define(Info{Name: "zrem", Group: "sorted_set", Since: "1
 		}
 		n, err := tx.ZSetRemove(a.Key, a.Members...)
 		return int64(n), err
-	}, &reply.Int), zremFast)
-
-// ZRemFast is the fast path of ZREM. It returns the number of removed members. If ok is false, the caller must run
-// the command in a transaction instead.
-func ZRemFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, members ...[]byte) (removed int64, m engine.CommitPoint, ok bool) {
-	c, obj := e.AcquireWrite(ctx, k, engine.ZSet, event.ZRem, accessTime)
-	if obj == nil {
-		return 0, m, false
-	}
-	defer c.Guard()
-	z := obj.(*zset.ZSet)
-	for _, member := range members {
-		if z.Remove(member) {
-			removed++
-		}
-	}
-	if removed > 0 {
-		c.Record(k, effect.ZSetRemove, nil, members...)
-	}
-	return removed, c.Release(), true
-}
-
-func zremFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := ZRemFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return replyInt(out, n, m, ok)
-}
+	}, &reply.Int), removeMembersFast(engine.ZSet))
 
 // ZCard defines ZCARD.
 var ZCard = define(Info{Name: "zcard", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,

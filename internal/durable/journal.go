@@ -141,8 +141,19 @@ func (b *batch) clear() {
 	b.bytes, b.records = b.bytes[:0], b.records[:0]
 }
 
-// Lock implements engine.Journal.
-func (j *journal) Lock() { j.mu.Lock() }
+// lockSpins is the number of times that Lock tries the mutex before it sleeps. It covers about a microsecond.
+const lockSpins = 1000
+
+// Lock implements engine.Journal. It spins briefly, because the holder only copies one record, and the caller holds
+// its keys. A sync.Mutex does not spin while other goroutines are runnable, as they are under load.
+func (j *journal) Lock() {
+	for range lockSpins {
+		if j.mu.TryLock() {
+			return
+		}
+	}
+	j.mu.Lock()
+}
 
 // Unlock implements engine.Journal.
 func (j *journal) Unlock() { j.mu.Unlock() }

@@ -26,7 +26,7 @@
 //
 // # Mutators
 //
-// Stored state changes only inside the mutators ([Tx.PutString], [Tx.Delete], [Tx.ListPush] ...). Each has two
+// A transaction changes stored state only inside the mutators ([Tx.PutString], [Tx.Delete], [Tx.ListPush] ...). Each has two
 // halves. Before the change, edit finds the entry, checks its type, and prepares the undo log. After it,
 // recordChange updates the memory accounting, buffers the effect for the journal, and queues notifications for
 // watchers and waiters. Everything recorded is published once, at Commit.
@@ -65,10 +65,11 @@
 //
 // # Locked fast paths
 //
-// If nothing observes a change, a short string is written under the stripe lock alone ([Engine.SetFast],
-// [Engine.IncrByFast]). A few elements of a collection are read ([Engine.Acquire]) or changed
-// ([Engine.AcquireWrite]) in the same way. Setting up a [Tx] would cost more than these operations do. They report
-// failure where the fast path does not apply, and the caller then runs the command in a transaction.
+// A short string is written under the stripe lock alone ([Engine.SetFast], [Engine.IncrByFast]). A few elements of a
+// collection are read ([Engine.Acquire]) or changed ([Engine.AcquireWrite]) in the same way. Setting up a [Tx] would
+// cost more than these operations do. A fast write passes its effect to the journal as a transaction does, but it
+// notifies no listener, watcher or waiter. It reports failure if one of them may need the change, and the caller then
+// runs the command in a transaction.
 //
 // # Shared reads
 //
@@ -99,9 +100,10 @@
 //
 // # Expiration
 //
-// Each stripe keeps its entries with a TTL in a min-heap per database. A single timer fires for the next
-// expiration, at most ten times a second. It deletes a small batch of keys or fields per lock acquisition, stripe
-// after stripe, until none has expired. A million keys that expire together therefore block no caller for long.
+// Each stripe keeps its entries with a TTL in a min-heap per database. An entry whose TTL is extended stays in place
+// until its old time has passed. A single timer fires for the earliest time in the heaps, at most ten times a second.
+// It deletes a small batch of keys or fields per lock acquisition, stripe after stripe, until none has expired. A
+// million keys that expire together therefore block no caller for long.
 //
 // # Snapshots and recovery
 //

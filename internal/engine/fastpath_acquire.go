@@ -24,7 +24,7 @@ type ReadGuard struct {
 // policy tracks accesses.
 func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection) {
 	l, ent := e.acquire(ctx, k)
-	if ent != nil && ent.Kind() == kind && kind != String {
+	if ent != nil && ent.flags == entryFlags(kind) {
 		if b := ent.asObject(); b.heapPos == 0 || !b.fieldTTL && e.readable(b.deadline) {
 			ent.touch(second)
 			return l, b.coll
@@ -71,7 +71,10 @@ func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) 
 		return l, nil
 	}
 	s := e.stripe(k.Hash)
-	in := s.gate.TryRLock()
+	var in *bravo.Readers
+	if s.gate.IsOpen() {
+		in = s.gate.TryRLock()
+	}
 	if in == nil {
 		if !s.gate.TryLockRaw() {
 			return l, nil

@@ -80,7 +80,7 @@ func TestFastWritesRecordAccess(t *testing.T) {
 				}
 				byTx(plain)
 				require.True(t, handled(quick.SetFast(t.Context(), &k, value, 0, 0)))
-				change, coll := quick.AcquireWrite(t.Context(), &h, Hash, event.HSet, 0)
+				change, coll := quick.AcquireWrite(t.Context(), &h, Hash, event.HSet, false, 0)
 				require.NotNil(t, coll)
 				change.Release()
 			}

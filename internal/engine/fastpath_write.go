@@ -25,23 +25,13 @@ type WriteGuard struct {
 }
 
 // AcquireWrite is the fast path for changing a few elements of a collection. name is the keyspace event of the
-// change. It locks the key's stripe and returns the collection, and the caller must call Release promptly.
+// change. It locks the key's stripe and returns the collection, and the caller must call Release promptly. If the key
+// is missing and create is set, it creates an empty collection, the zero value of its type.
 //
 // AcquireWrite returns a nil collection, with nothing locked, if the caller must use a transaction instead, for
 // example because the key does not hold a collection of this kind, or because a field has a TTL.
-func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event.Name, second uint32) (c WriteGuard, coll Collection) {
-	c, ent := e.lockFast(ctx, k, kind, name, false, 0, second)
-	if ent == nil {
-		return c, nil
-	}
-	c.b = ent.asObject()
-	return c, c.b.coll
-}
-
-// AcquireOrCreate is like AcquireWrite, but creates an empty collection (the zero value of its type) if the key is
-// missing and at most maxPackedKey bytes long.
-func (e *Engine) AcquireOrCreate(ctx context.Context, k *Key, kind Kind, name event.Name, second uint32) (c WriteGuard, coll Collection) {
-	c, ent := e.lockFast(ctx, k, kind, name, true, 0, second)
+func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, second uint32) (c WriteGuard, coll Collection) {
+	c, ent := e.lockFast(ctx, k, kind, name, create, 0, second)
 	if c.s == nil {
 		return c, nil
 	}
@@ -84,14 +74,8 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 	case c.changed:
 		s.account(b, b.collectionOverhead()+b.coll.Bytes())
 	}
-	if c.changed && c.logging {
-		s.commitLogged()
-		m.Wrote = true
-	} else if c.changed {
-		s.commits++
-	}
-	if c.changed && s.eng.onChange.Load() != nil {
-		s.eng.fireOnChange()
+	if c.changed {
+		m.Wrote = c.commit()
 	}
 	if s.needsCompaction {
 		s.compact()
@@ -101,10 +85,17 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 	return m
 }
 
-// commitLogged passes the effects of a fast-path write to the journal.
-func (s *stripe) commitLogged() {
-	s.seq = s.eng.journal.commit(&s.tx.log, 0, false, true)
-	s.tx.resetLog()
+// commit numbers the recorded changes as one transaction. If a journal is attached, it passes their effects to the
+// journal and reports true.
+func (c *WriteGuard) commit() (logged bool) {
+	if s := c.s; c.logging {
+		s.seq = s.eng.journal.commit(&s.tx.log, 0, false, true)
+		s.tx.resetLog()
+	} else {
+		s.commits++
+	}
+	c.s.eng.fireOnChange()
+	return c.logging
 }
 
 // lockFast locks the stripe of k for a fast-path write whose keyspace event is name, and returns the entry, which is
@@ -147,7 +138,7 @@ func (s *stripe) decline() (WriteGuard, *Entry) {
 // fastSpace returns the space of database db if the fast path may write to it, and otherwise nil. The caller must
 // hold the gate's mutex.
 func (s *stripe) fastSpace(db int) *space {
-	if s.gate.IsOpen() || s.interest != nil || s.lease.Load() != nil || db >= len(s.spaces) {
+	if s.gate.IsOpen() || s.lease.Load() != nil || s.interest != nil || db >= len(s.spaces) {
 		return nil
 	}
 	if sp := s.spaces[db]; sp != nil && sp.snapshot == nil {

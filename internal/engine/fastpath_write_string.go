@@ -143,11 +143,10 @@ type Pair struct {
 // SetManyFast is the fast path of MSET: it sets all pairs atomically, like SetFast. If ok is false, as it is for more
 // than MaxPrefetch pairs, the caller must use a transaction.
 func (e *Engine) SetManyFast(ctx context.Context, pairs []Pair, second uint32) (m CommitPoint, ok bool) {
-	if len(pairs) > MaxPrefetch || ctxDone(ctx) || e.slowPath.Load() != 0 {
+	if len(pairs) > MaxPrefetch || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return m, false
 	}
-	var buf [MaxPrefetch]*stripe
-	held, ok := e.tryLockAll(buf[:0], pairs)
+	held, ok := e.tryLockAll(make([]*stripe, 0, MaxPrefetch), pairs)
 	returned := false
 	defer func() {
 		if !returned {
@@ -218,13 +217,9 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
-	if e.fireOnChange(); !c.logging {
-		c.s.commits++
-		return CommitPoint{}
-	}
-	c.s.commitLogged()
+	logged := c.commit()
 	for _, s := range held {
 		s.seq = c.s.seq
 	}
-	return CommitPoint{Position: c.s.seq, Wrote: true}
+	return CommitPoint{Position: c.s.seq, Wrote: logged}
 }

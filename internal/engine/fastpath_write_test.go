@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -158,14 +159,50 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 			require.False(t, handled(e.SetManyFast(t.Context(), []Pair{{k, value}}, 0)))
 			_, _, ok := e.IncrByFast(t.Context(), &k, 1, 0)
 			require.False(t, ok)
-			_, coll := e.AcquireWrite(t.Context(), &h, Hash, event.HSet, 0)
+			_, coll := e.AcquireWrite(t.Context(), &h, Hash, event.HSet, false, 0)
 			require.Nil(t, coll)
 			undo()
 			require.True(t, handled(e.SetFast(t.Context(), &k, value, 0, 0)))
 			require.True(t, handled(e.SetManyFast(t.Context(), []Pair{{k, value}}, 0)))
-			c, coll := e.AcquireWrite(t.Context(), &h, Hash, event.HSet, 0)
+			c, coll := e.AcquireWrite(t.Context(), &h, Hash, event.HSet, false, 0)
 			require.NotNil(t, coll)
 			c.Release()
+		})
+	}
+}
+
+// TestFastPathStaysEnabled covers common configurations in which writes need no Tx.
+func TestFastPathStaysEnabled(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("this build always takes a Tx")
+	}
+	ctx, k, value := t.Context(), key("key"), []byte("12345")
+	listen := func(e *Engine, pattern string, names ...event.Name) {
+		f := filterByName(func(n event.Name) bool { return slices.Contains(names, n) })
+		f.Pattern = []byte(pattern)
+		require.NoError(t, errOf(e.ListenFor(ctx, f, func([]Event) {})))
+	}
+	for name, prepare := range map[string]func(e *Engine){
+		"a journal":                   func(e *Engine) { e.Attach(e.Tap(func(Record) {})) },
+		"a TTL":                       func(e *Engine) { putUntil(t, e, "key", never-1) },
+		"a listener for other events": func(e *Engine) { listen(e, "*", event.Expired, event.Del, event.HSet) },
+		"a listener for other keys":   func(e *Engine) { listen(e, "other:*", event.Set, event.Expire, event.IncrBy) },
+		"notifications of expirations": func(e *Engine) {
+			e.Configure(func(c *Config) { c.Notify, _ = event.ParseClasses("Ex") })
+		},
+		"a lease on another stripe": func(e *Engine) {
+			l, _ := e.Lease(ctx)
+			require.NoError(t, l.Begin([]Key{{Hash: ^k.Hash}}, false))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newEngine(t, Options{})
+			put(t, e, "key")
+			prepare(e)
+			require.True(t, handled(e.SetFast(ctx, &k, value, 60_000, 0)))
+			_, _, ok := e.IncrByFast(ctx, &k, 1, 0)
+			require.True(t, ok)
+			require.True(t, handled(e.SetManyFast(ctx, []Pair{{k, value}}, 0)))
 		})
 	}
 }
@@ -192,11 +229,7 @@ func TestCollectionFastPathsMatchMutators(t *testing.T) {
 			require.NoError(t, err)
 		}
 		change(plain)
-		lend := quick.AcquireOrCreate
-		if remove {
-			lend = quick.AcquireWrite
-		}
-		c, coll := lend(ctx, &k, Hash, event.HSet, 0)
+		c, coll := quick.AcquireWrite(ctx, &k, Hash, event.HSet, !remove, 0)
 		if coll == nil {
 			change(quick)
 			continue

@@ -110,7 +110,7 @@ func (s *stripe) tryLock() bool {
 }
 
 func (s *stripe) unlock() {
-	if s.writing && s.lease.Load() == nil {
+	if s.lease.Load() == nil && s.writing { // a lease's holder writes s.writing without this lock
 		s.endWrite()
 	}
 	if invariants.Enabled && !s.eng.failed.Load() {

@@ -325,7 +325,13 @@ func (e *Engine) OnChange(f func()) {
 // fireOnChange runs the callback registered with OnChange, if any, in a new goroutine, and unregisters it so that
 // it runs only once.
 func (e *Engine) fireOnChange() {
-	if f := e.onChange.Load(); f != nil && e.onChange.CompareAndSwap(f, nil) {
+	if e.onChange.Load() != nil { // the rest is separate so that this check is inlined
+		e.runOnChange()
+	}
+}
+
+func (e *Engine) runOnChange() {
+	if f := e.onChange.Swap(nil); f != nil {
 		go e.Contained("persistence", *f)()
 	}
 }

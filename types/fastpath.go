@@ -1,9 +1,11 @@
 package types
 
 import (
+	"context"
 	"strconv"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -28,4 +30,15 @@ func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok 
 // secondFormat returns the format of the handle's second codec, which encodes the values of a hash.
 func (h *handle) secondFormat() format {
 	return format(h.size >> (codecShift + 8) & (1<<widthShift - 1))
+}
+
+// removeFast is the fast path for removing a single field or member from a collection of the given kind. If ok is
+// false, nothing has happened and the caller must run the command.
+func removeFast[T any](ctx context.Context, h *handle, kind engine.Kind, vs []T) (removed int64, m engine.CommitPoint, ok bool) {
+	if len(vs) == 1 {
+		if b, ok := fastBytes(h, h.format(), vs[0], new([20]byte)); ok {
+			return command.RemoveFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, kind, b)
+		}
+	}
+	return 0, m, false
 }
