@@ -125,24 +125,26 @@ func (tx *Tx) saveKey(s *stripe, k Key, e *Entry) {
 	if !tx.needsUndo(k) {
 		return
 	}
-	switch {
+	var name []byte // a copy of k.B that lives as long as the record
+	switch db := k.DB; {
 	case e == nil:
-		k.B = slices.Clone(k.B)
-		tx.retained += inverseSize + len(k.B)
-		tx.onUndo(func() { s.restoreKey(k, nil) })
+		saved := Key{slices.Clone(k.B), k.Hash, db}
+		name = saved.B
+		tx.retained += inverseSize + len(name)
+		tx.onUndo(func() { s.restoreKey(saved, nil) })
 	case e.packed():
-		k.B = tx.savePacked(e, k.DB).Key()
+		name = tx.savePacked(e, db).Key()
 	default:
-		k.B = e.Key()
-		restore := e.asObject().saveFields()
+		saved, restore := Key{e.Key(), k.Hash, db}, e.asObject().saveFields()
+		name = saved.B
 		tx.retained += 2*inverseSize + int(e.Memory())
 		tx.onUndo(func() {
 			restore()
-			s.restoreKey(k, e)
+			s.restoreKey(saved, e)
 		})
 	}
 	if tx.tracksUndo() {
-		tx.undoKeys[keyID{k.DB, unsafe.String(unsafe.SliceData(k.B), len(k.B))}] = keySaved
+		tx.undoKeys[keyID{k.DB, unsafe.String(unsafe.SliceData(name), len(name))}] = keySaved
 	}
 }
 
