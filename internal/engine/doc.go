@@ -26,8 +26,8 @@
 //
 // # Mutators
 //
-// A transaction changes stored state only inside the mutators ([Tx.PutString], [Tx.Delete], [Tx.ListPush] ...). Each has two
-// halves. Before the change, edit finds the entry, checks its type, and prepares the undo log. After it,
+// A transaction changes stored state only through mutators ([Tx.PutString], [Tx.Delete], [Tx.ListPush] ...). Each has
+// two halves. Before the change, edit finds the entry, checks its type, and prepares the undo log. After it,
 // recordChange updates the memory accounting, buffers the effect for the journal, and queues notifications for
 // watchers and waiters. Everything recorded is published once, at Commit.
 //

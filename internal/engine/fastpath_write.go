@@ -127,7 +127,8 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	return WriteGuard{s: s, logging: logging}, old
 }
 
-// decline unlocks the unchanged stripe, and returns the results with which lockFast declines a write.
+// decline unlocks the unchanged stripe, and returns the results with which lockFast declines a write. It is not
+// inlined, so that lockFast stays short.
 //
 //go:noinline
 func (s *stripe) decline() (WriteGuard, *Entry) {

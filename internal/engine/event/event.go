@@ -144,9 +144,9 @@ var texts = [...]string{
 // String returns Redis's name for the event.
 func (n Name) String() string { return texts[n] }
 
-// RemovesElements reports whether the event stands for a removal of elements. Del follows such an event if the
+// RemovesElements reports whether n stands for a removal of elements. Del follows such an event if the
 // collection has become empty.
-func (n Name) RemovesElements() bool {
+func RemovesElements(n Name) bool {
 	switch n {
 	case LPop, RPop, LRem, LTrim, SRem, SPop, HDel, HExpired:
 		return true
