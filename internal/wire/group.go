@@ -1,5 +1,7 @@
 package wire
 
+import "slices"
+
 // MaxGroup is the maximum number of commands that a Reader parses ahead.
 const MaxGroup = 16
 
@@ -23,80 +25,70 @@ func (r *Reader) InGroup(i int) [][]byte {
 	return r.args[from:to:to]
 }
 
-// fromGroup returns the next of the pipelined commands that were already parsed together, or nil if none is left.
+// fromGroup returns the next of the pipelined commands that were already parsed together. One must be left.
 func (r *Reader) fromGroup() [][]byte {
 	i := int(r.at)
-	if r.at == r.found {
-		r.found, r.at = 0, 0
-		return nil
-	}
 	r.poison()
 	r.at++
 	r.start, r.r = r.r, r.spans[i].n
 	return r.InGroup(i)
 }
 
-// findGroup parses up to MaxGroup complete commands from the unread bytes, and reports whether it found any.
+// findGroup is the fast path for parsing. It parses up to MaxGroup commands from the unread bytes, and reports
+// whether it found any. It stops at a command that is not completely buffered, short and within all limits.
 func (r *Reader) findGroup() bool {
-	for at := r.r; at < r.w && r.found < MaxGroup; r.found++ {
-		words := len(r.args)
-		if at = r.parsePlain(at); at == 0 {
-			r.args = r.args[:words]
+	maxArgs, maxSize := maxRetainedArgs, int(min(r.bulkLimit(), authBulk))
+	if r.Limits.Auth {
+		maxArgs = authArgs
+	}
+	b := r.buf[:r.w]
+	for at := r.r; at+1 < len(b) && b[at] == '*' && r.found < MaxGroup; r.found++ {
+		n, next := plainNumber(b, at+1)
+		if n < 1 || n > maxArgs {
 			break
 		}
-		r.spans = append(r.spans, span{len(r.args), at})
+		first := len(r.args)
+		r.args = slices.Grow(r.args, n)
+		if at = plainBulks(r.args[first:first+n], b, next, maxSize); at == 0 {
+			break
+		}
+		r.args = r.args[:first+n]
+		r.spans = append(r.spans, span{first + n, at})
 	}
 	return r.found > 0
 }
 
-// parsePlain is the fast path for parsing a command. It parses the command at offset in the buffer, appends its
-// arguments to r.args, and returns the offset after it. It returns 0 unless the command is completely buffered,
-// short and within all limits.
-func (r *Reader) parsePlain(offset int) int {
-	b := r.buf[:r.w]
-	n, offset := plainHeader(b, offset, '*')
-	if n < 1 || n > maxRetainedArgs || n > authArgs && r.Limits.Auth {
-		return 0
-	}
-	limit := min(r.bulkLimit(), authBulk)
-	for ; n > 0; n-- {
-		var size int
-		size, offset = plainHeader(b, offset, '$')
-		end := offset + size
-		if size < 0 || int64(size) > limit || end+2 > len(b) {
+// plainBulks fills args with the bulk strings at b[at:], and returns the offset after them. It returns 0 unless all
+// of them are complete and at most maxSize bytes long.
+func plainBulks(args [][]byte, b []byte, at, maxSize int) int {
+	for i := range args {
+		if uint(at+1) >= uint(len(b)) || b[at] != '$' {
 			return 0
 		}
-		r.args = append(r.args, b[offset:end:end])
-		offset = end + 2
+		size, start := plainNumber(b, at+1)
+		end := start + size
+		if at = end + 2; uint(size) > uint(maxSize) || at > len(b) {
+			return 0
+		}
+		args[i] = b[start:end:end]
 	}
-	return offset
+	return at
 }
 
-// plainHeader parses a header at b[at:] that consists of mark and one to four digits. It returns the number and the
-// offset after the header, or n = -1 for any other input.
-func plainHeader(b []byte, at int, mark byte) (n, next int) {
-	if at+3 >= len(b) || b[at] != mark {
-		return -1, 0
-	}
-	n = int(b[at+1] - '0')
-	if n > 9 {
-		return -1, 0
-	}
-	if b[at+2] == '\r' {
-		return n, at + 4
-	}
-	if n == 0 {
-		return -1, 0
-	}
-	for at += 2; at+1 < len(b); at++ {
-		d := b[at] - '0'
-		switch {
-		case b[at] == '\r':
+// plainNumber parses the rest of a header at b[at:], which must not be empty: one to four digits without a leading
+// zero, and a line ending. It returns the number and the offset after the header, which may exceed len(b) by one. For
+// any other input it returns n = -1. It is small enough to be inlined.
+func plainNumber(b []byte, at int) (n, next int) {
+	digit := b[at] - '0'
+	for at++; digit <= 9 && uint(at) < uint(len(b)); at++ {
+		n = n*10 + int(digit)
+		if b[at] == '\r' {
 			return n, at + 2
-		case d > 9 || n > 999:
-			return -1, 0
 		}
-		n = n*10 + int(d)
+		if uint(n-1) >= 999 { // a leading zero, or a fifth digit
+			break
+		}
+		digit = b[at] - '0'
 	}
 	return -1, 0
 }

@@ -81,9 +81,10 @@ func (r *Reader) Size() int { return cap(r.buf) }
 // Next reads one command and returns its name and arguments, which are valid until the next call. It skips empty
 // commands. The error is io.EOF at the end of the stream, and a *ProtocolError for invalid input.
 func (r *Reader) Next() ([][]byte, error) {
-	if args := r.fromGroup(); args != nil {
-		return args, nil
+	if r.at < r.found {
+		return r.fromGroup(), nil
 	}
+	r.found, r.at = 0, 0
 	for {
 		r.release()
 		r.start, r.spans, r.args = r.r, r.spans[:0], r.args[:0]

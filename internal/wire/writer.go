@@ -72,9 +72,7 @@ func (w *Writer) header(mark byte, n int64) {
 		w.Buf = append(w.Buf, mark, byte('0'+n), '\r', '\n')
 		return
 	}
-	w.Buf = append(w.Buf, mark)
-	w.Buf = strconv.AppendInt(w.Buf, n, 10)
-	w.crlf()
+	w.Buf = append(strconv.AppendInt(append(w.Buf, mark), n, 10), '\r', '\n')
 }
 
 // SimpleString writes a status reply.
