@@ -49,6 +49,9 @@ func ParseInt(b []byte) (int64, bool) {
 // ParseFloat parses a float64 as Redis does with C's strtod. It accepts decimal and hexadecimal numbers and
 // infinities, and rejects trailing bytes, NaN and values out of range.
 func ParseFloat(b []byte) (float64, bool) {
+	if n, ok := engine.ParseShortInt(b); ok { // fast path
+		return float64(n), true
+	}
 	s := unsafe.String(unsafe.SliceData(b), len(b))
 	if s == "" || strings.ContainsRune(s, '_') {
 		return 0, false

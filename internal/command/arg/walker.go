@@ -138,7 +138,7 @@ func (w *Walker) Key(k *engine.Key, f KeyFlags) {
 	switch w.mode {
 	case decoding:
 		if b, ok := w.next(); ok {
-			*k = w.addKey(b)
+			w.addKey(k, b)
 		}
 	case encoding:
 		w.put(k.B)
@@ -163,13 +163,17 @@ func (w *Walker) KeyOption(token string, k *engine.Key, f KeyFlags, set bool) bo
 	return true
 }
 
-func (w *Walker) addKey(b []byte) engine.Key {
-	k := engine.Key{B: b, Hash: w.Prehashed.Hash, DB: w.db}
+// addKey stores the key named b in *k and appends it to w.Keys. It assigns both field by field, because copying a
+// Key right after its fields were written stalls the processor.
+func (w *Walker) addKey(k *engine.Key, b []byte) {
+	hash := w.Prehashed.Hash
 	if w.Prehashed.At != unsafe.SliceData(b) || len(b) == 0 {
-		k.Hash = engine.HashOf(b)
+		hash = engine.HashOf(b)
 	}
-	w.Keys = append(w.Keys, k)
-	return k
+	k.B, k.Hash, k.DB = b, hash, w.db
+	w.Keys = append(w.Keys, engine.Key{})
+	last := &w.Keys[len(w.Keys)-1]
+	last.B, last.Hash, last.DB = b, hash, w.db
 }
 
 // Keys2 declares two keys that COMMAND describes as one range, as in LCS.
@@ -206,7 +210,7 @@ func (w *Walker) takeKeys(n int) []engine.Key {
 	at := len(w.Keys)
 	for range n {
 		if b, ok := w.next(); ok {
-			w.addKey(b)
+			w.addKey(new(engine.Key), b)
 		}
 	}
 	return w.Keys[at:len(w.Keys):len(w.Keys)]
@@ -227,9 +231,10 @@ func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 		w.pairs = w.pairs[:0]
 		for w.err == nil && w.Rest() > 0 {
 			b, _ := w.next()
-			k := w.addKey(b)
-			v, _ := w.next()
-			w.pairs = append(w.pairs, Pair{Key: k, Value: v})
+			w.pairs = append(w.pairs, Pair{})
+			pair := &w.pairs[len(w.pairs)-1]
+			w.addKey(&pair.Key, b)
+			pair.Value, _ = w.next()
 		}
 		*pairs = w.pairs
 	case encoding:
@@ -319,7 +324,8 @@ func (w *Walker) AnyList(name string, list *[][]byte) {
 func (w *Walker) Tuples(names []string, list *[][]byte, errUneven error) {
 	switch w.mode {
 	case decoding:
-		if w.Rest() == 0 || w.Rest()%len(names) != 0 {
+		// A single group is the common case, and needs no division.
+		if n := w.Rest(); n != len(names) && (n == 0 || n%len(names) != 0) {
 			w.Fail(errUneven)
 			return
 		}
