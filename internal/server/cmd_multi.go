@@ -187,7 +187,7 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 	db := c.db
 	for _, q := range m.queue {
-		call := c.call(q.cmd)
+		call := c.calls.get(q.cmd)
 		if call.Decode(&c.walker, q.argv, db) == nil {
 			keys = append(keys, c.walker.Keys...)
 			if n, ok := c.selects(q); ok {
@@ -248,17 +248,16 @@ func (c *conn) runQueued(tx *engine.Tx, q queued) error {
 			return err
 		}
 	}
-	call := c.call(q.cmd)
+	call := c.calls.get(q.cmd)
 	if err := call.Decode(&c.walker, q.argv, c.db); err != nil {
 		return err
 	}
-	if s, ok := call.(command.SessionCall[*conn]); ok {
-		return s.Serve(c, &c.out)
+	if call.session != nil {
+		return call.session.Serve(c, &c.out)
 	}
-	keyed := call.(command.Keyed)
-	err := c.attempt(tx, q.cmd, keyed, &c.walker, &c.out)
+	err := c.attempt(tx, q.cmd, call.keyed, &c.walker, &c.out)
 	if err == engine.ErrEmpty {
-		keyed.Wait().Null(&c.out)
+		call.keyed.Wait().Null(&c.out)
 		return nil
 	}
 	return err

@@ -341,7 +341,7 @@ func (c *conn) cache(a cachingArgs) (r reply.None, err error) {
 // endCaching clears the CLIENT CACHING flag after cmd has run. CLIENT subcommands do not clear it, and in a
 // transaction it lasts until EXEC.
 func (c *conn) endCaching(cmd *command.Named) {
-	if c.tracking.caching && c.multi == nil && (cmd == nil || !strings.HasPrefix(cmd.Meta().Name, "client")) {
+	if c.multi == nil && (cmd == nil || !strings.HasPrefix(cmd.Meta().Name, "client")) {
 		c.update(func() { c.tracking.caching = false })
 	}
 }

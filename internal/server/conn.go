@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"crypto/tls"
 	"net"
 	"sync"
@@ -181,22 +182,26 @@ func (c *conn) serve() error {
 		if c.sock.Buffered() > maxWaiting && !c.applyBackpressure() {
 			return nil
 		}
-		c.mayIdle = c.sock.CanIdle() && c.in.Buffered() == 0
+		c.mayIdle = c.in.Buffered() == 0 && c.sock.CanIdle()
 		argv, err := c.in.Next()
 		c.mayIdle = false
 		switch {
+		case err == nil:
 		case err == errLater || err == errNoInput && c.tryIdle():
 			return err
 		case err == errNoInput:
 			continue
-		case err != nil:
+		default:
 			c.reportProtocolError(err)
 			return nil
 		}
 		if c.counter.idle() {
 			c.beginBatch()
 		}
-		c.prefetch(argv)
+		if n, at := c.in.Group(); n > 1 && at == 0 {
+			c.prefetch(n)
+		}
+		c.walker.Prehashed = c.prehashed(argv)
 		c.dispatching = true
 		if c.guest != nil {
 			c.guest.serve(argv)
@@ -215,30 +220,36 @@ func (c *conn) serve() error {
 	return nil
 }
 
-// prefetch speeds up a group of pipelined commands; argv is the one about to run. Before the first command of the
-// group, it hashes the keys of all of them and loads their entries into the CPU cache. It then gives each command
-// its precomputed hash. It assumes that a command's first argument is a key, which is nearly always true and
-// harmless otherwise.
-func (c *conn) prefetch(argv [][]byte) {
-	c.walker.Prehashed = arg.Hashed{}
-	n, at := c.in.Group()
-	if n < 2 {
-		return
-	}
-	if at == 0 {
-		c.hashes = c.hashes[:0]
-		for i := range n {
-			hash := uint64(0)
-			if argv := c.in.InGroup(i); len(argv) > 1 {
-				hash = engine.HashOf(argv[1])
-			}
-			c.hashes = append(c.hashes, hash)
+// prefetch speeds up a group of n pipelined commands, before the first one runs. It stores the hashes of their keys
+// in c.hashes, and loads their entries into the CPU cache. A key that repeats the previous one is hashed and loaded
+// only once. prefetch assumes that a command's first argument is a key, which is nearly always true and harmless
+// otherwise.
+func (c *conn) prefetch(n int) {
+	var (
+		key      []byte
+		hash     uint64
+		distinct = make([]uint64, 0, wire.MaxGroup)
+	)
+	c.hashes = c.hashes[:0]
+	for i := range n {
+		if argv := c.in.InGroup(i); len(argv) > 1 && (key == nil || !bytes.Equal(argv[1], key)) {
+			key, hash = argv[1], engine.HashOf(argv[1])
+			distinct = append(distinct, hash)
 		}
-		c.srv.eng.Prefetch(c.db, c.hashes)
+		c.hashes = append(c.hashes, hash)
 	}
-	if len(argv) > 1 {
-		c.walker.Prehashed = arg.Hashed{At: unsafe.SliceData(argv[1]), Hash: c.hashes[at]}
+	if len(distinct) > 1 {
+		c.srv.eng.Prefetch(c.db, distinct)
 	}
+}
+
+// prehashed returns the hash that prefetch computed for the first argument of argv, the command about to run. It
+// returns the zero Hashed if there is none.
+func (c *conn) prehashed(argv [][]byte) arg.Hashed {
+	if n, at := c.in.Group(); n > 1 && len(argv) > 1 {
+		return arg.Hashed{At: unsafe.SliceData(argv[1]), Hash: c.hashes[at]}
+	}
+	return arg.Hashed{}
 }
 
 // tryIdle tries to return the connection to the event loop, and reports whether it did. After true, the caller must
@@ -258,7 +269,9 @@ func (c *conn) releaseArgs() {
 // beginBatch starts a batch of commands. The clock is read once for the whole batch.
 func (c *conn) beginBatch() {
 	now := c.srv.eng.WallMillis()
-	c.seen.Store(now)
+	if c.seen.Load() != now {
+		c.seen.Store(now)
+	}
 	c.invalidationSeq = c.srv.invalidations.last.Load()
 	c.counter.start()
 }

@@ -88,6 +88,19 @@ func TestPipelineKeysArePrefetched(t *testing.T) {
 	require.Subset(t, s.clients()[0].hashes, []uint64{engine.HashOf([]byte("b")), engine.HashOf([]byte("c"))})
 }
 
+// TestPipelineHashesRepeatedKeys checks that a command finds its key whether or not the previous one has the same key.
+func TestPipelineHashesRepeatedKeys(t *testing.T) {
+	_, addr := start(t, Options{})
+	p := dial(t, addr)
+	for _, key := range []string{"", "a", "b"} {
+		p.send(wireCommand("SET", key, "5"))
+		p.want("+OK\r\n")
+	}
+	incr := func(key string) string { return wireCommand("INCR", key) }
+	p.send(incr("") + incr("") + incr("a") + wireCommand("PING") + incr("a") + incr("b") + incr("a") + incr(""))
+	p.want(":6\r\n:7\r\n:6\r\n+PONG\r\n:7\r\n:6\r\n:8\r\n:8\r\n")
+}
+
 // noopHook is a hook that allows every connection and command.
 type noopHook struct{}
 

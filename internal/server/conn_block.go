@@ -97,7 +97,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	if cmd.Needs.Has(runner.Writes) && tx.Demoted() {
 		return nil, engine.ErrReplica
 	}
-	call := c.call(cmd).(command.Keyed)
+	call := c.calls.get(cmd).keyed
 	// Copy the arguments, because the network buffer is reused while the client is blocked.
 	if err := call.Decode(&c.walker, cloneArgs(argv), c.db); err != nil {
 		return nil, err

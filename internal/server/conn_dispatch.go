@@ -66,7 +66,9 @@ func (c *conn) dispatch(argv [][]byte) {
 	if cut > CutBefore {
 		c.truncateReply(cut)
 	}
-	c.endCaching(cmd)
+	if c.tracking.caching {
+		c.endCaching(cmd)
+	}
 	if c.srv.node != nil {
 		c.endRouting(cmd)
 	}
@@ -216,23 +218,18 @@ func (c *conn) writeError(err error) {
 	c.out.Error(text)
 }
 
-// call returns the connection's reusable command.Call for cmd, into which the arguments are decoded.
-func (c *conn) call(cmd *command.Named) command.Call {
-	return c.calls.get(cmd)
-}
-
 // run runs a command outside a transaction.
 func (c *conn) run(cmd *command.Named, argv [][]byte) error {
-	call := c.call(cmd)
+	call := c.calls.get(cmd)
 	if err := call.Decode(&c.walker, argv, c.db); err != nil {
 		return err
 	}
-	if s, ok := call.(command.SessionCall[*conn]); ok {
-		return s.Serve(c, &c.out)
+	if call.session != nil {
+		return call.session.Serve(c, &c.out)
 	}
-	keyed := call.(command.Keyed)
 	if c.tracker == nil && c.guest == nil {
-		if m, ok := keyed.RunFast(c.srv.ctx, c.srv.eng, c.accessTime(cmd.Meta().Flags), &c.out); ok {
+		// The server's context only ends waits, which a fast path never has. Background is cheaper to check.
+		if m, ok := call.keyed.RunFast(context.Background(), c.srv.eng, c.accessTime(cmd.Meta().Flags), &c.out); ok {
 			c.addCommitPoint(m)
 			if cmd.Meta().Flags.Has(command.PubSub) {
 				c.lastPublished = c.srv.messages.last.Load()
@@ -240,6 +237,11 @@ func (c *conn) run(cmd *command.Named, argv [][]byte) error {
 			return nil
 		}
 	}
+	return c.runInTx(cmd, call.keyed, argv)
+}
+
+// runInTx runs a decoded command in a new transaction, and blocks the client if the command has to wait for data.
+func (c *conn) runInTx(cmd *command.Named, keyed command.Keyed, argv [][]byte) error {
 	var parked *parking
 	m, err := c.transact(cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
 		err := c.attempt(tx, cmd, keyed, &c.walker, &c.out)
@@ -397,17 +399,31 @@ func unknownCommand(argv [][]byte) error {
 // most clients use few commands.
 type calls struct {
 	index []uint16 // 1-based index into made, by command ID
-	made  []command.Call
+	made  []*call
 }
 
-func (c *calls) get(cmd *command.Named) command.Call {
-	if i := c.index[cmd.ID]; i > 0 {
-		return c.made[i-1]
+// call is a connection's reusable command.Call for one command, into which the arguments are decoded. Either keyed
+// or session is the same Call, which saves a type assertion for each command.
+type call struct {
+	command.Call
+	keyed   command.Keyed
+	session command.SessionCall[*conn]
+}
+
+// get returns the call for cmd.
+func (c *calls) get(cmd *command.Named) *call {
+	if c.index[cmd.ID] == 0 {
+		c.add(cmd)
 	}
-	call := cmd.NewCall()
-	c.made = append(c.made, call)
+	return c.made[c.index[cmd.ID]-1]
+}
+
+func (c *calls) add(cmd *command.Named) {
+	made := &call{Call: cmd.NewCall()}
+	made.keyed, _ = made.Call.(command.Keyed)
+	made.session, _ = made.Call.(command.SessionCall[*conn])
+	c.made = append(c.made, made)
 	c.index[cmd.ID] = uint16(len(c.made))
-	return call
 }
 
 // reset drops the connection's reusable command.Call values, and with them the arguments that they hold.

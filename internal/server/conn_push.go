@@ -130,10 +130,16 @@ func (c *conn) send() error {
 
 // takePushes appends the buffered push messages to the output, unless they must wait for a reply.
 func (c *conn) takePushes() {
-	if p := &c.pushes; p.waiting.Load() && p.held.Load() == 0 {
+	if c.pushes.waiting.Load() {
+		c.pushes.moveUnlessHeld(&c.out)
+	}
+}
+
+func (p *pushes) moveUnlessHeld(out *wire.Writer) {
+	if p.held.Load() == 0 {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.moveTo(&c.out)
+		p.moveTo(out)
 	}
 }
 

@@ -84,17 +84,21 @@ func (s *stats) reset() {
 // A callCounter accumulates a connection's consecutive calls of one command, so that a pipeline of equal commands
 // updates the shared counters and reads the clock only once.
 type callCounter struct {
-	stats *stats
-	cmd   int
-	calls int64
-	begun time.Time     // start of the batch; zero between batches
-	at    time.Duration // start of the first accumulated call, relative to begun
+	stats   *stats
+	cmd     int
+	calls   int64
+	inBatch bool
+	at      time.Duration // start of the first accumulated call, relative to epoch
 }
 
-// idle reports whether the connection is between batches of commands, so that no call is being timed.
-func (t *callCounter) idle() bool { return t.begun.IsZero() }
+// epoch is the origin of a callCounter's times. time.Since reads only the monotonic clock, so it costs half as much
+// as time.Now.
+var epoch = time.Now()
 
-func (t *callCounter) start() { t.begun, t.at = time.Now(), 0 }
+// idle reports whether the connection is between batches of commands, so that no call is being timed.
+func (t *callCounter) idle() bool { return !t.inBatch }
+
+func (t *callCounter) start() { t.inBatch, t.at = true, time.Since(epoch) }
 
 // begin records that the command with ID cmd is starting. If the previous command was a different one, begin first
 // adds its accumulated calls to the server's shared counters.
@@ -113,11 +117,13 @@ func (t *callCounter) count(cmd int) {
 
 // flush adds the accumulated calls and their duration to the shared counters.
 func (t *callCounter) flush() {
-	now := time.Since(t.begun)
+	now := time.Since(epoch)
 	if t.calls > 0 {
 		c := &t.stats.commands[t.cmd]
 		c.calls.Add(t.calls)
-		c.nanos.Add(int64(now - t.at))
+		if t.inBatch {
+			c.nanos.Add(int64(now - t.at))
+		}
 	}
 	t.calls, t.at = 0, now
 }
@@ -126,6 +132,6 @@ func (t *callCounter) flush() {
 func (t *callCounter) endBatch() {
 	if !t.idle() {
 		t.flush()
-		t.begun = time.Time{}
+		t.inBatch = false
 	}
 }

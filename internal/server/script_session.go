@@ -165,19 +165,18 @@ func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, a
 
 func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, args [][]byte, w *arg.Walker, out *wire.Writer) error {
 	c := (*conn)(s)
-	call := c.call(cmd)
+	call := c.calls.get(cmd)
 	if err := call.Decode(w, args, c.db); err != nil {
 		return err
 	}
 	c.counter.begin(cmd.ID)
 	defer c.counter.count(cmd.ID)
-	if session, ok := call.(command.SessionCall[*conn]); ok {
-		return session.Serve(c, out)
+	if call.session != nil {
+		return call.session.Serve(c, out)
 	}
-	keyed := call.(command.Keyed)
-	err := c.attempt(tx, cmd, keyed, w, out)
+	err := c.attempt(tx, cmd, call.keyed, w, out)
 	if err == engine.ErrEmpty {
-		keyed.Wait().Null(out)
+		call.keyed.Wait().Null(out)
 		return nil
 	}
 	return err
