@@ -26,8 +26,8 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 //
 // With the context that fn receives, a nested Update, a handle that has not joined the transaction, and any other
 // method of the store that takes a context fail with ErrInTx. With a context from outside, such a call waits for
-// the transaction until that context is done. Blocking calls do not block inside a transaction: they fail with
-// ErrEmpty.
+// the transaction until that context is done. Once Update has returned, fn's context behaves like ctx. Blocking calls
+// do not block inside a transaction: they fail with ErrEmpty.
 //
 // On a store opened by package remote no key is locked. Instead, fn runs again if another client changes a key that
 // it has read.

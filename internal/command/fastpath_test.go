@@ -117,7 +117,7 @@ func compareFastPaths(t *testing.T, observe bool) {
 	if invariants.Enabled {
 		return // this build always takes a Tx
 	}
-	for _, name := range strings.Fields(`get set mset incr del lpush rpush lpop rpop hset hget hdel hincrby sadd srem
+	for name := range strings.FieldsSeq(`get set mset incr del lpush rpush lpop rpop hset hget hdel hincrby sadd srem
 		sismember zadd zrem zincrby setbit pfadd xadd xack`) {
 		require.Greater(t, handled[name], 5, name)
 	}

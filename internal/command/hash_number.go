@@ -62,17 +62,15 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	defer c.Guard()
 	h := obj.(*hash.Hash)
 	if old, is := h.Get(f); is {
-		n, ok = arg.ParseInt(old)
-	} else {
-		ok = true
+		if n, ok = arg.ParseInt(old); !ok || overflows(n, by) {
+			c.Cancel()
+			return 0, m, false
+		}
 	}
-	if ok = ok && !overflows(n, by); ok {
-		n += by
-		text := strconv.AppendInt(make([]byte, 0, 20), n, 10)
-		h.Put(f, text, e.Config().Limits.Hash)
-		c.Record(k, effect.HashPut, nil, f, text)
-	}
-	return n, c.Release(), ok
+	text := strconv.AppendInt(make([]byte, 0, 20), n+by, 10)
+	h.Put(f, text, e.Config().Limits.Hash)
+	c.Record(k, effect.HashPut, nil, f, text)
+	return n + by, c.Release(), true
 }
 
 func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {

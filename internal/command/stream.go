@@ -185,12 +185,14 @@ func xaddFast(ctx context.Context, e *engine.Engine, a *XAddArgs, accessTime uin
 	defer c.Guard()
 	s := obj.(*stream.Stream)
 	id, err := a.nextID(e.WallMillis, s.State().Last)
-	if ok = err == nil; ok {
-		s.Add(id, a.Pairs, e.Config().Limits.Stream)
-		c.Record(&a.Key, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, a.Pairs...)
-		putID(out, id)
+	if err != nil {
+		c.Cancel()
+		return m, false
 	}
-	return c.Release(), ok
+	s.Add(id, a.Pairs, e.Config().Limits.Stream)
+	c.Record(&a.Key, effect.StreamAdd, []int64{int64(id.Ms), int64(id.Seq)}, a.Pairs...)
+	putID(out, id)
+	return c.Release(), true
 }
 
 func (a *XAddArgs) tooLarge() bool {

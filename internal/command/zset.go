@@ -262,12 +262,15 @@ func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	if score = by; had {
 		score += old
 	}
-	changed := !had || score != old
-	if ok = !math.IsNaN(score); ok && changed {
+	if math.IsNaN(score) {
+		c.Cancel()
+		return 0, m, false
+	}
+	if !had || score != old {
 		z.Put(member, score, e.Config().Limits.ZSet)
 		c.Record(k, effect.ZSetPut, []int64{int64(math.Float64bits(score))}, member)
 	}
-	return score, c.Release(), ok
+	return score, c.Release(), true
 }
 
 func zincrByFast(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {

@@ -30,7 +30,7 @@ func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) 
 			return l, b.coll
 		}
 	}
-	l.cancel()
+	l.Cancel()
 	return l, nil
 }
 
@@ -46,7 +46,7 @@ func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l Re
 		l.miss = true
 		return l, nil, true
 	case ent == nil, !ent.packed(), ent.flags&expiryBit != 0 && !e.readable(ent.Deadline()):
-		l.cancel()
+		l.Cancel()
 		return l, nil, false
 	}
 	ent.touch(second)
@@ -90,8 +90,9 @@ func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) 
 	return ReadGuard{s: s, readers: in}, ent
 }
 
-// cancel releases the lock, if it is held, without counting a hit or a miss.
-func (l *ReadGuard) cancel() {
+// Cancel releases the lock without counting a hit or a miss. It does nothing after Release, so it can be deferred to
+// unlock the stripe in a panic.
+func (l *ReadGuard) Cancel() {
 	switch {
 	case l.s == nil:
 	case l.readers != nil:
@@ -121,7 +122,3 @@ func (l *ReadGuard) Release() (position int64) {
 	s.gate.Unlock()
 	return position
 }
-
-// Cancel releases the lock without counting a lookup. It does nothing after Release, so it can be deferred to
-// unlock the stripe in a panic.
-func (l *ReadGuard) Cancel() { l.cancel() }

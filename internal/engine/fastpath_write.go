@@ -16,10 +16,12 @@ import (
 // CommitPoint must be passed to AwaitCommit before the result is exposed.
 
 // WriteGuard holds a stripe's lock during a fast-path write. The holder calls Record for each change and then
-// Release. See also [WriteGuard.Guard].
+// Release, or calls Cancel. See also [WriteGuard.Guard].
 type WriteGuard struct {
 	s       *stripe
 	b       *object // the acquired collection, or nil
+	second  uint32  // the access time to record in b
+	existed bool    // b was not created for this write
 	logging bool
 	changed bool
 }
@@ -31,11 +33,11 @@ type WriteGuard struct {
 // AcquireWrite returns a nil collection, with nothing locked, if the caller must use a transaction instead, for
 // example because the key does not hold a collection of this kind, or because a field has a TTL.
 func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, second uint32) (c WriteGuard, coll Collection) {
-	c, ent := e.lockFast(ctx, k, kind, name, create, 0, second)
+	c, ent := e.lockFast(ctx, k, kind, name, create, 0)
 	if c.s == nil {
 		return c, nil
 	}
-	if ent == nil {
+	if c.second, c.existed = second, ent != nil; !c.existed {
 		ent = c.s.linkEmpty(k, kind, second)
 	}
 	c.b = ent.asObject()
@@ -64,9 +66,13 @@ func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte)
 	}
 }
 
-// Release commits the recorded changes, if any, and unlocks the stripe. It deletes a collection that is empty.
+// Release commits the recorded changes, if any, and unlocks the stripe. It records an access to an acquired
+// collection, and deletes the collection if it is empty.
 func (c *WriteGuard) Release() (m CommitPoint) {
 	s := c.s
+	if c.existed && (c.second != 0 || s.eng.config.Load().Policy.TracksUse()) {
+		c.b.access = s.accessFast(nil, &c.b.Entry, c.second)
+	}
 	switch b := c.b; {
 	case b == nil:
 	case b.coll.Len() == 0:
@@ -101,7 +107,7 @@ func (c *WriteGuard) commit() (logged bool) {
 // lockFast locks the stripe of k for a fast-path write whose keyspace event is name, and returns the entry, which is
 // nil if the key is missing and create is set. now is the time in Unix milliseconds if the write sets a TTL, and
 // otherwise 0. If the fast path does not apply, lockFast returns the zero WriteGuard and holds no lock.
-func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, now int64, second uint32) (WriteGuard, *Entry) {
+func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Name, create bool, now int64) (WriteGuard, *Entry) {
 	s := e.stripe(k.Hash)
 	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || !s.gate.TryLockRaw() {
 		return WriteGuard{}, nil
@@ -120,9 +126,6 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	}
 	if l := e.listeners.Load(); l != nil && l.wantsWrite(k, name, old == nil, now != 0) {
 		return s.decline()
-	}
-	if old != nil && kind != rawString && (second != 0 || e.config.Load().Policy.TracksUse()) {
-		old.access = s.accessFast(k, old, second)
 	}
 	return WriteGuard{s: s, logging: logging}, old
 }

@@ -22,7 +22,7 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 	if len(value) > maxPackedValue {
 		return m, false
 	}
-	c, old := e.lockFast(ctx, k, String, event.Set, true, now, second)
+	c, old := e.lockFast(ctx, k, String, event.Set, true, now)
 	if c.s == nil {
 		return m, false
 	}
@@ -34,6 +34,9 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 
 // put stores value as the packed string of k. old is the current entry, or nil.
 func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second uint32) {
+	if old != nil && (second != 0 || s.eng.config.Load().Policy.TracksUse()) {
+		old.access = s.accessFast(k, old, second)
+	}
 	switch {
 	case old == nil:
 		s.add(*k, packedSpec{k.B, len(value), deadline, formAuto, s.accessFast(k, nil, second)}, value)
@@ -49,7 +52,7 @@ func (s *stripe) put(k *Key, old *Entry, value []byte, deadline int64, second ui
 // IncrByFast is the fast path of INCRBY. It adds delta to the integer at k, which is 0 if the key is missing, and
 // returns the sum. If ok is false, the caller must use a transaction.
 func (e *Engine) IncrByFast(ctx context.Context, k *Key, delta int64, second uint32) (n int64, m CommitPoint, ok bool) {
-	c, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0, second)
+	c, old := e.lockFast(ctx, k, String, event.IncrBy, true, 0)
 	if c.s == nil {
 		return 0, m, false
 	}
@@ -98,12 +101,12 @@ func ParseShortInt(b []byte) (n int64, ok bool) {
 // change. If usable reports true for the string, AcquireBytes returns its bytes with the stripe locked, and the caller
 // must call Release promptly. Otherwise it returns nil, and the caller must use a transaction.
 func (e *Engine) AcquireBytes(ctx context.Context, k *Key, name event.Name, second uint32, usable func([]byte) bool) (c WriteGuard, b []byte) {
-	c, ent := e.lockFast(ctx, k, rawString, name, false, 0, 0)
+	c, ent := e.lockFast(ctx, k, rawString, name, false, 0)
 	if ent == nil {
 		return c, nil
 	}
 	if b = ent.Bytes(); len(b) == 0 || !usable(b) {
-		c.unlock()
+		c.Cancel()
 		return c, nil
 	}
 	if ent.packed() {
@@ -122,7 +125,7 @@ func (c *WriteGuard) WriteString(k *Key, str []byte, offset int, b []byte) {
 // DeleteFast is the fast path of DEL for a packed (short) string. It reports whether the key existed. If ok is
 // false, the caller must use a transaction.
 func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoint, ok bool) {
-	c, old := e.lockFast(ctx, k, String, event.Del, true, 0, 0)
+	c, old := e.lockFast(ctx, k, String, event.Del, true, 0)
 	if c.s == nil {
 		return false, m, false
 	}
@@ -211,9 +214,6 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 		k, value := &pairs[i].Key, pairs[i].Value
 		s := e.stripe(k.Hash)
 		_, old := s.spaces[k.DB].keys.find(k.B, k.Hash) // again, because earlier writes may have moved it
-		if old != nil {
-			old.access = s.accessFast(k, old, second)
-		}
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}

@@ -129,11 +129,13 @@ func (tx *Tx) End() {
 func (c *WriteGuard) Guard() {
 	if c.s != nil {
 		c.s.eng.fail()
-		c.unlock()
+		c.Cancel()
 	}
 }
 
-func (c *WriteGuard) unlock() {
+// Cancel unlocks the stripe without recording an access, for a caller that has changed nothing and will use a
+// transaction instead.
+func (c *WriteGuard) Cancel() {
 	c.s.unlock()
 	c.s = nil
 }

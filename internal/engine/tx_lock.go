@@ -153,9 +153,7 @@ func beginHeld(set []*stripe, all, undo bool) *Tx {
 		waiting = waiting || s.interest.hasWaiters()
 	}
 	tx := set[0].begin()
-	for _, s := range set[1:] {
-		tx.held = append(tx.held, s)
-	}
+	tx.held = append(tx.held, set[1:]...)
 	tx.all, tx.keepUndo = all, undo || waiting && !all
 	return tx
 }
