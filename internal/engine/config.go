@@ -154,7 +154,7 @@ func (p Policy) volatile() bool { return p >= VolatileLRU }
 const accessPolicies = 1<<AllKeysLRU | 1<<AllKeysLFU | 1<<AllKeysTinyLFU | 1<<VolatileLRU | 1<<VolatileLFU | 1<<VolatileTinyLFU
 
 // TracksUse reports whether the policy needs the access time or access frequency of each key.
-func (p Policy) TracksUse() bool { return accessPolicies>>p&1 != 0 }
+func (p Policy) TracksUse() bool { return accessPolicies>>(p&31)&1 != 0 } // the mask avoids a range check
 
 // LFU reports whether the policy tracks access frequency, which OBJECT FREQ requires.
 func (p Policy) LFU() bool { return p.lfu() || p.tinyLFU() }

@@ -18,10 +18,16 @@ import (
 // WriteGuard holds a stripe's lock during a fast-path write. The holder calls Record for each change and then
 // Release, or calls Cancel. See also [WriteGuard.Guard].
 type WriteGuard struct {
-	s       *stripe
-	b       *object // the acquired collection, or nil
-	second  uint32  // the access time to record in b
-	existed bool    // b was not created for this write
+	s      *stripe
+	b      *object // the acquired collection, or nil
+	second uint32  // the access time to record in b
+	guardFlags
+}
+
+// guardFlags is part of WriteGuard. It is a separate struct because the compiler keeps only structs of at most four
+// fields in registers.
+type guardFlags struct {
+	existed bool // b was not created for this write
 	logging bool
 	changed bool
 }
@@ -81,7 +87,12 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 		s.account(b, b.collectionOverhead()+b.coll.Bytes())
 	}
 	if c.changed {
-		m.Wrote = c.commit()
+		if m.Wrote = c.logging; c.logging {
+			s.commitLog()
+		} else {
+			s.commits++
+		}
+		s.eng.fireOnChange()
 	}
 	if s.needsCompaction {
 		s.compact()
@@ -91,17 +102,10 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 	return m
 }
 
-// commit numbers the recorded changes as one transaction. If a journal is attached, it passes their effects to the
-// journal and reports true.
-func (c *WriteGuard) commit() (logged bool) {
-	if s := c.s; c.logging {
-		s.seq = s.eng.journal.commit(&s.tx.log, 0, false, true)
-		s.tx.resetLog()
-	} else {
-		s.commits++
-	}
-	c.s.eng.fireOnChange()
-	return c.logging
+// commitLog passes the effects that Record has buffered to the journal, as one transaction.
+func (s *stripe) commitLog() {
+	s.seq = s.eng.journal.commit(&s.tx.log, 0, false, true)
+	s.tx.resetLog()
 }
 
 // lockFast locks the stripe of k for a fast-path write whose keyspace event is name, and returns the entry, which is
@@ -127,7 +131,7 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 	if l := e.listeners.Load(); l != nil && l.wantsWrite(k, name, old == nil, now != 0) {
 		return s.decline()
 	}
-	return WriteGuard{s: s, logging: logging}, old
+	return WriteGuard{s: s, guardFlags: guardFlags{logging: logging}}, old
 }
 
 // decline unlocks the unchanged stripe, and returns the results with which lockFast declines a write. It is not
@@ -160,11 +164,7 @@ func (e *Entry) isPlain(kind Kind) bool {
 	if kind == String {
 		return e.flags&(packedBit|expiryBit) == packedBit
 	}
-	if e.flags != entryFlags(kind) {
-		return false
-	}
-	b := e.asObject()
-	return b.heapPos == 0 && !b.shared && b.preimage == nil
+	return e.flags == entryFlags(kind) && e.asObject().heapPos == 0 && !e.asObject().shared && e.asObject().preimage == nil
 }
 
 // fastWritable reports whether ent has the given kind and the fast path may modify it. A String must be packed. Any

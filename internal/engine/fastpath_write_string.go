@@ -15,11 +15,9 @@ import (
 func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, second uint32) (m CommitPoint, ok bool) {
 	var now int64
 	if ttl != 0 {
-		if now = e.Now(); now <= 0 || now+ttl < now {
-			return m, false
-		}
+		now = e.Now()
 	}
-	if len(value) > maxPackedValue {
+	if len(value) > maxPackedValue || ttl != 0 && (now <= 0 || now+ttl < now) {
 		return m, false
 	}
 	c, old := e.lockFast(ctx, k, String, event.Set, true, now)
@@ -209,7 +207,7 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 
 // setMany stores all pairs as packed strings, and commits them as one transaction. held lists their stripes.
 func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoint {
-	c := WriteGuard{s: held[0], logging: e.Logging()}
+	c := WriteGuard{s: held[0], guardFlags: guardFlags{logging: e.Logging()}}
 	for i := range pairs {
 		k, value := &pairs[i].Key, pairs[i].Value
 		s := e.stripe(k.Hash)
@@ -217,9 +215,13 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
-	logged := c.commit()
+	if e.fireOnChange(); !c.logging {
+		c.s.commits++
+		return CommitPoint{}
+	}
+	c.s.commitLog()
 	for _, s := range held {
 		s.seq = c.s.seq
 	}
-	return CommitPoint{Position: c.s.seq, Wrote: logged}
+	return CommitPoint{Position: c.s.seq, Wrote: true}
 }
