@@ -39,6 +39,7 @@ func layers() []row {
 		{"internal/engine/bravo", nil},
 		{"internal/ds/tinylfu", nil},
 		{"internal/ds/geohash", nil},
+		{"internal/ds/short", nil},
 		{"internal/effect", []string{"internal/ds/short", xxhash}},
 		{"internal/vfs/...", nil},
 		{"internal/ds/...", []string{btree}},
