@@ -130,6 +130,9 @@ func TestCoroutineStacksCountAsMemory(t *testing.T) {
 			in.SetMemory(limit)
 			s := compiled(t, `local t = {} local ok, err = pcall(function() for i = 1, 200 do `+
 				`t[i] = coroutine.wrap(function() `+body+` coroutine.yield() end) t[i]() end end) pcall(redis.call, 'x') error(err, 0)`)
+			// A new goroutine's stack has the average size that the last garbage collection found. After a test
+			// with deep recursion, that is several megabytes, which StackInuse counts although they are unused.
+			runtime.GC()
 			require.ErrorContains(t, in.Run(t.Context(), g, s, nil, nil, &wire.Writer{}), "not enough memory")
 			require.Less(t, g.stack, uint64(2*limit))
 		})
