@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -211,6 +212,7 @@ func TestSnapshotWaitersAreFIFO(t *testing.T) {
 // TestSnapshotDigestCanceled checks that EachPart cancels the other parts after an error and that Digest honors its
 // context.
 func TestSnapshotDigestCanceled(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // part 0 waits for part 1
 	e := newEngine(t, Options{})
 	for _, n := range numbers(0, 100) {
 		put(t, e, string(n))
