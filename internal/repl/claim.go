@@ -36,7 +36,7 @@ const (
 // that it has lost data (see Link.Claim).
 //
 // The claim is dropped if l leads to a different primary, if psync.Follow created l, or if a command such as
-// REPLICAOF created l while the store had no link. origin says what created l. n.mu must be held.
+// REPLICAOF created l while the store had no link. origin identifies the creator of l. n.mu must be held.
 func (n *Node) inheritClaim(l *Link, origin Origin) {
 	same := strings.EqualFold(n.ids.Source, l.Address)
 	if !same || origin == Copying || origin == Commanded && n.link == nil {

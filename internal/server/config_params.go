@@ -94,12 +94,12 @@ func fixedParams() []param {
 	}
 }
 
-// packedParams returns the CONFIG parameter "<kind>-max-listpack-<what>", such as hash-max-listpack-entries, and
+// packedParams returns the CONFIG parameter "<kind>-max-listpack-<limit>", such as hash-max-listpack-entries, and
 // its legacy alias, which has "ziplist" in place of "listpack". Both accept integers from low to high, and store
 // them in the field that the last argument selects.
-func packedParams(kind, what string, low, high int64, at func(*draft) *int) []param {
-	p := intParam(kind+"-max-listpack-"+what, low, high, at)
-	return []param{p, p.alias(kind + "-max-ziplist-" + what)}
+func packedParams(kind, limit string, low, high int64, at func(*draft) *int) []param {
+	p := intParam(kind+"-max-listpack-"+limit, low, high, at)
+	return []param{p, p.alias(kind + "-max-ziplist-" + limit)}
 }
 
 // textParam returns a string parameter. If check is not nil, it validates new values.
