@@ -15,7 +15,7 @@ import (
 var (
 	tableFlag = flag.Bool("table", false, "run the full measurements, print their tables and check the performance floors")
 	turnsFlag = flag.Int("turns", 5, "with -table: number of runs of each implementation")
-	sizeFlag  = flag.Int("size", 1<<20, "with -table: number of elements in each workload")
+	sizeFlag  = flag.Int("size", 200_000, "with -table: number of elements in each workload of TestTable")
 	cpuFlag   = flag.Bool("cputime", false, "measure process CPU time instead of wall time, for use on a busy machine")
 	onlyFlag  = flag.String("contests", "", "with -table: regular expression that selects the rows by name")
 	peersFlag = flag.String("peers", "", "with -table: regular expression that selects the peers to compare with")
@@ -91,7 +91,7 @@ func TestTable(t *testing.T) {
 	for _, m := range all {
 		r.samples = append(r.samples, m.samples(d.n)...)
 	}
-	report(t, ofHandles, r)
+	report(t, ofHandles, r, *turnsFlag)
 	for _, broken := range floors(all) {
 		t.Error(broken)
 	}

@@ -55,7 +55,7 @@ func TestConfigurationTable(t *testing.T) {
 	only := regexp.MustCompile(*onlyFlag)
 	ops := slices.DeleteFunc(storeOps(), func(op storeOp) bool { return !only.MatchString(op.name) })
 	all := measureConfigurations(ops, newData(configurationSize), *turnsFlag, processorTime)
-	report(t, ofConfigurations, results{samples: all})
+	report(t, ofConfigurations, results{samples: all}, *turnsFlag)
 }
 
 // BenchmarkConfigurations measures each operation in each configuration.

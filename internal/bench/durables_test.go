@@ -140,7 +140,7 @@ func TestDurableTable(t *testing.T) {
 	r := measureDurables(t, 1_000_000, *turnsFlag)
 	r.samples = append(r.samples, measureServedRows(t)...)
 	r.samples = append(r.samples, measureDurables(t, 5_000_000, 1).samples...)
-	report(t, ofDurables, r)
+	report(t, ofDurables, r, *turnsFlag)
 	for work, most := range maxDurableMillis() {
 		own, redis := median(r.pick("ms", durableKeys(work, 1_000_000, reside)...)), median(r.pick("ms", durableKeys(strings.TrimSuffix(work, " while written to"), 1_000_000, redisPeer)...))
 		if own > most.own && own > most.own/most.peer*redis {

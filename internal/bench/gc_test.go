@@ -31,7 +31,7 @@ func TestCollectionTable(t *testing.T) {
 	for _, n := range []int{gcKeys / 25, gcKeys} {
 		r.samples = append(r.samples, collections(newData(n), reside, oneMap, manyMap, syncMap, xsyncV4, bunt)...)
 	}
-	report(t, ofGC, r)
+	report(t, ofGC, r, 1)
 	require.LessOrEqual(t, collectionOf(r, gcKeys, reside), gcLimit(gcKeys))
 }
 

@@ -33,7 +33,7 @@ func (p page) headlines() []headline {
 		most = max(most, n)
 	}
 	collection := func(peer string) string {
-		return formatMedian("%.3g ms", collections.pick("cpu-ms/gc", gcKeysOf(most, peer)...))
+		return brief(median(collections.pick("cpu-ms/gc", gcKeysOf(most, peer)...))) + " ms"
 	}
 	served := func(command string, server int) string {
 		var thousands []float64

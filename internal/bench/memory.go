@@ -221,9 +221,9 @@ func figure(format string, v float64) string {
 	return fmt.Sprintf(format, v)
 }
 
-// brief formats v with three significant digits, or as an integer if it is at least 1000.
+// brief formats v with three significant digits, or as an integer if that would need an exponent.
 func brief(v float64) string {
-	if v >= 1000 {
+	if v >= 999.5 {
 		return fmt.Sprintf("%.0f", v)
 	}
 	return figure("%.3g", v)

@@ -56,19 +56,22 @@ func TestOverMemoryTarget(t *testing.T) {
 	require.Empty(t, overMemoryTarget(results{}))
 }
 
+// memorySize is the largest element count of the memory measurements.
+const memorySize = 2 << 20
+
 // TestMemoryTable measures memory use between one and two million elements, and checks Reside's targets.
 func TestMemoryTable(t *testing.T) {
 	if !*tableFlag {
 		t.Skip("measures for minutes; run with -table")
 	}
-	d, redis := newData(2**sizeFlag), oracle.StartRedis(t)
+	d, redis := newData(memorySize), oracle.StartRedis(t)
 	var r results
 	for _, w := range memoryWorkloads() {
 		if regexp.MustCompile(*onlyFlag).MatchString(w.name) {
 			r.samples = append(r.samples, w.measure(d, redis)...)
 		}
 	}
-	report(t, ofMemory, r)
+	report(t, ofMemory, r, 1)
 	for _, broken := range overMemoryTarget(r) {
 		t.Error(broken)
 	}
@@ -76,7 +79,7 @@ func TestMemoryTable(t *testing.T) {
 
 // BenchmarkMemory reports the bytes per key of the in-process implementations.
 func BenchmarkMemory(b *testing.B) {
-	d := newData(2 << 20)
+	d := newData(memorySize)
 	for _, w := range memoryWorkloads() {
 		for _, s := range w.meters("") {
 			b.Run(path(memoryKeys(w.name, s.name)...), func(b *testing.B) {

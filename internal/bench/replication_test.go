@@ -33,7 +33,7 @@ func (f costs) median(name string) float64 { return median(f[name]) }
 func TestReplication(t *testing.T) {
 	keys, turns, of := 2000, 1, map[string]costs{"Reside": {}, "redis-server": {}}
 	if *tableFlag {
-		keys, turns = *sizeFlag, *turnsFlag
+		keys, turns = 1_000_000, *turnsFlag
 	}
 	for range turns {
 		t.Run("Reside", func(t *testing.T) { of["Reside"].measurePair(t, startResideProcess(t), startResideProcess(t), keys) })

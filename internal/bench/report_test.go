@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -19,10 +20,11 @@ var updateFlag = flag.Bool("update", false, "regenerate the documents' figures a
 // storedDir is the directory of the results from which documents and plots are generated.
 const storedDir = "testdata"
 
-// report prints the results. With -update, it also stores them and regenerates the documents.
-func report(t *testing.T, name string, r results) {
+// report prints the results of the given number of runs. With -update, it also stores them and regenerates the
+// documents.
+func report(t *testing.T, name string, r results, turns int) {
 	t.Helper()
-	r.about = about()
+	r.about = append(about(), keyValue{"turns", strconv.Itoa(turns)})
 	fmt.Println(part(name, r))
 	if *updateFlag {
 		require.NoError(t, write(filepath.Join(storedDir, name+".txt"), []byte(r.String())))
@@ -45,6 +47,7 @@ func TestReadme(t *testing.T) {
 		want, err := fill(string(text), p.parts(document))
 		require.NoError(t, err, document)
 		requireGenerated(t, document, want, string(text))
+		require.Empty(t, regexp.MustCompile(`[\d.]+e\+\d+`).FindString(want), "%s: a figure has an exponent", document)
 	}
 	plots, err := p.plots()
 	require.NoError(t, err)
@@ -77,7 +80,6 @@ func about() []keyValue {
 		{"cpus", strconv.Itoa(runtime.NumCPU())},
 		{"gib", gib(procLine("/proc/meminfo", "MemTotal"))},
 		{"go", runtime.Version()},
-		{"turns", strconv.Itoa(*turnsFlag)},
 	}
 }
 

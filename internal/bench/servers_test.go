@@ -224,7 +224,7 @@ func TestServerTable(t *testing.T) {
 		r.samples = append(r.samples, d.samples()...)
 	}
 	require.NotEmpty(t, duels, "-contests and -pipeline select no test")
-	report(t, ofServers, r)
+	report(t, ofServers, r, *turnsFlag)
 	for _, d := range duels {
 		for _, broken := range d.slow() {
 			t.Error(broken)
