@@ -28,8 +28,9 @@ type Consumer struct {
 	Seen   int64 // time of the last attempted interaction, in Unix milliseconds
 	Active int64 // time of the last successful read or claim, or -1 if there was none
 
-	at  int32       // index in Group.consumers
-	ids pendingList // IDs of the consumer's pending entries
+	at      int32       // index in Group.consumers
+	pending int         // number of pending entries
+	runs    pendingList // index of the pending entries; see pending_index.go
 }
 
 // Pending is an item of a pending entries list (PEL): an entry that was delivered but not yet acknowledged.
@@ -50,7 +51,7 @@ const (
 
 func nameSize(name string) int64 { return int64(len(name)+7) &^ 7 }
 
-func (c *Consumer) bytes() int64 { return consumerSize + nameSize(c.Name) + c.ids.bytes }
+func (c *Consumer) bytes() int64 { return consumerSize + nameSize(c.Name) + c.runs.bytes }
 
 // Bytes returns the heap memory of the group. O(1).
 func (g *Group) Bytes() int64 {
@@ -79,7 +80,9 @@ func (g *Group) clone() *Group {
 	c.consumers = make([]*Consumer, len(g.consumers), cap(g.consumers))
 	for i, m := range g.consumers {
 		if m != nil {
-			c.consumers[i] = &Consumer{Name: m.Name, Seen: m.Seen, Active: m.Active, at: m.at, ids: m.ids.clone()}
+			copied := *m
+			copied.runs = m.runs.clone()
+			c.consumers[i] = &copied
 		}
 	}
 	return &c
@@ -161,7 +164,7 @@ func (g *Group) Size() int { return len(g.names) }
 // AddConsumer adds a consumer to g and returns it. The name must not be in use.
 func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consumer {
 	s.count(g, -1)
-	c := &Consumer{Name: string(name), Seen: seen, Active: active, ids: pendingList{idsOnly: true}}
+	c := &Consumer{Name: string(name), Seen: seen, Active: active, runs: pendingList{idsOnly: true}}
 	if n := len(g.free); n > 0 {
 		c.at, g.free = g.free[n-1], g.free[:n-1]
 	} else {
@@ -179,8 +182,12 @@ func (s *Stream) AddConsumer(g *Group, name []byte, seen, active int64) *Consume
 // DropConsumer deletes a consumer and its pending entries. O(log n) for each of them.
 func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 	s.count(g, -1)
-	c.ids.each(ID{}, func(p Pending) bool {
-		g.pending.delete(p.ID)
+	g.eachRun(c, ID{}, func(r *run) bool {
+		for i := len(r.ids) - 1; i >= 0; i-- { // backward, because a deletion moves the later entries
+			if r.deliveries[i].consumer == c.at {
+				g.pending.delete(r.ids[i])
+			}
+		}
 		return true
 	})
 	g.consumerBytes -= c.bytes()
@@ -195,7 +202,7 @@ func (s *Stream) DropConsumer(g *Group, c *Consumer) {
 func (g *Group) Pending() int { return g.pending.n }
 
 // Pending returns the number of entries that were delivered to the consumer but not yet acknowledged.
-func (c *Consumer) Pending() int { return c.ids.n }
+func (c *Consumer) Pending() int { return c.pending }
 
 // Find returns the pending entry with the given ID. ok is false if the entry is not pending.
 func (g *Group) Find(id ID) (p Pending, ok bool) { return g.pending.get(id) }
@@ -213,9 +220,13 @@ func (g *Group) PendingRange() (first, last ID) { return g.pending.edges() }
 // EachOf calls fn, in order, with the pending entries of consumer c, starting at the given ID (inclusive). It stops
 // when fn returns false.
 func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
-	c.ids.each(from, func(p Pending) bool {
-		p, _ = g.Find(p.ID)
-		return fn(p)
+	g.eachRun(c, from, func(r *run) bool {
+		for i, d := range r.deliveries {
+			if d.consumer == c.at && !r.ids[i].Before(from) && !fn(r.at(i)) {
+				return false
+			}
+		}
+		return true
 	})
 }
 
@@ -223,31 +234,21 @@ func (g *Group) EachOf(c *Consumer, from ID, fn func(p Pending) bool) {
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
 	s.count(g, -1)
 	p.consumer = c.at
-	if old, had := g.pending.put(p); !had || old.consumer != c.at {
+	if in, old, had := g.pending.put(p, g.indexSplit); !had || old.consumer != c.at {
 		if had {
-			g.unassign(old)
+			g.unassign(old, in)
 		}
-		g.consumerBytes -= c.ids.bytes
-		c.ids.put(p)
-		g.consumerBytes += c.ids.bytes
+		g.assign(p, in)
 	}
 	s.count(g, 1)
-}
-
-// unassign removes p from the pending list of the consumer that owns it.
-func (g *Group) unassign(p Pending) {
-	ids := &g.Owner(p).ids
-	g.consumerBytes -= ids.bytes
-	ids.delete(p.ID)
-	g.consumerBytes += ids.bytes
 }
 
 // Acknowledge removes a pending entry, and reports whether it was pending.
 func (s *Stream) Acknowledge(g *Group, id ID) bool {
 	s.count(g, -1)
-	p, ok := g.pending.delete(id)
+	in, p, ok := g.pending.delete(id)
 	if ok {
-		g.unassign(p)
+		g.unassign(p, in)
 	}
 	s.count(g, 1)
 	return ok

@@ -20,7 +20,7 @@ type pendingList struct {
 	n       int
 	bytes   int64  // heap memory
 	epoch   uint32 // changes with each clone
-	idsOnly bool   // a consumer's list, whose delivery data is stored in the group's list
+	idsOnly bool   // the list is a consumer's index, and has no delivery data
 }
 
 // stretch is a run and the lower bound of its ID range. The range ends where the next stretch begins.
@@ -162,8 +162,9 @@ func (ps *pendingList) get(id ID) (p Pending, ok bool) {
 	return p, ok
 }
 
-// put adds p. If an entry with the same ID exists, put replaces it and returns the old entry.
-func (ps *pendingList) put(p Pending) (old Pending, had bool) {
+// put adds p and returns the run that holds it. If an entry with the same ID exists, put replaces it and returns the
+// old entry. If put must split a full run, it first calls split, unless that is nil, with the two halves.
+func (ps *pendingList) put(p Pending, split func(lower, upper stretch)) (s stretch, old Pending, had bool) {
 	s, at, had := ps.find(p.ID)
 	if at == maxRunLen && s == ps.tail { // entries that arrive in order leave full runs
 		r := &run{ids: make([]ID, 0, maxRunLen)}
@@ -177,13 +178,16 @@ func (ps *pendingList) put(p Pending) (old Pending, had bool) {
 		if old = s.at(at); !ps.idsOnly {
 			s.deliveries[at] = d
 		}
-		return old, true
+		return s, old, true
 	}
 	if len(s.ids) == maxRunLen {
 		const half = maxRunLen / 2
-		ps.link(s.ids[half], s.copyFrom(half))
+		upper := ps.link(s.ids[half], s.copyFrom(half))
 		s.delete(half, maxRunLen)
-		return ps.put(p)
+		if split != nil {
+			split(s, upper)
+		}
+		return ps.put(p, nil)
 	}
 	before := s.bytes()
 	if s.ids = slices.Insert(s.ids, at, p.ID); !ps.idsOnly {
@@ -191,13 +195,14 @@ func (ps *pendingList) put(p Pending) (old Pending, had bool) {
 	}
 	ps.bytes += s.bytes() - before
 	ps.n++
-	return old, false
+	return s, old, false
 }
 
-func (ps *pendingList) delete(id ID) (p Pending, ok bool) {
+// delete removes the entry with the given ID, and returns the rest of its run and the entry.
+func (ps *pendingList) delete(id ID) (s stretch, p Pending, ok bool) {
 	s, at, ok := ps.find(id)
 	if !ok {
-		return p, false
+		return s, p, false
 	}
 	s = ps.own(s)
 	p = s.at(at)
@@ -215,7 +220,7 @@ func (ps *pendingList) delete(id ID) (p Pending, ok bool) {
 	case s != ps.tail && 3*len(s.ids) < cap(s.ids):
 		ps.link(s.from, s.copyFrom(0))
 	}
-	return p, true
+	return s, p, true
 }
 
 // each calls fn, in order, with the pending entries, starting at the given ID (inclusive). It stops when fn returns

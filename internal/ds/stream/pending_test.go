@@ -70,9 +70,11 @@ func (l *listed) change(t *testing.T, p Pending, put bool) {
 	same(l.get(p.ID))
 	if put {
 		l.want = slices.Insert(l.want, at, p)
-		same(l.put(p))
+		_, got, ok := l.put(p, nil)
+		same(got, ok)
 	} else {
-		same(l.delete(p.ID))
+		_, got, ok := l.delete(p.ID)
+		same(got, ok)
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package stream implements the Redis stream type: entries ordered by ID, and consumer groups.
 //
 //	blocks   B-tree by ID ▸ | listpack | listpack | listpack | ◂ tail
-//	groups   name ▸ last delivered ID, pending entries by ID, consumers ▸ pending IDs of each
+//	groups   name ▸ last delivered ID, pending entries by ID, consumers ▸ index of their pending entries
 //
 // By default, a block holds up to 100 entries in one buffer, in the same listpack format as a Redis stream node;
 // see block.go. Approximate trimming (~) therefore removes the same entries as in Redis, and RDB files need no
