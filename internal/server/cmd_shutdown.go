@@ -78,6 +78,9 @@ func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 			return errNotShutDown
 		}
 	}
+	s.mu.Lock()
+	s.refuseClients() // first, because the client takes the end of its connection as the end of the server
+	s.mu.Unlock()
 	c.closeSilently()
 	go func() {
 		_ = s.Close()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/wire/bufconn"
 )
 
 // awaitBlockedClients waits until n clients are in a blocking command.
@@ -131,5 +132,23 @@ func TestShutdownAmidBlockedPops(t *testing.T) {
 		wg.Wait()
 		require.Zero(t, s.connected())
 		e.Close()
+	}
+}
+
+// TestShutdownRefusesClientsBeforeDisconnecting checks that a client cannot reconnect once SHUTDOWN has closed its
+// connection. A program that restarts the server at that moment relies on it.
+func TestShutdownRefusesClientsBeforeDisconnecting(t *testing.T) {
+	e := engine.New(engine.Options{})
+	defer e.Close()
+	for range 2000 {
+		s := New(e, nil, Options{})
+		client, server := bufconn.New(bufconn.Options{Client: new(net.TCPAddr), Server: new(net.TCPAddr)})
+		s.ServeConn(server)
+		_, err := io.WriteString(client, "SHUTDOWN NOSAVE\r\n")
+		require.NoError(t, err)
+		_, err = io.ReadAll(client)
+		require.NoError(t, err)
+		require.True(t, s.Closing())
+		require.NoError(t, s.Close())
 	}
 }

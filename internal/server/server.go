@@ -261,19 +261,23 @@ func (s *Server) closeListener(l net.Listener) {
 	delete(s.listeners, l)
 }
 
-// stopAccepting closes the listeners, rejects new connections, stops replicating from a primary, and ends any
-// CLIENT PAUSE. s.mu must be held.
-func (s *Server) stopAccepting() {
+// refuseClients closes the listeners and rejects new connections. s.mu must be held.
+func (s *Server) refuseClients() {
 	if !s.closing {
 		s.closing = true
 		close(s.shutting)
 	}
-	s.unfollow()
-	s.repl.RemoveHost(host{s})
-	s.pause.end()
 	for l := range s.listeners {
 		_ = transport.CloseListener(l)
 	}
+}
+
+// stopAccepting refuses new clients, stops replicating from a primary, and ends any CLIENT PAUSE. s.mu must be held.
+func (s *Server) stopAccepting() {
+	s.refuseClients()
+	s.unfollow()
+	s.repl.RemoveHost(host{s})
+	s.pause.end()
 }
 
 // Closing reports whether the server has stopped accepting clients.
