@@ -16,18 +16,22 @@ import (
 // Options holds the command-line options of the commands in this package.
 type Options struct {
 	*console.Console
-	Match     string // selects keys by a glob pattern
-	Type      string // selects keys by type
-	Skip      bool   // skip unsupported data instead of failing
-	As        string // the output format; by default the file name determines it
-	Databases int    // 0 for as many as needed
-	Top       int    // the number of biggest keys in a summary
+	Match      string // selects keys by a glob pattern
+	Type       string // selects keys by type
+	Skip       bool   // skip unsupported data instead of failing
+	As         string // the output format; by default the file name determines it
+	RDBVersion int    // the version of an RDB output file; 0 for the default of store.ExportOptions
+	Databases  int    // 0 for as many as needed
+	Top        int    // the number of biggest keys in a summary
 }
 
 // Check validates the options, and converts Type to lower case.
 func (o *Options) Check() error {
 	if o.Databases < 0 || o.Databases > file.MaxDatabases {
 		return console.Usagef("invalid -databases %d: must be between 0 and %d", o.Databases, file.MaxDatabases)
+	}
+	if v := o.RDBVersion; v != 0 && (v < 9 || v > 12) {
+		return console.Usagef("invalid -rdb-version %d: must be between 9 and 12", v)
 	}
 	known := []store.Type{store.StringType, store.ListType, store.SetType, store.HashType, store.ZSetType, store.StreamType}
 	if o.Type = strings.ToLower(o.Type); o.Type != "" && !slices.Contains(known, store.Type(o.Type)) {

@@ -29,6 +29,9 @@ func (o *Options) outputFormat(name string) (format, error) {
 			kind = "backup"
 		}
 	}
+	if o.RDBVersion != 0 && kind != "rdb" {
+		return nil, console.Usagef("%s: -rdb-version applies only to RDB files", name)
+	}
 	switch kind {
 	case "rdb":
 		return o.exportDump, nil

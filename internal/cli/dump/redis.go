@@ -52,6 +52,9 @@ func (o *Options) noteCount(n int64, description string) {
 func (o *Options) exportDump(ctx context.Context, s *store.Store, w io.Writer) error {
 	m := o.Meter("writing", file.Keys(s))
 	defer m.End()
-	_, err := s.Export(ctx, w, store.ExportOptions{Selection: o.selection(), Compress: true, Progress: func(r rdb.Report) { m.Set(r.Keys) }})
+	_, err := s.Export(ctx, w, store.ExportOptions{
+		Selection: o.selection(), Version: o.RDBVersion, Compress: true,
+		Progress: func(r rdb.Report) { m.Set(r.Keys) },
+	})
 	return err
 }

@@ -35,6 +35,10 @@ func asFlag(to *string) cli.Flag {
 	return textFlag(to, "as", "output `format`, overriding the file extension: rdb, backup, jsonl or json")
 }
 
+func rdbVersionFlag(to *int) cli.Flag {
+	return intFlag(to, "rdb-version", "the RDB format `version` to write: 9 for Redis 5 and 6, 10 for Redis 7.0")
+}
+
 func (a *app) get() *cli.Command {
 	var o dump.Options
 	var db int
@@ -58,7 +62,7 @@ func (a *app) convert() *cli.Command {
 	var o dump.Options
 	return a.dataCommand(&o, "convert DATA FILE", "convert data to a Redis RDB file, a backup or JSON", func(ctx context.Context, args []string) error {
 		return o.Convert(ctx, args[0], args[1])
-	}, matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As))
+	}, matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As), rdbVersionFlag(&o.RDBVersion))
 }
 
 func (a *app) merge() *cli.Command {
@@ -72,7 +76,7 @@ func (a *app) merge() *cli.Command {
 	},
 		&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "the `file` to write", Destination: &to},
 		textFlag(&rule, "on-conflict", "the `rule` for a key that differs between shards: fail, first or last"),
-		matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As))
+		matchFlag(&o.Match), typeFlag(&o.Type), asFlag(&o.As), rdbVersionFlag(&o.RDBVersion))
 }
 
 func (a *app) summary() *cli.Command {

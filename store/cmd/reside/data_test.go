@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/internal/test/oracle"
 )
 
 func TestConvertSummaryDiff(t *testing.T) {
@@ -32,6 +33,22 @@ func TestConvertSummaryDiff(t *testing.T) {
 	before := sh.files(".")
 	sh.stdin = sh.stdin[:len(sh.stdin)-2]
 	sh.requireOutput(exitFailure, "convert - a.json", "cannot decompress")
+	require.Equal(t, before, sh.files("."))
+}
+
+// TestRDBVersion checks that a stream with a consumer can be written in a format that older servers load.
+func TestRDBVersion(t *testing.T) {
+	sh := newShell(t)
+	sh.write("queue.aof", commands("XADD q 1-1 f v", "XGROUP CREATE q g 0", "XGROUP CREATECONSUMER q g worker"))
+	for _, command := range []string{"convert queue.aof", "merge queue.aof -o"} {
+		sh.ok(command + " old.rdb --rdb-version 10")
+		redis := sh.dial(oracle.StartRedis(t, "--dir", sh.path("."), "--dbfilename", "old.rdb"))
+		require.Contains(t, redis.do("XINFO CONSUMERS q g"), "worker")
+		require.True(t, strings.HasPrefix(sh.read("old.rdb"), "REDIS0010"))
+	}
+	before := sh.files(".")
+	sh.requireOutput(exitUsage, "convert queue.aof new.rdb --rdb-version 7", "between 9 and 12")
+	sh.requireOutput(exitUsage, "convert queue.aof new.json --rdb-version 10", "only to RDB")
 	require.Equal(t, before, sh.files("."))
 }
 
