@@ -82,7 +82,7 @@ func TestTable(t *testing.T) {
 	for _, c := range workloads() {
 		c.impls = slices.DeleteFunc(c.impls, func(e impl) bool { return !selectedPeer(e.name) })
 		for _, workers := range []int{1, 4} {
-			if only.MatchString(c.name) {
+			if selects(only, c.name) {
 				all = append(all, measure(c, runConfig{d, workers, clock}, *turnsFlag))
 			}
 		}

@@ -53,7 +53,7 @@ func TestConfigurationTable(t *testing.T) {
 		t.Skip("measures for a minute; run with -table")
 	}
 	only := regexp.MustCompile(*onlyFlag)
-	ops := slices.DeleteFunc(storeOps(), func(op storeOp) bool { return !only.MatchString(op.name) })
+	ops := slices.DeleteFunc(storeOps(), func(op storeOp) bool { return !selects(only, op.name) })
 	all := measureConfigurations(ops, newData(configurationSize), *turnsFlag, processorTime)
 	report(t, ofConfigurations, results{samples: all}, *turnsFlag)
 }

@@ -57,7 +57,7 @@ func measureServed(t *testing.T, n int) (all []sample) {
 			if run.pipeline > 1 {
 				work = "SET of 50 clients, pipelines of 16, " + synced
 			}
-			if !regexp.MustCompile(*onlyFlag).MatchString(work) {
+			if !selects(regexp.MustCompile(*onlyFlag), work) {
 				continue
 			}
 			speed := func(port int) float64 {

@@ -45,7 +45,8 @@ func (p page) headlines() []headline {
 	return []headline{
 		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()),
 			timed(stringWorkload().name, "get, hit")},
-		{"`PopFront` from a list (the Go map stores the list as a slice)", timed(listWorkload().name, "pop front")},
+		{"`PopFront` from a list (the Go map stores the list as a slice)",
+			timed(listWorkload().name, "pop front, copied")},
 		{"Memory per 16-byte key with a 16-byte value", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
 		{fmt.Sprintf("CPU time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
 		{"GET over TCP (redis-benchmark, 50 clients)", [3]string{served("GET", resideServer), "", served("GET", redisServer)}},

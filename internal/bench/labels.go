@@ -1,5 +1,7 @@
 package bench
 
+import "regexp"
+
 // label returns the text that tables and plots show for a benchmark. A benchmark's name is its key in the stored
 // results, so the name stays fixed and only the label changes.
 func label(name string) string {
@@ -7,6 +9,11 @@ func label(name string) string {
 		return text
 	}
 	return name
+}
+
+// selects reports whether only matches the name or the label of a benchmark.
+func selects(only *regexp.Regexp, name string) bool {
+	return only.MatchString(name) || only.MatchString(label(name))
 }
 
 // labels maps benchmark names to labels, where the two differ.

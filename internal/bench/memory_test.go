@@ -67,7 +67,7 @@ func TestMemoryTable(t *testing.T) {
 	d, redis := newData(memorySize), oracle.StartRedis(t)
 	var r results
 	for _, w := range memoryWorkloads() {
-		if regexp.MustCompile(*onlyFlag).MatchString(w.name) {
+		if selects(regexp.MustCompile(*onlyFlag), w.name) {
 			r.samples = append(r.samples, w.measure(d, redis)...)
 		}
 	}

@@ -24,6 +24,7 @@ const storedDir = "testdata"
 // documents.
 func report(t *testing.T, name string, r results, turns int) {
 	t.Helper()
+	require.NotEmpty(t, r.samples, "-contests selects no rows")
 	r.about = append(about(), keyValue{"turns", strconv.Itoa(turns)})
 	fmt.Println(part(name, r))
 	if *updateFlag {

@@ -105,7 +105,7 @@ func withHotKey(builtIn []request) (all []request) {
 func selectRequests(only *regexp.Regexp, pipeline int) (selected []request) {
 	needed := map[string]bool{}
 	for _, q := range slices.Backward(requests()) {
-		if (only.MatchString(q.name) || needed[q.name]) && (pipeline > 1 || !q.hot) {
+		if (selects(only, q.name) || needed[q.name]) && (pipeline > 1 || !q.hot) {
 			selected, needed[q.needs] = append(selected, q), true
 		}
 	}

@@ -180,7 +180,7 @@ func serverTable(duels []serverComparison) string {
 			if len(d.speed[resideServer][test]) == 0 { // added after the results were stored
 				continue
 			}
-			speed := func(i int) string { return figure("%.0f", median(d.speed[i][test])/1000) }
+			speed := func(i int) string { return inThousands(median(d.speed[i][test])) }
 			cpu := func(i int) string { return figure("%.2f", median(d.spent[i][test])*1e6) }
 			beside := func(i int) string { return speed(i) + figure(" (%.2f)", d.ratio(test, i)) }
 			fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s | %s | %s |\n", label(test), d.pipeline, speed(resideServer),
@@ -189,4 +189,12 @@ func serverTable(duels []serverComparison) string {
 		}
 	}
 	return b.String()
+}
+
+// inThousands formats v in thousands, with at least two significant digits.
+func inThousands(v float64) string {
+	if v < 9950 {
+		return figure("%.2g", v/1000)
+	}
+	return figure("%.0f", v/1000)
 }

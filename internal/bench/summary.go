@@ -51,7 +51,7 @@ func handlesSummary(r results) string {
 		row("Get a string, 1 goroutine", "string", "get, hit", 1),
 		row("Get a missing key, 1 goroutine", "string", "get, miss", 1),
 		row("Overwrite a string, 4 goroutines", "string", "set existing", 4),
-		row("Pop from a list, 1 goroutine", "list of 1000", "pop front", 1),
+		row("Pop from a list, 1 goroutine", "list of 1000", "pop front, copied", 1),
 		row("Get a rank in a sorted set, 1 goroutine", "zset of 10000", "rank", 1),
 	})
 }
