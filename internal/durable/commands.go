@@ -77,10 +77,15 @@ const (
 // If the snapshot or the sync fails and force is false, Finish resumes writes and returns the error. If force is
 // true, it ignores that failure. When Finish returns nil, writes stay paused until Close, because a later write
 // would be acknowledged but not persisted. Close takes another snapshot only if a write that was admitted before
-// the pause commits after Finish.
+// the pause commits after Finish. Further calls then do nothing and return nil.
 func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) error {
 	if m.ctx.Err() != nil && saveMode != SaveNever {
 		return engine.ErrClosed
+	}
+	m.finishMu.Lock()
+	defer m.finishMu.Unlock()
+	if m.finished() {
+		return nil
 	}
 	release := m.eng.PauseWrites()
 	err := m.finish(ctx, saveMode)
@@ -98,9 +103,19 @@ func (m *Manager) Finish(ctx context.Context, saveMode LastSave, force bool) err
 	return nil
 }
 
+// finished reports whether a call of Finish has succeeded and still pauses writes.
+func (m *Manager) finished() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.resumeWrites != nil
+}
+
+// HasSaveRules reports whether the store has a snapshot backend and at least one save rule.
+func (m *Manager) HasSaveRules() bool { return m.snaps != nil && len(m.Config().Rules) > 0 }
+
 func (m *Manager) finish(ctx context.Context, last LastSave) error {
 	var err error
-	if last == SaveLast || last == SaveByRules && m.snaps != nil && len(m.Config().Rules) > 0 {
+	if last == SaveLast || last == SaveByRules && m.HasSaveRules() {
 		err = m.SaveWhenIdle(ctx)
 	}
 	m.skipFinalSave.Store(last == SaveNever)

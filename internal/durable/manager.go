@@ -91,6 +91,7 @@ type Manager struct {
 	retrying        atomic.Bool // see refuseAfterPanic
 	skipFinalSave   atomic.Bool // Close must not take a snapshot
 	saved           atomic.Bool // a snapshot exists
+	finishMu        sync.Mutex  // held by Finish
 	backupMu        sync.Mutex  // held by SaveBackupFile
 	mu              sync.Mutex
 	closed          bool
@@ -240,7 +241,7 @@ func (m *Manager) stop() {
 
 func (m *Manager) saveAtEnd() error {
 	var err error
-	if m.snaps != nil && !m.skipFinalSave.Load() && len(m.Config().Rules) > 0 && m.Status().Changes > 0 {
+	if m.HasSaveRules() && !m.skipFinalSave.Load() && m.Status().Changes > 0 {
 		err = m.save(context.Background(), fullSpeed, manual)
 	}
 	if m.log != nil {

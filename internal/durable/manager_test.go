@@ -333,6 +333,7 @@ func TestFinishBlocksWrites(t *testing.T) {
 		e := openManaged(t, o)
 		require.NoError(t, e.put(t.Context(), "before"))
 		require.NoError(t, e.k.Finish(t.Context(), SaveLast, false))
+		require.NoError(t, e.k.Finish(t.Context(), SaveLast, false), "a second call must not wait for Close")
 		acknowledged := false
 		go func() { acknowledged = e.put(t.Context(), "after") == nil }()
 		synctest.Wait()

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -71,15 +72,12 @@ func (c *conn) shutdown(a shutdownArgs) (r reply.None, err error) {
 // the server has closed.
 func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 	s := c.srv
-	if s.persist != nil {
-		s.repl.PersistReplInfo()
-		if s.persist.Finish(s.ctx, lastSave(a), a.force) != nil {
-			resumeWrites()
-			return errNotShutDown
-		}
+	if s.persistFinalState(a) != nil {
+		resumeWrites()
+		return errNotShutDown
 	}
 	s.mu.Lock()
-	s.refuseClients() // first, because the client takes the end of its connection as the end of the server
+	s.refuseClients() // first, so that the client cannot reconnect once its connection has closed
 	s.mu.Unlock()
 	c.closeSilently()
 	go func() {
@@ -89,13 +87,23 @@ func (c *conn) stopServer(a shutdownArgs, resumeWrites func()) error {
 	return nil
 }
 
-// ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT. The server keeps serving.
-var ErrShutdownAborted = errors.New("server: shutdown aborted by SHUTDOWN ABORT; the server keeps serving")
+// persistFinalState persists the data as a SHUTDOWN with the options a requires. After a success, writes stay paused
+// until the store is closed.
+func (s *Server) persistFinalState(a shutdownArgs) error {
+	if s.persist == nil {
+		return nil
+	}
+	s.repl.PersistReplInfo()
+	return s.persist.Finish(s.ctx, lastSave(a), a.force)
+}
+
+// ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT or a failed snapshot. The server keeps serving.
+var ErrShutdownAborted = errors.New("server: shutdown aborted; the server keeps serving")
 
 // Terminate shuts the server down the way Redis does on SIGTERM. First it waits up to shutdown-timeout for the
-// replicas to catch up, and meanwhile serves reads but pauses writes. Then it gives clients the grace period to
-// read their last replies. If a replica has not caught up in time, it closes all connections at once instead. It
-// returns ErrShutdownAborted if the shutdown is aborted during the wait.
+// replicas to catch up, and meanwhile serves reads but pauses writes. Then it takes a final snapshot, if the store
+// has save rules and no log. After that snapshot, or if a replica has not caught up in time, it closes all
+// connections at once. Otherwise it gives clients the grace period to read their last replies.
 func (s *Server) Terminate(grace time.Duration) error {
 	if s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
 		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
@@ -106,18 +114,37 @@ func (s *Server) Terminate(grace time.Duration) error {
 			return s.Close()
 		}
 		resumeWrites, err := s.drainReplicas(p)
-		if err == context.DeadlineExceeded { // paused writes would not reach the replica, so they must not run
-			_ = s.Close()
+		if lagging := err == context.DeadlineExceeded; err != ErrShutdownAborted {
+			if err = s.saveAndClose(); err == nil && lagging {
+				_ = s.Close() // paused writes would not reach the replica, so they must not run
+			}
 		}
 		resumeWrites()
-		if s.stopping.end(p, err == ErrShutdownAborted); p.failed {
+		if s.stopping.end(p, err != nil); p.failed {
 			return err
 		}
+	} else if err := s.saveAndClose(); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
 	_ = s.Shutdown(ctx) // clients that have not read by then are disconnected
 	return nil
+}
+
+// saveAndClose takes the final snapshot and closes the server, if snapshots are the store's only persistence.
+// Otherwise it does nothing. If the snapshot fails, the server keeps serving, and the error wraps ErrShutdownAborted.
+func (s *Server) saveAndClose() error {
+	if s.persist == nil || s.persist.LogOn() || !s.persist.HasSaveRules() {
+		return nil
+	}
+	// A script that never ends would block the snapshot. Close stops the script, and closing the store then saves.
+	stop := context.AfterFunc(s.scripts.UntilBusy(nil), func() { _ = s.Close() })
+	err := s.persistFinalState(shutdownArgs{})
+	if stop() && err != nil && !s.eng.Closed() {
+		return fmt.Errorf("%w: cannot take the final snapshot: %w", ErrShutdownAborted, err)
+	}
+	return s.Close()
 }
 
 // drainReplicas pauses writes and waits for the replicas to catch up, for the shutdown p. Writes stay paused, and

@@ -93,13 +93,14 @@ func (o *Options) serve(ctx context.Context, listeners []net.Listener, srv *serv
 			return err
 		case <-stop:
 		}
-		// ctx stays canceled, so after SHUTDOWN ABORT the next signal needs a new context.
+		// ctx stays canceled, so after an aborted shutdown the next signal needs a new context.
 		next, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer release()
-		if err := srv.Terminate(shutdownTimeout); err != server.ErrShutdownAborted {
+		err := srv.Terminate(shutdownTimeout)
+		if !errors.Is(err, server.ErrShutdownAborted) {
 			return err
 		}
-		fmt.Fprintln(o.Out, "Shutdown aborted by a client")
+		fmt.Fprintln(o.Out, err)
 		stop = next.Done()
 	}
 }

@@ -1,0 +1,64 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/oracle"
+)
+
+// TestSignalKeepsServingIfSnapshotFails checks that a signal does not discard writes that exist only in memory.
+func TestSignalKeepsServingIfSnapshotFails(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve("--dir data")
+	s.do("SET k v")
+	require.NoError(t, os.Rename(sh.path("data"), sh.path("away")))
+	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
+	node := oracle.NodeAt(t, s.addr)
+	node.Until("the snapshot fails", func() bool {
+		return strings.Contains(node.Must("INFO persistence"), "rdb_last_bgsave_status:err")
+	})
+	require.NoError(t, os.Rename(sh.path("away"), sh.path("data")))
+	s.do("SET later 1")
+	s.stop(syscall.SIGTERM)
+	require.Contains(t, s.log.String()+s.out.String(), "keeps serving")
+	require.Equal(t, "v\n", sh.ok("get data k"))
+	require.Equal(t, "1\n", sh.ok("get data later"))
+}
+
+// TestSignalStopsBusyScript checks that the final snapshot does not wait for a script that never ends.
+func TestSignalStopsBusyScript(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve("--dir data --busy-reply-threshold 50")
+	s.do("SET k v")
+	other := sh.dial(s.addr)
+	require.NoError(t, s.Send("EVAL", "redis.call('SET', KEYS[1], 'partial') while true do end", "1", "k"))
+	for busy := false; !busy; {
+		v, err := other.Do("GET", "k")
+		require.NoError(t, err)
+		busy = strings.HasPrefix(v.Text, "BUSY")
+	}
+	s.stop(syscall.SIGTERM)
+	require.Equal(t, "v\n", sh.ok("get data k"))
+}
+
+// TestConcurrentShutdowns checks that the server exits when several requests to stop overlap.
+func TestConcurrentShutdowns(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve("--dir data --enable-debug-command yes")
+	s.do("DEBUG POPULATE 200000", "SET k v")
+	clients := []peer{sh.dial(s.addr), sh.dial(s.addr), s.peer}
+	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
+	for _, c := range clients {
+		_ = c.Send("SHUTDOWN") // fails if the server has already stopped
+	}
+	<-s.ended
+	require.True(t, s.cmd.ProcessState.Success(), s.log.String())
+	require.Equal(t, "v\n", sh.ok("get data k"))
+}
