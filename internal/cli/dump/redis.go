@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
@@ -50,6 +51,9 @@ func (o *Options) noteCount(n int64, description string) {
 
 // exportDump writes the selected keys of s to w as an RDB file.
 func (o *Options) exportDump(ctx context.Context, s *store.Store, w io.Writer) error {
+	if o.RDBVersion == 9 {
+		o.noteCount(int64(len(bridge.Engine(s).Libraries())), "function libraries, which need RDB version 10")
+	}
 	m := o.Meter("writing", file.Keys(s))
 	defer m.End()
 	_, err := s.Export(ctx, w, store.ExportOptions{

@@ -100,7 +100,7 @@ func (o *Options) serve(ctx context.Context, listeners []net.Listener, srv *serv
 		if !errors.Is(err, server.ErrShutdownAborted) {
 			return err
 		}
-		fmt.Fprintln(o.Out, err)
+		o.Store.Logger.Warn("shutdown aborted", "error", err)
 		stop = next.Done()
 	}
 }

@@ -36,7 +36,8 @@ func TestConvertSummaryDiff(t *testing.T) {
 	require.Equal(t, before, sh.files("."))
 }
 
-// TestRDBVersion checks that a stream with a consumer can be written in a format that older servers load.
+// TestRDBVersion checks that a stream with a consumer can be written in a format that older servers load, and
+// that omitting functions causes a warning.
 func TestRDBVersion(t *testing.T) {
 	sh := newShell(t)
 	sh.write("queue.aof", commands("XADD q 1-1 f v", "XGROUP CREATE q g 0", "XGROUP CREATECONSUMER q g worker"))
@@ -46,6 +47,11 @@ func TestRDBVersion(t *testing.T) {
 		require.Contains(t, redis.do("XINFO CONSUMERS q g"), "worker")
 		require.True(t, strings.HasPrefix(sh.read("old.rdb"), "REDIS0010"))
 	}
+	library := `FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function() return 1 end)"`
+	sh.serveFilled().do(library)
+	_, warning := sh.exits(0, "convert data old.rdb --rdb-version 9")
+	require.Contains(t, warning, "left out: 1 function libraries")
+
 	before := sh.files(".")
 	sh.requireOutput(exitUsage, "convert queue.aof new.rdb --rdb-version 7", "between 9 and 12")
 	sh.requireOutput(exitUsage, "convert queue.aof new.json --rdb-version 10", "only to RDB")

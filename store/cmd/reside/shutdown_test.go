@@ -27,7 +27,7 @@ func TestSignalKeepsServingIfSnapshotFails(t *testing.T) {
 	require.NoError(t, os.Rename(sh.path("away"), sh.path("data")))
 	s.do("SET later 1")
 	s.stop(syscall.SIGTERM)
-	require.Contains(t, s.log.String()+s.out.String(), "keeps serving")
+	require.Regexp(t, "level=WARN.*keeps serving.*final snapshot", s.out.String())
 	require.Equal(t, "v\n", sh.ok("get data k"))
 	require.Equal(t, "1\n", sh.ok("get data later"))
 }
