@@ -71,8 +71,9 @@ func TestFailover(t *testing.T) {
 		p.Await("role", "master")
 		p.Must("INCR n")
 		requireSame(t, p.Node, other)
-		require.Equal(t, "0 full, 1 partial", syncs(other))
-		require.Equal(t, "1 full, 1 partial", syncs(p.Node))
+		// The number of partial syncs varies, because the target may reconnect just before it is promoted.
+		require.Zero(t, other.Number("sync_full"))
+		require.Equal(t, 1, p.Number("sync_full"))
 	}
 }
 
