@@ -83,6 +83,12 @@ func layers() []row {
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
+		{"types/lock", []string{"internal/bridge", "types", "store", "store/script", "internal/cluster"}},
+
+		{"types/limiter", []string{"internal/bridge", "types", "store", "store/script"}},
+
+		{"types/queue", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "store/script", "internal/cluster"}},
+
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
 		{"store/remote", []string{"internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
@@ -95,7 +101,7 @@ func layers() []row {
 		{"examples/backup", []string{"internal/cli/...", "store"}},
 		{"examples/dump", []string{"internal/cli/...", "store"}},
 		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
-		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "*"}},
+		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
 		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
 }
