@@ -18,71 +18,64 @@ import (
 // A Cache uses the clock of its store and is closed with the store, but is separate from the store's keys. It is
 // not persisted or replicated, Redis clients cannot see it, and transactions, FLUSHALL and MaxMemory do not affect
 // it.
-type Cache[K comparable, V any] struct{ c *cache.Cache[K, V] }
-
-// CacheOptions configure the size, expiration and loader of a [Cache]. The zero value retains all entries
-// indefinitely. TTLs have a resolution of one millisecond.
-type CacheOptions[K comparable, V any] struct {
-	// MaxEntries limits the number of entries. When the cache is full, it evicts the entry that was used least
-	// frequently in the recent past (TinyLFU). The limits are exceeded only by the entries of calls in progress.
-	// The default is no limit.
-	MaxEntries int
-	// MaxWeight limits the total weight of the entries, as computed by Weigh. The default is no limit.
-	MaxWeight int64
-	// Weigh returns the weight of an entry, in any unit. A weight below 1 counts as 1. The default weight is 1.
-	Weigh func(key K, v V) int64
-	// TTL is the time to live of loaded entries, and of entries that are set without one. The default is no
-	// expiration.
-	TTL time.Duration
-	// Load fetches the value of a key that Get does not find. It returns ok == false if the source has no such key.
-	// Concurrent misses of one key share a single call, which runs in its own goroutine. Its context has the values
-	// of the first caller's context, but is canceled only by LoadTimeout or by closing the cache. An error is
-	// returned to all waiting callers and is not cached. If Load panics, all waiting callers panic. The default is
-	// no loading.
-	Load func(ctx context.Context, key K) (v V, ok bool, err error)
-	// Stale is how long after its TTL an entry is still returned, without waiting, while a new value is loaded in
-	// the background. If that load fails, the next Get tries again. The default is 0.
-	Stale time.Duration
-	// NegativeTTL is how long the cache remembers that the source has no such key. Each of these entries has weight
-	// 1, so set MaxEntries if untrusted callers choose the keys. The default is not to remember missing keys.
-	NegativeTTL time.Duration
-	// LoadTimeout is the time, by the system clock, after which a load fails with [context.DeadlineExceeded]. The
-	// default is one minute.
-	LoadTimeout time.Duration
-}
-
-func (o *CacheOptions[K, V]) invalid() string {
-	switch {
-	case o.MaxEntries < 0 || o.MaxWeight < 0:
-		return "MaxEntries and MaxWeight must not be negative"
-	case min(o.TTL, o.Stale, o.NegativeTTL, o.LoadTimeout) < 0:
-		return "TTL, Stale, NegativeTTL and LoadTimeout must not be negative"
-	case o.MaxWeight > 0 && o.Weigh == nil:
-		return "MaxWeight requires Weigh"
-	case max(o.Stale, o.NegativeTTL, o.LoadTimeout) > 0 && o.Load == nil:
-		return "Stale, NegativeTTL and LoadTimeout require Load"
-	}
-	return ""
+//
+// The context of a method only limits its waiting. A write, such as Set or Delete, takes effect even if its context is
+// already done, so that a canceled request cannot leave an outdated value in the cache.
+type Cache[K comparable, V any] struct {
+	c        *cache.Cache[K, V]
+	weighted bool
+	peers    *cachePeers[K] // nil without CacheOptions.InvalidationTopic
 }
 
 // NewCache returns an empty cache. Unlike a handle, a Cache holds its own entries, so create it once and reuse it.
-// Invalid options cause [store.ErrOptions].
+// Invalid options cause [store.ErrOptions]. With an InvalidationTopic, NewCache returns once it has subscribed, or
+// with the reason why it could not.
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
 	}
-	return &Cache[K, V]{cache.New(bridge.Target(s).Engine, cache.Options[K, V](o))}, nil
+	c := &Cache[K, V]{c: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil}
+	if o.InvalidationTopic != "" {
+		var err error
+		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.c); err != nil {
+			c.c.Close()
+			return nil, err
+		}
+	}
+	return c, nil
 }
 
-// Get returns the value of a key. On a miss it calls [CacheOptions].Load, if that is set, and waits for the result
+// Get returns the value of a key. On a miss it calls the cache's loader, if it has one, and waits for the result
 // until ctx is done. ok is false if neither the cache nor the source has the key. A hit on a fresh entry takes no
 // lock and does not allocate. O(1).
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (v V, ok bool, err error) {
-	e, _, err := c.c.Get(ctx, key)
+	e, _, err := c.c.Get(ctx, key, nil)
 	if e == nil {
 		return v, false, err
 	}
 	return e.V, !e.Absent, nil
+}
+
+// GetOrLoad is like Get, but calls load in place of the cache's loader; see [CacheOptions].LoadWithTTL. If the key is
+// already being loaded, GetOrLoad waits for that load instead. O(1).
+func (c *Cache[K, V]) GetOrLoad(ctx context.Context, key K, load Loader[K, V]) (v V, ok bool, err error) {
+	e, _, err := c.c.Get(ctx, key, load)
+	return entryValue(e, err)
+}
+
+// entryValue converts the result of an internal call, whose entry may be nil.
+func entryValue[K comparable, V any](e *cache.Entry[K, V], err error) (v V, ok bool, _ error) {
+	if e == nil {
+		return v, false, err
+	}
+	return e.V, !e.Absent, err
+}
+
+// GetMany is like Get for several keys, and returns the values of those that exist. It waits for the keys that are
+// already being loaded, and fetches the other missing keys with one call of [CacheOptions].LoadMany. Without LoadMany,
+// it loads them separately, up to 16 at a time. After an error, the map holds the values found so far. O(n).
+func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
+	return c.c.GetMany(ctx, keys)
 }
 
 // Cached is the result of [Cache.Lookup].
@@ -90,12 +83,12 @@ type Cached[V any] struct {
 	V     V    // the value
 	OK    bool // whether the key has a value
 	Hit   bool // whether the result came from the cache, without waiting for a load
-	Stale bool // whether the value's TTL has passed and a new value is being loaded
+	Stale bool // whether the value's TTL has passed, so that it is due to be refreshed
 }
 
 // Lookup is like Get, but also reports whether the result was a hit and whether it is stale. O(1).
 func (c *Cache[K, V]) Lookup(ctx context.Context, key K) (Cached[V], error) {
-	e, from, err := c.c.Get(ctx, key)
+	e, from, err := c.c.Get(ctx, key, nil)
 	if e == nil {
 		return Cached[V]{}, err
 	}
@@ -108,42 +101,19 @@ func (c *Cache[K, V]) Peek(ctx context.Context, key K) (v V, ok bool, err error)
 	if err := c.c.Check(ctx); err != nil {
 		return v, false, err
 	}
-	if e := c.c.Peek(key); e != nil {
-		return e.V, !e.Absent, nil
-	}
-	return v, false, nil
+	return entryValue(c.c.Peek(key), nil)
 }
 
-// Set stores a value with the given TTL, or with [CacheOptions].TTL if ttl is 0. A negative ttl causes
-// [store.ErrExpiry]. If the key is being loaded, the loaded value is returned to the waiting callers but is not
-// cached. If the entry alone weighs more than MaxWeight, Set deletes the key's old value and returns
-// [store.ErrNoMemory]. O(1).
-func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) error {
+// TTL returns the time until the value of a key becomes stale or expires, which is 0 for a stale value. ok is false if
+// the key has no value or does not expire. Like Peek, TTL does not count as an access. O(1).
+func (c *Cache[K, V]) TTL(ctx context.Context, key K) (d time.Duration, ok bool, err error) {
 	if err := c.c.Check(ctx); err != nil {
-		return err
+		return 0, false, err
 	}
-	if ttl < 0 {
-		return store.ErrExpiry
+	if e := c.c.Peek(key); e != nil && !e.Absent {
+		d, ok = c.c.TTL(e)
 	}
-	return c.c.Set(key, v, ttl)
-}
-
-// Delete removes a key and reports whether it had a value. It also removes a cached "not found" result, and keeps a
-// load in progress from being cached. O(1).
-func (c *Cache[K, V]) Delete(ctx context.Context, key K) (bool, error) {
-	if err := c.c.Check(ctx); err != nil {
-		return false, err
-	}
-	return c.c.Delete(key), nil
-}
-
-// Clear removes all entries. O(n).
-func (c *Cache[K, V]) Clear(ctx context.Context) error {
-	err := c.c.Check(ctx)
-	if err == nil {
-		c.c.Clear()
-	}
-	return err
+	return d, ok, nil
 }
 
 // All returns an iterator over the cached entries, in unspecified order. It yields exactly once each key that has a
@@ -151,8 +121,22 @@ func (c *Cache[K, V]) Clear(ctx context.Context) error {
 // cache. O(n).
 func (c *Cache[K, V]) All() iter.Seq2[K, V] { return c.c.All }
 
-// Close closes the cache and releases its memory, which the store otherwise retains until it is closed. Later calls
-// fail with [store.ErrClosed]. Close may be called more than once.
+// Resize replaces [CacheOptions].MaxEntries and MaxWeight, where 0 means no limit, and evicts entries until the cache
+// is within the new limits. Invalid limits cause [store.ErrOptions]. O(n) in the number of evicted entries.
+func (c *Cache[K, V]) Resize(maxEntries int, maxWeight int64) error {
+	if fault := invalidLimits(maxEntries, maxWeight, c.weighted); fault != "" {
+		return fmt.Errorf("%w: Cache.Resize: %s", store.ErrOptions, fault)
+	}
+	if err := c.c.Err(); err != nil {
+		return err
+	}
+	c.c.Resize(maxEntries, maxWeight)
+	return nil
+}
+
+// Close closes the cache and releases its memory, which the store otherwise retains until it is closed. It calls
+// [CacheOptions].OnRemove for the remaining values before it returns, whereas closing the store does so in the
+// background. Later calls fail with [store.ErrClosed]. Close may be called more than once.
 func (c *Cache[K, V]) Close() error {
 	c.c.Close()
 	return nil

@@ -2,7 +2,10 @@ package types_test
 
 import (
 	"context"
+	"maps"
+	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -74,7 +77,7 @@ func TestCacheCoalescesLoads(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		_, _, err := c.Get(ctx, 0)
-		require.ErrorIs(t, err, context.DeadlineExceeded, "who leaves spoils nothing for others")
+		require.ErrorIs(t, err, context.DeadlineExceeded, "the load must continue for the other callers")
 		for i, how := range []string{"miss", "stale"} {
 			for range 100 {
 				go requireLookup(t, c, 1, how)
@@ -123,9 +126,14 @@ func TestCacheNegativeResults(t *testing.T) {
 
 func TestCacheWritesWinOverLoads(t *testing.T) {
 	for name, write := range map[string]func(ctx context.Context, c *intCache){
-		"Set":    func(ctx context.Context, c *intCache) { _ = c.Set(ctx, 0, 2, 0) },
-		"Delete": func(ctx context.Context, c *intCache) { _, _ = c.Delete(ctx, 0) },
-		"Clear":  func(ctx context.Context, c *intCache) { _ = c.Clear(ctx) },
+		"Set":         func(ctx context.Context, c *intCache) { _ = c.Set(ctx, 0, 2, 0) },
+		"Delete":      func(ctx context.Context, c *intCache) { _, _ = c.Delete(ctx, 0) },
+		"SetIfAbsent": func(ctx context.Context, c *intCache) { _, _, _ = c.SetIfAbsent(ctx, 0, 2, 0) },
+		"Compute": func(ctx context.Context, c *intCache) {
+			_, _, _ = c.Compute(ctx, 0, 0, func(int, bool) (int, types.ComputeOp) { return 2, types.ComputeSet })
+		},
+		"Refresh": func(ctx context.Context, c *intCache) { _, _, _ = c.Refresh(ctx, 0) },
+		"Clear":   func(ctx context.Context, c *intCache) { _ = c.Clear(ctx) },
 	} {
 		withSource(t, 0, func(t *testing.T, c *intCache, _ *slowSource) {
 			go requireLookup(t, c, 1, "miss")
@@ -168,5 +176,225 @@ func TestCacheSurvivesFaultyLoader(t *testing.T) {
 			require.True(t, cacheHas(t, c, k))
 		}
 		time.Sleep(time.Hour)
+	})
+}
+
+// loadKeyAsTTL is a loader whose value is the key, with a TTL of that many seconds.
+func loadKeyAsTTL(_ context.Context, key int) (int, time.Duration, bool, error) {
+	return key, time.Duration(key) * time.Second, true, nil
+}
+
+func TestCacheLoaderChoosesTTL(t *testing.T) {
+	withCache(t, intOptions{LoadWithTTL: loadKeyAsTTL, TTL: time.Hour}, func(t *testing.T, c *intCache) {
+		for key, want := range map[int]time.Duration{5: 5 * time.Second, 0: time.Hour, -1: 0} {
+			require.True(t, cacheHas(t, c, key))
+			left, cached, err := c.TTL(t.Context(), key)
+			require.NoError(t, err)
+			require.Equal(t, want, left)
+			require.Equal(t, key >= 0, cached)
+		}
+	})
+}
+
+func TestCacheGetOrLoad(t *testing.T) {
+	withCache(t, intOptions{Stale: time.Hour}, func(t *testing.T, c *intCache) {
+		src := new(slowSource)
+		load := func(ctx context.Context, key int) (int, time.Duration, bool, error) {
+			v, ok, err := src.load(ctx, key)
+			return v, time.Minute, ok, err
+		}
+		for _, want := range []int{1, 1, 2} { // a miss, and then stale hits
+			for range 10 {
+				go func() {
+					v, ok, err := c.GetOrLoad(t.Context(), 0, load)
+					assert.True(t, v == want && ok && err == nil)
+				}()
+			}
+			time.Sleep(2 * time.Minute)
+		}
+		require.EqualValues(t, 3, src.asked.Load())
+		require.False(t, cacheHas(t, c, 1), "Get has no loader")
+	})
+}
+
+func TestCacheReportsLoadCycles(t *testing.T) {
+	for _, length := range []int{1, 2, 50} {
+		synctest.Test(t, func(t *testing.T) {
+			var caches [2]*intCache // the cycle alternates between them
+			load := func(ctx context.Context, key int) (int, bool, error) {
+				time.Sleep(time.Millisecond) // lets all loads start
+				next := (key + 1) % length
+				return caches[next%2].Get(ctx, next)
+			}
+			s := newStore(t)
+			caches = [2]*intCache{cacheOn(t, s, intOptions{Load: load}), cacheOn(t, s, intOptions{Load: load})}
+			var all sync.WaitGroup
+			for key := range length {
+				all.Go(func() {
+					_, _, err := caches[key%2].Get(t.Context(), key)
+					assert.ErrorIs(t, err, types.ErrLoadCycle)
+				})
+			}
+			all.Wait()
+		})
+	}
+}
+
+func TestCacheLoaderMayReadOtherKeys(t *testing.T) {
+	var c *intCache
+	c = cacheOn(t, newStore(t), intOptions{Load: func(ctx context.Context, n int) (int, bool, error) {
+		if n == 0 {
+			return c.Refresh(ctx, 0)
+		} else if n <= 2 {
+			return 1, true, nil
+		}
+		before, err := c.GetMany(ctx, n-1, n-2)
+		return before[n-1] + before[n-2], true, err
+	}})
+	v, _, err := c.Get(t.Context(), 40)
+	require.NoError(t, err)
+	require.Equal(t, 102334155, v)
+	_, _, err = c.Get(t.Context(), 0)
+	require.ErrorIs(t, err, types.ErrLoadCycle)
+}
+
+// TestCacheLoadIsIndependentOfTransaction checks that a reader in a transaction, whose loader may not use the store,
+// causes no error for other readers or for a background refresh.
+func TestCacheLoadIsIndependentOfTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t)
+		c := cacheOn(t, s, intOptions{Stale: time.Hour, Load: func(ctx context.Context, _ int) (int, bool, error) {
+			time.Sleep(time.Second)
+			n, err := types.NewCounter(s, "loads").Incr(ctx)
+			return int(n), true, err
+		}})
+		require.NoError(t, c.Set(t.Context(), 1, -1, time.Second))
+		time.Sleep(time.Second)
+		time.AfterFunc(time.Millisecond, func() { assert.True(t, cacheHas(t, c, 0)) })
+		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, _ *store.Tx) error {
+			_, _, err := c.Get(ctx, 0)
+			require.ErrorIs(t, err, store.ErrInTx)
+			_, _, err = c.Get(ctx, 1)
+			time.Sleep(time.Minute)
+			return err
+		}))
+		v, _, _ := c.Peek(t.Context(), 1)
+		require.Equal(t, 2, v)
+	})
+}
+
+// bulkSource is a bulk loader that takes one second and records its calls. It lacks the negative keys.
+type bulkSource struct {
+	sync.Mutex
+	calls [][]int
+}
+
+func (s *bulkSource) load(_ context.Context, keys []int) (map[int]types.Loaded[int], error) {
+	s.Lock()
+	s.calls = append(s.calls, keys)
+	s.Unlock()
+	time.Sleep(time.Second)
+	found := map[int]types.Loaded[int]{1000: {V: 1000}} // not requested
+	for _, k := range keys {
+		if k >= 0 {
+			found[k] = types.Loaded[int]{V: 10 * k, TTL: time.Minute}
+		}
+	}
+	return found, nil
+}
+
+func (s *bulkSource) taken() (calls [][]int) {
+	s.Lock()
+	defer s.Unlock()
+	calls, s.calls = s.calls, nil
+	return calls
+}
+
+func TestCacheGetMany(t *testing.T) {
+	src := new(bulkSource)
+	withCache(t, intOptions{LoadMany: src.load, Stale: time.Hour, NegativeTTL: time.Hour}, func(t *testing.T, c *intCache) {
+		ctx := t.Context()
+		require.NoError(t, c.Set(ctx, 1, 1, 0))
+		go cacheHas(t, c, 2)
+		synctest.Wait()
+		time.AfterFunc(time.Millisecond, func() {
+			assert.NoError(t, c.Set(ctx, 4, 4, 0))
+			assert.True(t, cacheHas(t, c, 3))
+		})
+		got, err := c.GetMany(ctx, 1, 2, 3, 3, 4, -1)
+		require.NoError(t, err)
+		require.Equal(t, map[int]int{1: 1, 2: 20, 3: 30, 4: 40}, got)
+		require.Equal(t, [][]int{{2}, {3, 4, -1}}, src.taken(), "loads are shared in both directions")
+		want := map[int]int{1: 1, 2: 20, 3: 30, 4: 4}
+		require.Equal(t, want, maps.Collect(c.All()), "the write wins")
+
+		time.Sleep(time.Minute)
+		got, _ = c.GetMany(ctx, 1, 2, 3, 4, -1)
+		require.Equal(t, want, got)
+		time.Sleep(2 * time.Second)
+		require.Equal(t, [][]int{{2, 3}}, src.taken(), "stale keys are refreshed together")
+	})
+}
+
+func TestCacheGetManyWithoutBulkLoader(t *testing.T) {
+	withSource(t, 0, func(t *testing.T, c *intCache, src *slowSource) {
+		began := time.Now()
+		got, err := c.GetMany(t.Context(), rand.Perm(40)...)
+		require.NoError(t, err)
+		require.Len(t, got, 40)
+		require.Equal(t, 3*time.Second, time.Since(began), "16 at a time")
+
+		src.fails.Store(true)
+		got, err = c.GetMany(t.Context(), 1, 50)
+		require.ErrorIs(t, err, errNo)
+		require.Len(t, got, 1)
+	})
+}
+
+func TestCacheBacksOffAfterFailedRefresh(t *testing.T) {
+	var loads atomic.Int64
+	fail := func(context.Context, int) (int, bool, error) { return int(loads.Add(1)), false, errNo }
+	withCache(t, intOptions{Load: fail, Stale: time.Hour}, func(t *testing.T, c *intCache) {
+		for round := range int64(2) { // a new value starts afresh
+			require.NoError(t, c.Set(t.Context(), 0, 1, time.Millisecond))
+			for range 2000 {
+				time.Sleep(100 * time.Millisecond)
+				requireLookup(t, c, 1, "stale")
+			}
+			require.Equal(t, 9*(round+1), loads.Load(), "after 0, 1, 3, 7, 15, 31, 63, 127 and 191 seconds")
+		}
+	})
+}
+
+func TestCacheLimitsRefreshes(t *testing.T) {
+	src := new(slowSource)
+	withCache(t, intOptions{Load: src.load, Stale: time.Hour, MaxRefreshes: 5}, func(t *testing.T, c *intCache) {
+		for k := range 100 {
+			require.NoError(t, c.Set(t.Context(), k, -1, time.Second))
+		}
+		time.Sleep(time.Second)
+		for k := range 300 {
+			require.True(t, cacheHas(t, c, k%100))
+		}
+		synctest.Wait()
+		require.EqualValues(t, 5, src.asked.Load())
+		require.NoError(t, c.Set(t.Context(), 99, 1, 0))
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 99, src.asked.Load(), "each key once, unless it was written meanwhile")
+		require.NotContains(t, slices.Collect(maps.Values(maps.Collect(c.All()))), -1)
+	})
+}
+
+func TestCacheRefresh(t *testing.T) {
+	withSource(t, 0, func(t *testing.T, c *intCache, src *slowSource) {
+		requireLookup(t, c, 1, "miss")
+		time.AfterFunc(time.Millisecond, func() { requireLookup(t, c, 1, "fresh") })
+		v, _, err := c.Refresh(t.Context(), 0)
+		require.NoError(t, err)
+		require.Equal(t, 2, v)
+		src.fails.Store(true)
+		_, _, err = c.Refresh(t.Context(), 0)
+		require.ErrorIs(t, err, errNo)
+		requireLookup(t, c, 2, "fresh")
 	})
 }

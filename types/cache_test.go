@@ -79,7 +79,7 @@ func TestCacheMatchesMapModel(t *testing.T) {
 				synctest.Wait()
 				maps.DeleteFunc(values, func(k, _ int) bool { return !time.Now().Before(ends[k]) })
 				require.Equal(t, values, maps.Collect(c.All()))
-				require.EqualValues(t, len(values), c.Stats().Entries, "what nobody asks for goes, too")
+				require.EqualValues(t, len(values), c.Stats().Entries, "entries expire without being read")
 			case op < 200:
 				ttl := time.Duration(r.IntN(20)) * time.Second
 				require.NoError(t, c.Set(ctx, k, i, ttl))
@@ -101,7 +101,8 @@ func TestCacheMatchesMapModel(t *testing.T) {
 
 func TestCacheRejectsInvalidInput(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
-	for _, o := range []intOptions{{MaxEntries: -1}, {TTL: -1}, {MaxWeight: 1}, {Stale: 1}, {NegativeTTL: 1}} {
+	for _, o := range []intOptions{{MaxEntries: -1}, {TTL: -1}, {MaxWeight: 1}, {IdleTTL: -1}, {MaxRefreshes: -1},
+		{Jitter: 1.5}, {Jitter: math.NaN()}, {Load: new(slowSource).load, LoadWithTTL: loadKeyAsTTL}} {
 		_, err := types.NewCache(s, o)
 		require.ErrorIs(t, err, store.ErrOptions)
 	}
@@ -112,9 +113,10 @@ func TestCacheRejectsInvalidInput(t *testing.T) {
 	require.NoError(t, c.Set(ctx, 2, 2, 0))
 	require.ErrorIs(t, c.Set(ctx, 1, 5, -1), store.ErrExpiry)
 	require.ErrorIs(t, c.Set(ctx, 2, 11, 0), store.ErrNoMemory)
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	require.ErrorIs(t, c.Set(ended, 1, 5, 0), context.Canceled)
+	require.ErrorIs(t, c.Resize(-1, 0), store.ErrOptions)
+	require.ErrorIs(t, cacheOn(t, s, intOptions{}).Resize(0, 1), store.ErrOptions)
+	_, _, err := c.Refresh(ctx, 1)
+	require.ErrorIs(t, err, store.ErrOptions)
 	require.Equal(t, map[int]int{1: 1}, maps.Collect(c.All()))
 }
 
@@ -123,9 +125,9 @@ func TestCacheKeepsItsLimits(t *testing.T) {
 		100: {MaxWeight: 100, Weigh: weighValue}, 20_000: {MaxWeight: 20_000, Weigh: weighValue}} {
 		c, peak := cacheOn(t, newStore(t), o), int64(0)
 		for range 10_000 {
-			k := rand.IntN(2000)
-			require.NoError(t, c.Set(t.Context(), k, rand.IntN(101), 0))
-			require.True(t, cacheHas(t, c, k), "what was just set is there")
+			k, v := rand.IntN(2000), rand.IntN(101)
+			require.NoError(t, c.Set(t.Context(), k, v, 0))
+			require.True(t, cacheHas(t, c, k) || limit == 100 && v > 8, "only a heavy entry may be evicted at once")
 			peak = max(peak, c.Stats().Weight)
 		}
 		require.Equal(t, limit, peak)

@@ -68,31 +68,6 @@ func (t trace) withScans(interval int) trace {
 	return s
 }
 
-// shifted returns t modified so that each quarter of the trace uses a different set of keys.
-func (t trace) shifted() trace {
-	return traceOf(t.name+", shifting", len(t.keys), func(i int) string { return t.keys[i] + "/" + strconv.Itoa(4*i/len(t.keys)) })
-}
-
-// newsTrace returns n requests that favor recently created keys. A new key appears at every fifth request. The
-// parameter age is the mean age of a requested key, measured as the number of keys created after it.
-func newsTrace(n, age int) trace {
-	r := rand.New(rand.NewPCG(1, 2))
-	return traceOf("news", n, func(i int) string { return strconv.Itoa(i/5 - int(r.ExpFloat64()*float64(age))) })
-}
-
-// loopTrace returns n requests that cycle through the given number of keys.
-func loopTrace(n, keys int) trace {
-	return traceOf("loop", n, func(i int) string { return strconv.Itoa(i % keys) })
-}
-
-func traceOf(name string, n int, key func(i int) string) trace {
-	t := trace{name, make([]string, n), make([]bool, n)}
-	for i := range t.keys {
-		t.keys[i] = key(i)
-	}
-	return t
-}
-
 // batch is the number of keys requested at a time.
 const batch = 50
 

@@ -72,18 +72,7 @@ func (c liveCache) get(key string) bool {
 	return ok
 }
 
-func (c liveCache) hits(keys []string) []bool {
-	return each(keys, func(key string) bool {
-		hit := c.get(key)
-		if !hit {
-			c.set(key, nil)
-		}
-		return hit
-	})
-}
-
 func (c liveCache) set(key string, p *profile) { check(c.Set(background, key, p, 0)) }
-func (c liveCache) len() int                   { return int(c.Stats().Entries) }
 func (c liveCache) close()                     { check(c.store.Close()) }
 
 type liveOtter struct{ *otter.Cache[string, *profile] }

@@ -3,9 +3,10 @@
 // engine closes.
 //
 // Keys are divided among shards. Each shard is a Swiss-style open-addressing hash table with a lock for writers.
-// Reads take no lock and record the access in the entry. One eviction policy, a variant of W-TinyLFU with an
-// adaptive window, chooses victims from all shards. Lock order: the policy, then a shard. Concurrent misses for a
-// key share one load (singleflight).
+// Reads take no lock and record the access in the entry. The eviction policy is a variant of W-TinyLFU with an
+// adaptive window. Each instance of it covers adjacent shards; a small or weighted cache has only one. Lock order: a
+// policy, then a shard. User code never runs under either lock. Concurrent misses for a key share one load
+// (singleflight).
 //
 // The package does not wrap a library such as otter, because expiration must follow the engine's clock and timers,
 // which tests replace, and loads and events must end with the engine. It also shares package tinylfu with the
@@ -28,83 +29,121 @@ import (
 
 // Options configures a Cache. The fields are documented on types.CacheOptions.
 type Options[K comparable, V any] struct {
-	MaxEntries  int
-	MaxWeight   int64
-	Weigh       func(K, V) int64
-	TTL         time.Duration
-	Load        func(context.Context, K) (V, bool, error)
-	Stale       time.Duration
-	NegativeTTL time.Duration
-	LoadTimeout time.Duration
+	MaxEntries     int
+	MaxWeight      int64
+	Weigh          func(K, V) int64
+	TTL            time.Duration
+	Jitter         float64
+	IdleTTL        time.Duration
+	Load           Loader[K, V]
+	LoadMany       BulkLoader[K, V]
+	Stale          time.Duration
+	NegativeTTL    time.Duration
+	LoadTimeout    time.Duration
+	MaxRefreshes   int
+	RefreshBackoff time.Duration
+	OnRemove       func(K, V, Change)
 }
 
 // Cache is a concurrent cache with size limits, TTLs and read-through loading.
 type Cache[K comparable, V any] struct {
-	eng     *engine.Engine
-	seed    maphash.Seed
-	shards  []shard[K, V] // the length is a power of two
-	lookups []lookups
-	closed  atomic.Bool
-	moment  atomic.Uint32 // the current tinylfu.Moment of policy.freq, readable without the lock
-	filled  atomic.Bool   // a limit has been exceeded at least once
-	readers readers[K, V]
-	o       Options[K, V]
-	life    context.Context
-	cancel  context.CancelFunc
-	sweeper sweeper
+	eng        *engine.Engine
+	seed       maphash.Seed
+	shards     []shard[K, V] // the length is a power of two
+	policies   []policy      // the length is a power of two, and at most that of shards
+	lookups    []lookups
+	closed     atomic.Bool
+	filled     atomic.Bool // a limit has been exceeded at least once
+	maxEntries atomic.Int64
+	maxWeight  atomic.Int64
+	readers    readers[K, V]
+	o          Options[K, V]
+	life       context.Context
+	cancel     context.CancelFunc
+	closeOnce  sync.Once
+	sweeper    sweeper
 
 	_ [64]byte // separates the frequently written fields below
 	totals
-	policy policy
+	refresher refresher[K, V]
 }
 
 // shard holds a subset of the keys. Its mutex serializes writers.
 type shard[K comparable, V any] struct {
-	table atomic.Pointer[table[K, V]]
-	_     [56]byte // readers do not share a cache line with the lock
+	table  atomic.Pointer[table[K, V]]
+	policy *policy
+	moment atomic.Uint32 // the current tinylfu.Moment of policy.freq, readable without the lock
+	_      [44]byte      // readers do not share a cache line with the lock
 
 	sync.Mutex
-	n     int
-	loads map[K]*load[K, V]
-	_     [40]byte
+	n                      int
+	evictions, expirations int64
+	loads                  map[K]loadRef[K, V]
+	computes               map[K]*compute
+	retryAt                map[*Entry[K, V]]int64 // end of the back-off after a failed refresh, in Unix milliseconds
+	_                      [8]byte
 }
 
 const (
-	maxShards    = 64
-	minShardSize = 256 // minimum number of entries per shard
-	never        = math.MaxInt64
+	maxShards     = 64
+	minShardSize  = 256  // minimum number of entries per shard
+	minPolicySize = 8192 // minimum number of entries per policy
+	never         = math.MaxInt64
 )
 
 // New returns an empty cache. It starts no goroutines.
 func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
-	parts := maxShards
+	shards, policies := maxShards, 1
 	if o.MaxEntries > 0 {
-		parts = 1 << bits.Len(uint(min(o.MaxEntries/minShardSize, maxShards)/2))
+		shards = parts(o.MaxEntries, minShardSize)
 	}
-	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), shards: make([]shard[K, V], parts), lookups: newLookups(), o: o}
+	if o.MaxEntries > 0 && o.Weigh == nil { // a heavy entry would take its space from one policy's entries
+		policies = parts(o.MaxEntries, minPolicySize)
+	}
+	c := &Cache[K, V]{eng: e, seed: maphash.MakeSeed(), lookups: newLookups(), o: o}
+	c.shards, c.policies = make([]shard[K, V], shards), make([]policy, policies)
+	for i := range c.policies {
+		c.policies[i].firstShard, c.policies[i].shards = i*shards/policies, shards/policies
+	}
 	for i := range c.shards {
 		c.shards[i].table.Store(newTable[K, V](1))
+		c.shards[i].policy = &c.policies[i*policies/shards]
 	}
+	c.setLimits(o.MaxEntries, o.MaxWeight)
 	c.sweeper.soonest.Store(never)
 	c.life, c.cancel = context.WithCancel(e.Context())
-	context.AfterFunc(c.life, c.Close)
+	context.AfterFunc(c.life, e.Contained("closing a cache", c.Close))
 	return c
 }
 
+// parts returns the largest power of two, from 1 to maxShards, that divides entries into parts of at least minSize.
+func parts(entries, minSize int) int { return 1 << bits.Len(uint(min(entries/minSize, maxShards)/2)) }
+
 // Close cancels running loads, stops the expiration timer and removes all entries.
 func (c *Cache[K, V]) Close() {
-	if c.closed.Swap(true) {
-		return
+	c.closeOnce.Do(func() {
+		c.closed.Store(true)
+		c.cancel()
+		c.sweeper.stop()
+		c.Clear()
+	})
+}
+
+// Context returns a context that is canceled when the cache is closed.
+func (c *Cache[K, V]) Context() context.Context { return c.life }
+
+// Err returns engine.ErrClosed if the cache or its engine is closed, and nil otherwise.
+func (c *Cache[K, V]) Err() error {
+	if c.closed.Load() || c.eng.Closed() {
+		return engine.ErrClosed
 	}
-	c.cancel()
-	c.sweeper.stop()
-	c.Clear()
+	return nil
 }
 
 // Check returns engine.ErrClosed if the cache or its engine is closed, and ctx.Err() otherwise.
 func (c *Cache[K, V]) Check(ctx context.Context) error {
-	if c.closed.Load() || c.eng.Closed() {
-		return engine.ErrClosed
+	if err := c.Err(); err != nil {
+		return err
 	}
 	return ctx.Err()
 }
@@ -123,33 +162,40 @@ const (
 	Stale
 )
 
-// Get returns the entry for key, or nil if there is none. If Options.Load is set, a miss waits for the key to be
-// loaded, and a stale hit starts a reload in the background.
-func (c *Cache[K, V]) Get(ctx context.Context, key K) (*Entry[K, V], Origin, error) {
+// Get returns the entry for key, or nil if there is none. If there is a loader, a miss waits for the key to be
+// loaded, and a stale hit starts a refresh in the background. If load is nil, the loaders of the options are used.
+func (c *Cache[K, V]) Get(ctx context.Context, key K, load Loader[K, V]) (*Entry[K, V], Origin, error) {
 	if c.closed.Load() || c.eng.Closed() || ctx.Err() != nil {
 		return nil, Miss, c.Check(ctx)
 	}
-	hash := maphash.Comparable(c.seed, key)
-	e, _ := c.shardFor(hash).table.Load().find(hash, &key)
-	from := Miss
-	if e != nil {
-		c.touch(e)
-		if from = Fresh; e.freshUntil != never {
-			from = c.freshness(e)
-		}
-	}
+	e, from := c.access(maphash.Comparable(c.seed, key), key)
 	countLookup(c.lookups, from)
 	switch {
-	case from == Fresh:
-		return e, Fresh, nil
+	case from == Fresh || load == nil && !c.HasLoader():
+		return e, from, nil
 	case from == Stale:
-		c.startLoad(ctx, hash, key)
+		c.queueRefresh(ctx, []*Entry[K, V]{e}, load)
 		return e, Stale, nil
-	case c.o.Load == nil:
-		return nil, Miss, nil
 	}
-	e, err := c.awaitLoad(ctx, hash, key)
+	e, err := c.loadKey(ctx, key, load, false)
 	return e, Miss, err
+}
+
+// access returns the unexpired entry for key, or nil, and records the access for eviction and for Options.IdleTTL.
+func (c *Cache[K, V]) access(hash uint64, key K) (*Entry[K, V], Origin) {
+	p := c.shardFor(hash)
+	e, _ := p.table.Load().find(hash, &key)
+	from := Fresh
+	if e == nil {
+		if from = Miss; sampled(hash, p.policy) {
+			c.recordMiss(p.policy, hash)
+		}
+	} else if p.touch(e); e.freshUntil != never || c.o.IdleTTL > 0 {
+		if from = c.use(e); from == Miss {
+			e = nil
+		}
+	}
+	return e, from
 }
 
 // Peek returns the entry for key, or nil. It does not load the key, record an access or update statistics.

@@ -3,97 +3,122 @@ package cache
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/ds/tinylfu"
 )
 
-// policy is the eviction policy, a variant of W-TinyLFU. A new key is protected while it is in the admission
-// window. When it leaves the window it competes with the victim, and the less frequently used of the two is
-// evicted. The victim is the least frequently used entry that the clock hand has sampled recently. The policy
+// policy is the eviction policy for a range of shards, a variant of W-TinyLFU. A new key is protected while it is in
+// the admission window. When it leaves the window it competes with the victim, and the less frequently used of the
+// two is evicted. The victim is the least frequently used entry that the clock hand has sampled recently. The policy
 // refers to entries by hash, so that it keeps no value alive.
 type policy struct {
+	sampling           atomic.Uint32 // one in this many keys is sampled, a power of two; 0 until the cache is full
+	firstShard, shards int
+	_                  [40]byte // readers do not share a cache line with the lock
+
 	sync.Mutex
-	freq        tinylfu.Frequency
-	size        int // number of entries when the cache was last full
-	window      window
+	size        int    // number of entries when the cache was last full
 	windowTicks uint32 // length of the window, in tinylfu ticks
 	victim      uint64
+	rejections  uint // consecutive evictions of candidates instead of victims
 
 	handShard, handGroup int // position of the clock hand
+
+	window window
+	freq   tinylfu.Frequency
 }
 
 const (
 	maxFrequency   = 15 // a higher cap would let formerly hot keys block new keys for too long
 	sampleSize     = 8  // minimum number of entries sampled to find a victim
-	graceTurnovers = 2  // cache turnovers for which an idle entry wins ties; see displaces
+	graceTurnovers = 4  // cache turnovers for which an idle entry wins ties; see displaces
+	loopFrequency  = 3  // count from which an entry also wins against a count that is higher by one
+	searchInterval = 8  // while new keys are rejected, only one in this many looks for a better victim
+	heavyFactor    = 8  // an entry is heavy from this multiple of the average weight; see windowLimit
 )
 
 // touch records an access to e for the eviction policy, without locking. It writes to e only if the access time or
 // count changes. That is rare for a hot entry, whose count soon reaches its maximum. Of two concurrent accesses,
 // one may go uncounted.
-func (c *Cache[K, V]) touch(e *Entry[K, V]) {
+func (p *shard[K, V]) touch(e *Entry[K, V]) {
 	was := e.access.Load()
-	if is := tinylfu.Moment(c.moment.Load()).Touch(was, maxFrequency); is != was {
+	if is := tinylfu.Moment(p.moment.Load()).Touch(was, maxFrequency); is != was {
 		e.access.Store(is)
 	}
 }
 
-// overLimit reports whether the cache exceeds MaxEntries or MaxWeight.
-func (c *Cache[K, V]) overLimit() bool {
-	n := c.entries.Load()
-	return c.o.MaxEntries > 0 && n > int64(c.o.MaxEntries) || c.o.MaxWeight > 0 && n+c.extra.Load() > c.o.MaxWeight
-}
-
-// admit runs the eviction policy after e has been stored: it evicts other entries until the cache is within its
-// limits again. It never evicts e. added is true if e's key is new.
-func (c *Cache[K, V]) admit(e *Entry[K, V], added bool) {
-	p := &c.policy
+// admit runs the eviction policy for the entry that w has stored: it evicts entries of the same policy until the
+// cache is within its limits again. It evicts the stored entry itself only if that is new and heavy.
+func (c *Cache[K, V]) admit(w *write[K, V]) {
+	e := w.stored
+	p := c.shardFor(e.hash).policy
 	p.Lock()
 	defer p.Unlock()
-	if c.overLimit() {
-		p.size = int(c.entries.Load())
+	if p.size == 0 || c.overLimit(w) {
+		p.resize(max(int(c.entries.Load()+w.entries)/len(c.policies), 1))
 		if !c.filled.Load() {
 			c.filled.Store(true)
 		}
 	}
 	var candidate *Entry[K, V]
-	if added {
-		candidate = c.enterWindow(e)
+	limit, heavy := c.windowLimit(w, p)
+	if w.added {
+		if c.recordInsertion(p, e); heavy {
+			candidate = e
+		} else {
+			p.window.push(e.hash, e.weight)
+		}
 	}
-	for c.overLimit() {
-		evictee, ghosts := c.victim(e.hash), p.window.displaced
-		if candidate != nil && (evictee == nil || !c.displaces(candidate, evictee)) {
-			evictee, ghosts, candidate = candidate, p.window.rejected, nil
+	for c.overLimit(w) {
+		for candidate == nil && p.window.exceeds(limit) {
+			candidate = c.byHash(p.window.pop(), e.hash)
 		}
-		if evictee == nil {
-			return
+		search := p.rejections%searchInterval == 0 || candidate == nil || p.freq.Count(candidate.access.Load()) > 1
+		victim := c.victim(p, e.hash, search)
+		if candidate != nil && (victim == nil || !c.displaces(p, candidate, victim, candidate == e)) {
+			c.evict(w, p, candidate, true)
+			candidate, p.rejections = nil, p.rejections+1
+		} else if p.rejections = 0; !c.evict(w, p, victim, false) {
+			break
+		} else if victim == candidate {
+			candidate = nil
 		}
-		if p.freq.Age(evictee.access.Load()) < tinylfu.Ticks(1, 1) {
-			ghosts = p.window.rejected // a window as long as the cache would have retained it
-		}
-		ghosts.add(evictee.hash)
-		c.evict(evictee)
+	}
+	for p.window.exceeds(limit) {
+		p.window.pop()
 	}
 }
 
-// enterWindow adds the new entry e to the admission window, the FIFO queue of the newest keys. If e's key was
-// recently evicted, e gets that key's access frequency back. enterWindow returns the entry that e pushes out of the
-// window, or nil.
-func (c *Cache[K, V]) enterWindow(e *Entry[K, V]) (candidate *Entry[K, V]) {
-	p := &c.policy
-	p.freq.Added(p.size)
-	if now := uint32(p.freq.Now()); now != c.moment.Load() {
-		c.moment.Store(now)
+// windowLimit returns the target weight of the window of p, and whether the entry that w has stored is heavy. A heavy
+// entry skips the window and competes at once, because it would otherwise displace many entries unconditionally.
+func (c *Cache[K, V]) windowLimit(w *write[K, V], p *policy) (limit int64, heavy bool) {
+	if c.o.Weigh == nil {
+		return int64(p.window.length), false
+	}
+	// The entry is left out of the average, so that an outlier does not raise its own threshold.
+	others, weight := c.entries.Load()+w.entries-1, w.stored.weight
+	if others <= 0 {
+		return 0, false
+	}
+	mean := 1 + float64(max(c.extra.Load()+w.extra-(weight-1), 0))/float64(others)
+	limit = int64(min(float64(p.window.length)*mean, never/2))
+	return limit, weight > limit && float64(weight) > heavyFactor*mean
+}
+
+// recordInsertion advances the logical clock of p for the new entry e. If e's key was recently evicted, e gets that
+// key's access frequency back.
+func (c *Cache[K, V]) recordInsertion(p *policy, e *Entry[K, V]) {
+	was := p.freq.Now()
+	if p.freq.Added(p.size); p.freq.Now() != was {
+		for i := range p.shards {
+			c.shards[p.firstShard+i].moment.Store(uint32(p.freq.Now()))
+		}
 	}
 	if before := p.freq.TakeGhost(e.hash); before > 0 {
 		e.access.Store(p.freq.Stamp(min(before+1, maxFrequency)))
 	}
-	p.window.push(e.hash, p.size)
 	p.windowTicks = tinylfu.Ticks(p.window.length, p.size)
-	if hash, ok := p.window.pop(); ok {
-		candidate = c.byHash(hash, e.hash)
-	}
-	return candidate
 }
 
 func (c *Cache[K, V]) byHash(hash, spared uint64) (e *Entry[K, V]) {
@@ -104,52 +129,60 @@ func (c *Cache[K, V]) byHash(hash, spared uint64) (e *Entry[K, V]) {
 }
 
 // score returns the eviction priority of e. Entries with higher scores are evicted first.
-func (c *Cache[K, V]) score(e *Entry[K, V]) int64 {
+func (c *Cache[K, V]) score(p *policy, e *Entry[K, V]) int64 {
 	if e == nil {
 		return math.MinInt64
 	}
-	p, access := &c.policy, e.access.Load()
+	access := e.access.Load()
 	if age := p.freq.Age(access); age < p.windowTicks {
 		return math.MinInt64/2 + int64(age) // protected, like an entry in the window
 	}
 	return p.freq.Score(access)
 }
 
-// displaces reports whether victim should be evicted to make space for candidate, the entry that has just left the
-// admission window (the queue of the newest keys). Normally it returns true if victim has the higher eviction
-// score.
+// displaces reports whether victim should be evicted to make space for candidate, which has just left the window or
+// is heavy. A heavy candidate must have been used at least as often as victim. Any other wins if victim has the
+// higher eviction score, with one exception.
 //
-// As an exception, it returns false if victim was used recently, candidate has not been used for the length of the
-// window, and victim's access count is at least as high. Otherwise a loop over more keys than fit would evict each
-// key just before its next access. Recently means within graceTurnovers turnovers, where a turnover is as many
-// insertions as the cache has keys.
-func (c *Cache[K, V]) displaces(candidate, victim *Entry[K, V]) bool {
-	u, ours, theirs := &c.policy.freq, candidate.access.Load(), victim.access.Load()
-	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= c.policy.windowTicks && u.Count(ours) <= u.Count(theirs) {
+// A victim that was used recently wins ties against a candidate that was not used in the window. Otherwise a loop
+// over more keys than fit would evict each key just before its next access. In a loop the candidate is also one access
+// ahead, so a victim that is used repeatedly tolerates that lead too. Recently means within graceTurnovers turnovers,
+// where a turnover is as many insertions as the policy has entries.
+func (c *Cache[K, V]) displaces(p *policy, candidate, victim *Entry[K, V], heavy bool) bool {
+	u, ours, theirs := &p.freq, candidate.access.Load(), victim.access.Load()
+	tie := u.Count(theirs)
+	if heavy {
+		return u.Count(ours) >= tie
+	}
+	if tie >= loopFrequency {
+		tie++
+	}
+	if u.Age(theirs) < tinylfu.Ticks(graceTurnovers, 1) && u.Age(ours) >= p.windowTicks && u.Count(ours) <= tie {
 		return false
 	}
-	return c.score(victim) > c.score(candidate)
+	return c.score(p, victim) > c.score(p, candidate)
 }
 
 // victim chooses an entry to evict: it samples entries at the CLOCK hand and returns the one with the highest
-// eviction score. It never chooses the entry whose hash is spareHash, and returns nil if there is no other entry.
+// eviction score. It never chooses the entry whose hash is spareHash, and returns nil if p has no other entry.
 //
 // Normally victim samples about sampleSize entries. If the entry that the previous call chose is still in the
-// cache, victim saves work by comparing only that entry with the next few. Sampling stops early at an entry that
-// scores higher than a new key that was used once.
-func (c *Cache[K, V]) victim(spareHash uint64) *Entry[K, V] {
-	p := &c.policy
+// cache, victim saves work by comparing only that entry with the next few, or with none unless search is set.
+// Sampling stops early at an entry that scores higher than a new key that was used once.
+func (c *Cache[K, V]) victim(p *policy, spareHash uint64, search bool) *Entry[K, V] {
 	worst, left := c.byHash(p.victim, spareHash), 1
 	if worst == nil {
-		left = min(sampleSize, int(c.entries.Load())-1)
+		left = sampleSize
+	} else if !search {
+		return worst
 	}
-	highest, once := c.score(worst), p.freq.Score(p.freq.Stamp(1))
-	for first := p.handShard; left > 0 && highest <= once && p.handShard-first <= len(c.shards); {
-		g := c.nextGroup()
+	highest, once := c.score(p, worst), p.freq.Score(p.freq.Stamp(1))
+	for first := p.handShard; left > 0 && highest <= once && p.handShard-first <= p.shards; {
+		g := c.nextGroup(p)
 		for m := g.tags.Load() & highs; m != 0; m &= m - 1 {
 			if e := g.slots[firstSlot(m)].Load(); e != nil && e.hash != spareHash {
-				if left--; c.score(e) > highest {
-					worst, highest = e, c.score(e)
+				if left--; c.score(p, e) > highest {
+					worst, highest = e, c.score(p, e)
 				}
 			}
 		}
@@ -160,29 +193,40 @@ func (c *Cache[K, V]) victim(spareHash uint64) *Entry[K, V] {
 	return worst
 }
 
-func (c *Cache[K, V]) nextGroup() *group[K, V] {
-	p := &c.policy
+func (c *Cache[K, V]) nextGroup(p *policy) *group[K, V] {
 	for p.handGroup++; ; p.handShard, p.handGroup = p.handShard+1, 0 {
-		if t := c.shards[p.handShard&(len(c.shards)-1)].table.Load(); p.handGroup < len(t.groups) {
+		if t := c.shards[p.firstShard+p.handShard&(p.shards-1)].table.Load(); p.handGroup < len(t.groups) {
 			return &t.groups[p.handGroup]
 		}
 	}
 }
 
-func (c *Cache[K, V]) evict(e *Entry[K, V]) {
-	p := c.shardFor(e.hash)
-	p.Lock()
-	e, _ = c.drop(p, e.hash, &e.Key, Evicted)
-	p.Unlock()
-	if e != nil {
-		c.addGhost(e)
+// evict removes the key of e, and reports false if e is nil. rejected is true if e has just left the window.
+func (c *Cache[K, V]) evict(w *write[K, V], p *policy, e *Entry[K, V], rejected bool) bool {
+	if e == nil {
+		return false
 	}
+	s := c.shardFor(e.hash)
+	s.Lock()
+	e, _ = c.drop(w, s, e.hash, &e.Key, Evicted)
+	s.Unlock()
+	if e == nil {
+		return true
+	}
+	access := e.access.Load()
+	if p.addGhost(e.hash, access); sampled(e.hash, p) {
+		ghosts := p.window.displaced
+		if rejected || p.freq.Age(access) < tinylfu.Ticks(1, 1) { // a window as long as the cache would have retained it
+			ghosts = p.window.rejected
+		}
+		ghosts.add(e.hash, access)
+	}
+	return true
 }
 
-// addGhost records the access frequency of the removed entry e, to be restored if its key returns. The caller must
-// hold the policy lock.
-func (c *Cache[K, V]) addGhost(e *Entry[K, V]) {
-	if p := &c.policy; p.size > 0 {
-		p.freq.AddGhost(e.hash, e.access.Load(), p.size)
+// addGhost records the access frequency of a removed entry, to be restored if its key returns.
+func (p *policy) addGhost(hash uint64, access uint32) {
+	if p.size > 0 {
+		p.freq.AddGhost(hash, access, p.size)
 	}
 }

@@ -12,114 +12,222 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// load is a running call of Options.Load, shared by all callers that miss the same key (singleflight).
+// A Loader fetches the value of one key, and chooses its TTL.
+type Loader[K comparable, V any] = func(ctx context.Context, key K) (v V, ttl time.Duration, ok bool, err error)
+
+// A BulkLoader fetches the values of several keys, and passes each one to found before it returns.
+type BulkLoader[K comparable, V any] = func(ctx context.Context, keys []K, found func(K, V, time.Duration)) error
+
+// A load is one call of a loader, shared by all callers that miss one of its keys (singleflight).
 type load[K comparable, V any] struct {
-	done  chan struct{}
-	entry *Entry[K, V]
-	err   error
+	task
+	loader Loader[K, V] // nil for the loaders of the options
+	keys   []K
+	inTx   bool // the first caller is in a transaction of the store
+	done   chan struct{}
+
+	// The results, which are valid once done is closed.
+	entries []*Entry[K, V] // by index of keys; nil if the source lacks the key
+	err     error
 }
 
-// awaitLoad starts loading key, or joins a load that is already running, and waits until the result is available or
-// ctx is done. If the loader panicked, awaitLoad panics too.
-func (c *Cache[K, V]) awaitLoad(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
+// A loadRef identifies one key of a load.
+type loadRef[K comparable, V any] struct {
+	*load[K, V]
+	index int
+}
+
+// uncached is the freshUntil of a loaded entry with a negative TTL, which is returned but not stored.
+const uncached = -never
+
+// HasLoader reports whether the options include a loader.
+func (c *Cache[K, V]) HasLoader() bool { return c.o.Load != nil || c.o.LoadMany != nil }
+
+func (c *Cache[K, V]) newLoad(ctx context.Context, loader Loader[K, V]) *load[K, V] {
+	return &load[K, V]{loader: loader, inTx: c.eng.InTx(ctx), done: make(chan struct{})}
+}
+
+// Refresh loads key even if it is cached, and returns the result. It supersedes a running load, which may have read
+// the source before the caller changed it.
+func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (*Entry[K, V], error) {
+	return c.loadKey(ctx, key, nil, true)
+}
+
+// loadKey loads key, or joins a load that is already running, and waits for the result. See claim for force.
+func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], force bool) (*Entry[K, V], error) {
 	if isNaN(key) {
 		return nil, errNaN
 	}
-	l, e := c.startLoad(ctx, hash, key)
-	if l == nil {
+	l := c.newLoad(ctx, loader)
+	ref, e := c.claim(ctx, l, key, force)
+	if e != nil {
 		return e, nil
 	}
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-l.done:
+	if ref.load == l {
+		c.start(ctx, l)
 	}
-	if thrown := (*ctxcall.PanicError)(nil); errors.As(l.err, &thrown) {
-		panic(thrown)
-	}
-	return l.entry, l.err
+	return ref.await(ctx)
 }
 
-// startLoad returns the running load of key, starting one if necessary. If a fresh entry was stored in the
-// meantime, it returns that entry instead.
-func (c *Cache[K, V]) startLoad(ctx context.Context, hash uint64, key K) (*load[K, V], *Entry[K, V]) {
+// claim returns the load that will provide key. That is a running load if the caller can share one. Otherwise claim
+// adds key to l, which the caller must then run. If a fresh entry was stored since the caller's miss, claim returns
+// that entry instead. With force, claim accepts neither such an entry nor a running load.
+//
+// A caller in a transaction shares no load with others. A loader that uses the store fails with engine.ErrInTx for
+// that caller, which must not affect the others, and another caller's loader may be waiting for the transaction.
+func (c *Cache[K, V]) claim(ctx context.Context, l *load[K, V], key K, force bool) (loadRef[K, V], *Entry[K, V]) {
+	hash := maphash.Comparable(c.seed, key)
 	p := c.shardFor(hash)
 	p.Lock()
 	defer p.Unlock()
-	if l := p.loads[key]; l != nil {
-		return l, nil
+	if e, _ := p.table.Load().find(hash, &key); !force && e != nil && c.freshness(e) == Fresh {
+		return loadRef[K, V]{}, e
 	}
-	if e, _ := p.table.Load().find(hash, &key); e != nil && c.freshness(e) == Fresh {
-		return nil, e
+	// Replacing a load that waits for the caller would turn a cycle into endless recursion. Joining it reports one.
+	if ref, ok := p.loads[key]; ok && (ref.load == l || !force && !l.inTx && !ref.inTx || ref.waitsFor(ctx)) {
+		return ref, nil
 	}
+	return p.addToLoad(l, key), nil
+}
+
+// addToLoad makes l the running load of key. The caller must hold the shard lock.
+func (p *shard[K, V]) addToLoad(l *load[K, V], key K) loadRef[K, V] {
 	if p.loads == nil {
-		p.loads = map[K]*load[K, V]{}
+		p.loads = map[K]loadRef[K, V]{}
 	}
-	l := &load[K, V]{done: make(chan struct{})}
-	p.loads[key] = l
-	go func() {
-		defer close(l.done)
-		began := c.eng.Clock().Now()
-		l.entry, l.err = c.callLoader(ctx, hash, key)
-		c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(began), 0)))
-		c.finishLoad(p, key, l)
-	}()
-	return l, nil
+	ref := loadRef[K, V]{l, len(l.keys)}
+	p.loads[key], l.keys = ref, append(l.keys, key)
+	return ref
 }
 
-// detachLoad prevents a running load of key from storing its result, which may be older than the caller's write.
-// The caller must hold the shard lock.
-func (p *shard[K, V]) detachLoad(key K) {
-	if len(p.loads) > 0 {
-		delete(p.loads, key)
+// await waits until the result for the key is available or ctx is done. If the loader panicked, await panics too.
+func (r loadRef[K, V]) await(ctx context.Context) (*Entry[K, V], error) {
+	end, err := r.beginWait(ctx)
+	if err != nil {
+		return nil, err
 	}
+	defer end()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-r.done:
+	}
+	if r.err == nil {
+		return r.entries[r.index], nil
+	}
+	if thrown := (*ctxcall.PanicError)(nil); errors.As(r.err, &thrown) {
+		panic(thrown)
+	}
+	return nil, r.err
 }
 
-// callLoader calls Options.Load and returns the entry to store, or nil. Canceling ctx does not cancel the call,
-// because other callers may be waiting for it. A call that exceeds LoadTimeout is abandoned.
-func (c *Cache[K, V]) callLoader(ctx context.Context, hash uint64, key K) (*Entry[K, V], error) {
+// start runs l in a new goroutine.
+func (c *Cache[K, V]) start(ctx context.Context, l *load[K, V]) {
+	go c.eng.Contained("loading into a cache", func() { c.run(ctx, l) })()
+}
+
+// run calls the loader of l and stores the results. Canceling ctx does not cancel the call, because other callers may
+// be waiting for it. A call that exceeds LoadTimeout is abandoned.
+func (c *Cache[K, V]) run(ctx context.Context, l *load[K, V]) {
 	timeout := cmp.Or(c.o.LoadTimeout, time.Minute)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	ctx, cancel := context.WithTimeout(l.context(context.WithoutCancel(ctx)), timeout)
 	defer cancel()
-	var e *Entry[K, V]
-	call := ctxcall.Go(func() error {
-		v, ok, err := c.o.Load(ctx, key)
-		if ok && err == nil {
-			e = c.newEntry(hash, key, v, 0)
-		} else if err == nil && c.o.NegativeTTL > 0 {
-			e = &Entry[K, V]{Key: key, Absent: true, hash: hash, freshUntil: c.expiryFor(c.o.NegativeTTL), weight: 1}
-		}
-		return err
-	})
+	began, entries := c.eng.Clock().Now(), make([]*Entry[K, V], len(l.keys))
+	call := ctxcall.Go(func() error { return c.callLoader(ctx, l, entries) })
 	select {
 	case <-call.Done():
-		return e, call.Outcome()
+		l.err = call.Outcome()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("reside: cache loader did not return within %v: %w", timeout, ctx.Err())
+		l.err = fmt.Errorf("reside: cache loader did not return within %v: %w", timeout, ctx.Err())
 	case <-c.life.Done():
-		return nil, engine.ErrClosed
+		l.err = engine.ErrClosed
 	}
+	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(began), 0)))
+	if c.loads.Add(1); l.err == nil {
+		l.entries = entries
+	} else if c.loadErrors.Add(1); c.o.OnRemove != nil {
+		go func() { // an abandoned loader may still return values
+			<-call.Done()
+			c.discard(entries...)
+		}()
+	}
+	w := write[K, V]{holdRemoved: true} // Options.OnRemove may itself wait for l
+	for i := range l.keys {
+		c.storeLoaded(&w, loadRef[K, V]{l, i})
+	}
+	close(l.done)
+	w.holdRemoved = false
+	c.commit(&w)
 }
 
-// finishLoad stores the result of the load l in shard p and updates the load statistics. It stores nothing if the
-// load failed, or if the key was written while the load ran.
-func (c *Cache[K, V]) finishLoad(p *shard[K, V], key K, l *load[K, V]) {
-	if c.loads.Add(1); l.err != nil {
-		c.loadErrors.Add(1)
-		c.send(Event[K, V]{Kind: LoadFailed, Key: key, Err: l.err})
+// callLoader calls the loader of l and fills in entries, by index of l.keys.
+func (c *Cache[K, V]) callLoader(ctx context.Context, l *load[K, V], entries []*Entry[K, V]) error {
+	loader := l.loader
+	if loader == nil && len(l.keys) == 1 {
+		loader = c.o.Load
 	}
+	if loader == nil {
+		if err := c.callBulkLoader(ctx, l.keys, entries); err != nil {
+			return err
+		}
+	} else if v, ttl, ok, err := loader(ctx, l.keys[0]); err != nil {
+		return err
+	} else if ok {
+		entries[0] = c.loadedEntry(l.keys[0], v, ttl)
+	}
+	for i, key := range l.keys {
+		if entries[i] == nil && c.o.NegativeTTL > 0 {
+			hash, until := maphash.Comparable(c.seed, key), c.expiryFor(c.o.NegativeTTL)
+			entries[i] = &Entry[K, V]{Key: key, Absent: true, hash: hash, freshUntil: until, weight: 1}
+		}
+	}
+	return nil
+}
+
+func (c *Cache[K, V]) loadedEntry(key K, v V, ttl time.Duration) *Entry[K, V] {
+	e := c.newEntry(maphash.Comparable(c.seed, key), key, v, max(ttl, 0))
+	if ttl < 0 {
+		e.freshUntil = uncached
+	}
+	return e
+}
+
+// discard calls Options.OnRemove for loaded entries that are not stored. They may be nil.
+func (c *Cache[K, V]) discard(entries ...*Entry[K, V]) {
+	var w write[K, V]
+	for _, e := range entries {
+		c.release(&w, e, Deleted)
+	}
+	c.commit(&w)
+}
+
+// storeLoaded stores the result of a finished load for one key, unless the key was written while the load ran.
+func (c *Cache[K, V]) storeLoaded(w *write[K, V], ref loadRef[K, V]) {
+	var e *Entry[K, V]
+	key := ref.keys[ref.index]
+	if ref.err == nil {
+		e = ref.entries[ref.index]
+	} else {
+		c.send(Event[K, V]{Kind: LoadFailed, Key: key, Err: ref.err})
+	}
+	hash := maphash.Comparable(c.seed, key)
+	p := c.shardFor(hash)
 	p.Lock()
-	owned := p.loads[key] == l
-	if owned {
+	current := p.loads[key] == ref
+	if current {
 		delete(p.loads, key)
 	}
-	switch e := l.entry; {
-	case !owned || l.err != nil:
-	case e == nil || c.tooHeavy(e):
-		c.drop(p, maphash.Comparable(c.seed, key), &key, Deleted) // the old value is known to be outdated
-	default:
-		added := c.put(p, e)
-		defer c.afterPut(e, added)
+	switch {
+	case !current || p.computes[key] != nil:
+		c.release(w, e, Replaced)
+	case ref.err != nil:
+		c.backOff(p, hash, key)
+	case e == nil || e.freshUntil == uncached:
+		c.drop(w, p, hash, &key, Deleted) // the old value is known to be outdated
+		c.release(w, e, Expired)
+	case c.put(w, p, e) != nil:
+		c.release(w, e, Evicted)
 	}
 	p.Unlock()
+	c.finish(w)
 }

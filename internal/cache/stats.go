@@ -21,7 +21,6 @@ type Stats struct {
 type totals struct {
 	entries                     atomic.Int64
 	extra                       atomic.Int64 // total weight minus the number of entries
-	evictions, expirations      atomic.Int64
 	loads, loadErrors, loadTime atomic.Int64
 }
 
@@ -42,7 +41,14 @@ func countLookup(all []lookups, outcome Origin) {
 func (c *Cache[K, V]) Stats() Stats {
 	s := Stats{
 		Loads: c.loads.Load(), LoadErrors: c.loadErrors.Load(), LoadTime: time.Duration(c.loadTime.Load()),
-		Evictions: c.evictions.Load(), Expirations: c.expirations.Load(), Entries: c.entries.Load(),
+		Entries: max(c.entries.Load(), 0), // a removal may be counted before the insertion that it follows
+	}
+	for i := range c.shards {
+		p := &c.shards[i]
+		p.Lock()
+		s.Evictions += p.evictions
+		s.Expirations += p.expirations
+		p.Unlock()
 	}
 	for i := range c.lookups {
 		s.Hits += c.lookups[i][Fresh].Load()
@@ -50,6 +56,6 @@ func (c *Cache[K, V]) Stats() Stats {
 		s.Misses += c.lookups[i][Miss].Load()
 	}
 	s.Hits += s.StaleHits
-	s.Weight = s.Entries + c.extra.Load()
+	s.Weight = max(s.Entries+c.extra.Load(), 0)
 	return s
 }

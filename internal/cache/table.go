@@ -5,16 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// Entry is a key and its value. Once the entry is in a table it is immutable, except for access. Storing a new
-// value creates a new Entry.
+// Entry is a key and its value. Storing a new value creates a new Entry, so the exported fields never change.
 type Entry[K comparable, V any] struct {
 	Key    K
 	V      V
 	Absent bool // negative entry: the loader reported that the key does not exist
 
+	queued     bool          // a refresh is waiting for its turn; guarded by the shard lock
+	failures   uint8         // consecutive failed refreshes; guarded by the shard lock
 	access     atomic.Uint32 // see package tinylfu
 	hash       uint64
-	freshUntil int64 // end of the TTL, in Unix milliseconds
+	freshUntil int64        // end of the TTL, in Unix milliseconds
+	idleUntil  atomic.Int64 // end of Options.IdleTTL, in Unix milliseconds; unused without that option
 	weight     int64
 }
 

@@ -47,13 +47,14 @@ func TestReadsNeedNoLock(t *testing.T) {
 	e := engine.New(engine.Options{})
 	defer e.Close()
 	c := New(e, Options[int, int]{MaxEntries: 1})
+	require.NoError(t, c.Set(2, 7, time.Hour))
 	require.NoError(t, c.Set(1, 7, time.Hour))
-	c.policy.Lock()
-	defer c.policy.Unlock()
+	c.policies[0].Lock()
+	defer c.policies[0].Unlock()
 	c.shards[0].Lock()
 	defer c.shards[0].Unlock()
 	for k, want := range []Origin{Miss, Fresh} {
-		_, from, err := c.Get(t.Context(), k)
+		_, from, err := c.Get(t.Context(), k, nil)
 		require.NoError(t, err)
 		require.Equal(t, want, from)
 	}

@@ -14,25 +14,54 @@ import (
 // errNaN is returned for a key that contains a NaN, because no lookup could ever find it.
 var errNaN = errors.New("reside: invalid cache key: it contains a NaN, which never equals itself")
 
-func isNaN[K comparable](key K) bool { return key != key } //nolint:gocritic // so is a NaN known
+func isNaN[K comparable](key K) bool { return key != key } //nolint:gocritic // only a NaN differs from itself
+
+// A write collects the consequences of one operation, which finish applies after the locks are released. An
+// insertion and the eviction that it causes cancel out here, so they do not contend for the cache's totals.
+type write[K comparable, V any] struct {
+	entries, extra int64        // changes to the totals of the same names
+	stored         *Entry[K, V] // the entry that put stored, if any
+	added          bool         // the key of stored is new
+	holdRemoved    bool         // commit leaves the calls of Options.OnRemove for later
+	removed        []removal[K, V]
+}
+
+// A removal is a pending call of Options.OnRemove.
+type removal[K comparable, V any] struct {
+	entry  *Entry[K, V]
+	reason Change
+}
+
+func (w *write[K, V]) count(sign int64, e *Entry[K, V]) {
+	w.entries += sign
+	w.extra += sign * (e.weight - 1)
+}
 
 // Set stores v under key with the given TTL, or with Options.TTL if ttl is 0.
 func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	if isNaN(key) {
 		return errNaN
 	}
+	var w write[K, V]
 	e := c.newEntry(maphash.Comparable(c.seed, key), key, v, ttl)
-	if c.tooHeavy(e) {
-		c.Delete(key)
-		return &weightError{e.weight, c.o.MaxWeight}
-	}
 	p := c.shardFor(e.hash)
 	p.Lock()
-	p.detachLoad(key)
-	added := c.put(p, e)
+	p.supersede(key)
+	err := c.put(&w, p, e)
 	p.Unlock()
-	c.afterPut(e, added)
-	return nil
+	c.finish(&w)
+	return err
+}
+
+// supersede prevents a running load or Compute of key from storing its result, which may be older than the caller's
+// write. The caller must hold the shard lock.
+func (p *shard[K, V]) supersede(key K) {
+	if len(p.loads) > 0 {
+		delete(p.loads, key)
+	}
+	if len(p.computes) > 0 && p.computes[key] != nil {
+		p.computes[key].superseded = true
+	}
 }
 
 // newEntry returns an entry for key and v. It calls Options.Weigh, which is user code, so the caller must not hold
@@ -45,113 +74,158 @@ func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entr
 	return e
 }
 
-func (c *Cache[K, V]) tooHeavy(e *Entry[K, V]) bool {
-	return c.o.MaxWeight > 0 && e.weight > c.o.MaxWeight
-}
-
-// put stores e in shard p and reports whether its key is new. The caller must hold the shard lock, and must call
-// afterPut after releasing it.
-func (c *Cache[K, V]) put(p *shard[K, V], e *Entry[K, V]) (added bool) {
+// put stores e in shard p, whose lock the caller must hold. If e is too heavy, put removes the key's old entry, which
+// is known to be outdated, and returns an error.
+func (c *Cache[K, V]) put(w *write[K, V], p *shard[K, V], e *Entry[K, V]) error {
+	if c.closed.Load() { // Close may have cleared the shard already
+		return engine.ErrClosed
+	}
+	if limit := c.maxWeight.Load(); e.weight > limit {
+		c.drop(w, p, e.hash, &e.Key, Deleted)
+		return &weightError{e.weight, limit}
+	}
+	if c.o.IdleTTL > 0 {
+		e.idleUntil.Store(c.eng.Now() + millis(c.o.IdleTTL))
+	}
 	t := p.table.Load()
 	old, at := t.find(e.hash, &e.Key)
 	if old != nil {
-		c.replace(t, at, old, e)
+		e.access.Store(old.access.Load())
+		t.groups[at.group].slots[at.slot].Store(e)
+		if c.expiresAt(e) < c.expiresAt(old) {
+			t.noteExpiry(at, c.expiresAt(e))
+		}
+		c.recordRemoval(w, p, Replaced, old)
 	} else {
-		now := c.moment.Load()
+		now := p.moment.Load()
 		e.access.Store(tinylfu.Moment(now).Touch(now<<8, maxFrequency))
-		t.noteExpiry(t.add(e), c.staleUntil(e))
-		c.account(p, 1, e.weight)
-		c.resize(p)
+		t.noteExpiry(t.add(e), c.expiresAt(e))
+		p.n++
+		c.rehash(p)
 	}
+	w.count(1, e)
+	w.stored, w.added = e, old == nil
 	c.notify(Set, e)
-	return old == nil
+	return nil
 }
 
-func (c *Cache[K, V]) replace(t *table[K, V], at slotPos, old, e *Entry[K, V]) {
-	e.access.Store(old.access.Load())
-	t.groups[at.group].slots[at.slot].Store(e)
-	if c.staleUntil(e) < c.staleUntil(old) {
-		t.noteExpiry(at, c.staleUntil(e))
+// finish completes w: it schedules the expiration of the stored entry, evicts entries if necessary, and calls
+// Options.OnRemove. The caller must not hold a lock.
+func (c *Cache[K, V]) finish(w *write[K, V]) {
+	if e := w.stored; e != nil {
+		c.sweepAt(c.expiresAt(e))
+		if w.added && c.filled.Load() || w.grows() && c.overLimit(w) {
+			c.admit(w)
+		}
 	}
-	if e.weight != old.weight {
-		c.extra.Add(e.weight - old.weight)
+	if grew := w.grows(); c.commit(w) && grew && c.overLimit(w) { // concurrent writes counted on the same space
+		c.shrink(w)
 	}
-	c.recordRemoval(Replaced, old)
+	w.stored = nil
 }
 
-// afterPut schedules the expiration of the stored entry e and evicts entries if necessary. added is the result of
-// put. The caller must not hold a shard lock.
-func (c *Cache[K, V]) afterPut(e *Entry[K, V], added bool) {
-	c.sweepAt(c.staleUntil(e))
-	if added && c.filled.Load() || (added || c.o.Weigh != nil) && c.overLimit() {
-		c.admit(e, added)
+func (w *write[K, V]) grows() bool { return w.entries > 0 || w.entries+w.extra > 0 }
+
+// commit adds w to the totals and calls Options.OnRemove. It reports whether the totals changed.
+func (c *Cache[K, V]) commit(w *write[K, V]) (changed bool) {
+	if w.entries != 0 {
+		c.entries.Add(w.entries)
+	}
+	if w.extra != 0 {
+		c.extra.Add(w.extra)
+	}
+	changed = w.entries != 0 || w.extra != 0
+	w.entries, w.extra = 0, 0
+	if len(w.removed) > 0 && !w.holdRemoved {
+		for _, r := range w.removed {
+			c.callOnRemove(r)
+		}
+		w.removed = nil
+	}
+	return changed
+}
+
+// callOnRemove calls Options.OnRemove. A panic is logged, so that it prevents no other call.
+func (c *Cache[K, V]) callOnRemove(r removal[K, V]) {
+	_ = c.eng.Contain("CacheOptions.OnRemove", func() error {
+		c.o.OnRemove(r.entry.Key, r.entry.V, r.reason)
+		return nil
+	})
+}
+
+// release schedules the call of Options.OnRemove for e, which may be nil.
+func (c *Cache[K, V]) release(w *write[K, V], e *Entry[K, V], reason Change) {
+	if c.o.OnRemove != nil && e != nil && !e.Absent {
+		w.removed = append(w.removed, removal[K, V]{e, reason})
 	}
 }
 
 // Delete removes key and reports whether it had an unexpired value.
 func (c *Cache[K, V]) Delete(key K) bool {
+	var w write[K, V]
 	hash := maphash.Comparable(c.seed, key)
 	p := c.shardFor(hash)
 	p.Lock()
-	defer p.Unlock()
-	p.detachLoad(key)
-	e, why := c.drop(p, hash, &key, Deleted)
+	p.supersede(key)
+	e, why := c.drop(&w, p, hash, &key, Deleted)
+	p.Unlock()
+	c.finish(&w)
 	return e != nil && !e.Absent && why == Deleted
 }
 
-// drop removes the entry for key from shard p or, if key is nil, any entry with the given hash. It returns the
-// removed entry, or nil, and the reason that subscribers received, which is Expired if the entry had already
-// expired. The caller must hold the shard lock.
-func (c *Cache[K, V]) drop(p *shard[K, V], hash uint64, key *K, reason Change) (*Entry[K, V], Change) {
+// drop removes the entry for key from shard p. It returns the removed entry, or nil, and the reason that subscribers
+// received, which is Expired if the entry had already expired. The caller must hold the shard lock.
+func (c *Cache[K, V]) drop(w *write[K, V], p *shard[K, V], hash uint64, key *K, reason Change) (*Entry[K, V], Change) {
 	t := p.table.Load()
 	e, at := t.find(hash, key)
 	if e == nil {
 		return nil, reason
 	}
 	t.remove(hash, at)
-	c.account(p, -1, -e.weight)
-	c.resize(p)
-	return e, c.recordRemoval(reason, e)
+	p.n--
+	c.rehash(p)
+	return e, c.recordRemoval(w, p, reason, e)
 }
 
 // Clear removes all entries.
 func (c *Cache[K, V]) Clear() {
 	for i := range c.shards {
+		var w write[K, V]
 		p := &c.shards[i]
 		p.Lock()
-		p.loads = nil
+		p.loads, p.n = nil, 0
+		for _, running := range p.computes {
+			running.superseded = true
+		}
 		for e := range p.table.Swap(newTable[K, V](1)).all {
-			c.account(p, -1, -e.weight)
-			c.recordRemoval(Deleted, e)
+			c.recordRemoval(&w, p, Deleted, e)
 		}
 		p.Unlock()
+		c.finish(&w)
 	}
 }
 
-// recordRemoval counts the removal of e in the statistics and notifies the cache's subscribers. If e had already
+// recordRemoval accounts for the removal of e from shard p and notifies the cache's subscribers. If e had already
 // expired, it reports Expired in place of the given reason. It returns the reason that it reported.
-func (c *Cache[K, V]) recordRemoval(reason Change, e *Entry[K, V]) Change {
+func (c *Cache[K, V]) recordRemoval(w *write[K, V], p *shard[K, V], reason Change, e *Entry[K, V]) Change {
 	switch {
 	case reason == Expired || c.freshness(e) == Miss:
 		reason = Expired
-		c.expirations.Add(1)
+		p.expirations++
 	case reason == Evicted:
-		c.evictions.Add(1)
+		p.evictions++
 	}
+	if e.failures > 0 {
+		delete(p.retryAt, e)
+	}
+	w.count(-1, e)
+	c.release(w, e, reason)
 	c.notify(reason, e)
 	return reason
 }
 
-func (c *Cache[K, V]) account(p *shard[K, V], entries int, weight int64) {
-	p.n += entries
-	c.entries.Add(int64(entries))
-	if extra := weight - int64(entries); extra != 0 {
-		c.extra.Add(extra)
-	}
-}
-
-// resize replaces the table of shard p if it is too full or too sparse. The caller must hold the shard lock.
-func (c *Cache[K, V]) resize(p *shard[K, V]) {
+// rehash replaces the table of shard p if it is too full or too sparse. The caller must hold the shard lock.
+func (c *Cache[K, V]) rehash(p *shard[K, V]) {
 	old := p.table.Load()
 	groups := len(old.groups)
 	if p.n > groups*maxLoad {
@@ -165,7 +239,7 @@ func (c *Cache[K, V]) resize(p *shard[K, V]) {
 	}
 	t := newTable[K, V](groups)
 	for e := range old.all {
-		t.noteExpiry(t.add(e), c.staleUntil(e))
+		t.noteExpiry(t.add(e), c.expiresAt(e))
 	}
 	p.table.Store(t)
 }

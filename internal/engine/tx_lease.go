@@ -83,6 +83,15 @@ func (e *Engine) InTx(ctx context.Context) bool {
 	return l != nil && !l.ended.Load()
 }
 
+// WithoutTx returns a context with the values of ctx that is not in a transaction, for work that the transaction
+// starts but does not wait for.
+func (e *Engine) WithoutTx(ctx context.Context) context.Context {
+	if !e.InTx(ctx) {
+		return ctx
+	}
+	return context.WithValue(ctx, leaseKey{e}, (*Lease)(nil))
+}
+
 // CheckBegin returns an error if a new operation must not start. That is so if the engine is closed or disabled, or
 // if ctx comes from the callback of a transaction that is still running. The latter happens when code inside Update
 // uses a key's handle without binding it to the transaction with In(tx). In the common case CheckBegin costs one

@@ -1,0 +1,105 @@
+package cache
+
+import (
+	"context"
+	"hash/maphash"
+	"time"
+)
+
+// Action is the change that the function of Compute asks for.
+type Action uint8
+
+// Actions.
+const (
+	Keep Action = iota
+	Store
+	Remove
+)
+
+// A compute is a running call of Compute. It excludes other such calls for its key, and keeps loads of the key from
+// being stored.
+type compute struct {
+	done       chan struct{}
+	superseded bool // the key was written meanwhile; guarded by the shard lock
+}
+
+// Compute calls f once, without a lock, with the entry that holds the value of key, or nil. It then applies the
+// action that f returned, and returns the resulting entry, or nil. A Set, Delete or Clear during the call is ordered
+// after it, so that the action has no lasting effect.
+func (c *Cache[K, V]) Compute(
+	ctx context.Context, key K, ttl time.Duration, f func(old *Entry[K, V]) (V, Action),
+) (e *Entry[K, V], err error) {
+	if isNaN(key) {
+		return nil, errNaN
+	}
+	hash := maphash.Comparable(c.seed, key)
+	p := c.shardFor(hash)
+	running, err := p.beginCompute(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	action := Keep
+	defer func() { err = c.endCompute(running, hash, key, action, e) }() // also if f or Options.Weigh panics
+	if e, _ = c.access(hash, key); e != nil && e.Absent {
+		e = nil
+	}
+	switch v, chosen := f(e); chosen {
+	case Store:
+		e, action = c.newEntry(hash, key, v, ttl), Store
+	case Remove:
+		e, action = nil, Remove
+	}
+	return e, nil
+}
+
+// beginCompute waits until no Compute of key is running, and registers a new one.
+func (p *shard[K, V]) beginCompute(ctx context.Context, key K) (*compute, error) {
+	for {
+		p.Lock()
+		other := p.computes[key]
+		if other == nil {
+			break
+		}
+		if other.done == nil {
+			other.done = make(chan struct{})
+		}
+		p.Unlock()
+		select {
+		case <-other.done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	defer p.Unlock()
+	if p.computes == nil {
+		p.computes = map[K]*compute{}
+	}
+	running := new(compute)
+	p.computes[key] = running
+	return running, nil
+}
+
+// endCompute applies the action of a Compute, which stores e or removes key, and wakes the calls that wait for it.
+func (c *Cache[K, V]) endCompute(running *compute, hash uint64, key K, action Action, e *Entry[K, V]) (err error) {
+	var w write[K, V]
+	p := c.shardFor(hash)
+	p.Lock()
+	delete(p.computes, key)
+	if running.done != nil {
+		close(running.done)
+	}
+	switch {
+	case action == Keep:
+	case running.superseded:
+		c.release(&w, e, Replaced)
+	case action == Store:
+		p.supersede(key)
+		err = c.put(&w, p, e)
+	default:
+		p.supersede(key)
+		c.drop(&w, p, hash, &key, Deleted)
+	}
+	p.Unlock()
+	c.finish(&w)
+	return err
+}

@@ -1,0 +1,144 @@
+package cache
+
+import (
+	"encoding"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"reflect"
+)
+
+// A KeyCodec encodes cache keys for other processes. Unlike the encoding of stored values, it includes unexported
+// fields, because they take part in the comparison of keys.
+//
+// The encoding is the sequence of the key's parts, in the order of their declaration. A number or a boolean is a
+// uvarint of its bits. A string, or the result of MarshalBinary, is a uvarint length followed by the bytes.
+type KeyCodec[K comparable] struct{}
+
+// NewKeyCodec returns a codec for K, or an error if a part of K has no meaning in another process.
+func NewKeyCodec[K comparable]() (KeyCodec[K], error) {
+	if part := unencodablePart(reflect.TypeFor[K]()); part != nil {
+		return KeyCodec[K]{}, fmt.Errorf("keys of type %v cannot be sent, because %v has no encoding",
+			reflect.TypeFor[K](), part)
+	}
+	return KeyCodec[K]{}, nil
+}
+
+type marshaler interface {
+	encoding.BinaryMarshaler
+	encoding.BinaryUnmarshaler
+}
+
+// unencodablePart returns a part of t that cannot be encoded, or nil.
+func unencodablePart(t reflect.Type) reflect.Type {
+	switch v := reflect.Zero(t); {
+	case t.Kind() == reflect.Bool, t.Kind() == reflect.String, v.CanInt(), v.CanUint(), v.CanFloat(), marshals(t):
+		return nil
+	case t.Kind() == reflect.Array:
+		return unencodablePart(t.Elem())
+	case t.Kind() != reflect.Struct:
+		return t
+	}
+	for i := range t.NumField() {
+		if part := unencodablePart(t.Field(i).Type); part != nil {
+			return part
+		}
+	}
+	return nil
+}
+
+// marshals reports whether t is encoded by its own methods. Those of a struct with embedded fields are not used,
+// because they may be promoted from a field and ignore the others.
+func marshals(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || !reflect.PointerTo(t).Implements(reflect.TypeFor[marshaler]()) {
+		return false
+	}
+	for i := range t.NumField() {
+		if t.Field(i).Anonymous {
+			return false
+		}
+	}
+	return true
+}
+
+// walkParts calls visit with a settable value for each part of the addressable value v, until visit returns false.
+func walkParts(v reflect.Value, visit func(reflect.Value) bool) bool {
+	v = reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem() // lifts the restrictions of an unexported field
+	var n int
+	var part func(int) reflect.Value
+	switch {
+	case v.Kind() == reflect.Array:
+		n, part = v.Len(), v.Index
+	case v.Kind() == reflect.Struct && !marshals(v.Type()):
+		n, part = v.NumField(), v.Field
+	default:
+		return visit(v)
+	}
+	for i := range n {
+		if !walkParts(part(i), visit) {
+			return false
+		}
+	}
+	return true
+}
+
+// Append appends the encoding of key to b. ok is false if Decode would not return an equal key, as for a time.Time
+// with a monotonic clock reading.
+func (c KeyCodec[K]) Append(b []byte, key K) (_ []byte, ok bool) {
+	start := len(b)
+	ok = walkParts(reflect.ValueOf(&key).Elem(), func(v reflect.Value) bool {
+		var bits uint64
+		var text []byte
+		var err error
+		switch {
+		case v.CanInt():
+			bits = uint64(v.Int())
+		case v.CanUint():
+			bits = v.Uint()
+		case v.CanFloat():
+			bits = math.Float64bits(v.Float())
+		case v.Kind() == reflect.String:
+			bits, text = uint64(v.Len()), []byte(v.String())
+		case v.Kind() == reflect.Struct:
+			text, err = v.Addr().Interface().(marshaler).MarshalBinary()
+			bits = uint64(len(text))
+		case v.Bool():
+			bits = 1
+		}
+		b = append(binary.AppendUvarint(b, bits), text...)
+		return err == nil
+	})
+	decoded, valid := c.Decode(b[start:])
+	return b, ok && valid && decoded == key
+}
+
+// Decode returns the key that b encodes. ok is false if b is malformed.
+func (KeyCodec[K]) Decode(b []byte) (key K, ok bool) {
+	ok = walkParts(reflect.ValueOf(&key).Elem(), func(v reflect.Value) bool {
+		bits, n := binary.Uvarint(b)
+		if n <= 0 {
+			return false
+		}
+		switch b = b[n:]; {
+		case v.CanInt():
+			v.SetInt(int64(bits))
+		case v.CanUint():
+			v.SetUint(bits)
+		case v.CanFloat():
+			v.SetFloat(math.Float64frombits(bits))
+		case v.Kind() == reflect.Bool:
+			v.SetBool(bits != 0)
+		case bits > uint64(len(b)):
+			return false
+		case v.Kind() == reflect.String:
+			v.SetString(string(b[:bits]))
+			b = b[bits:]
+		default:
+			err := v.Addr().Interface().(marshaler).UnmarshalBinary(b[:bits])
+			b = b[bits:]
+			return err == nil
+		}
+		return true
+	})
+	return key, ok && len(b) == 0
+}

@@ -1,0 +1,119 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// refresher runs the background refreshes of stale entries, up to Options.MaxRefreshes at a time, in FIFO order.
+type refresher[K comparable, V any] struct {
+	sync.Mutex
+	workers int
+	queue   []refresh[K, V]
+	queued  int // number of entries in queue
+}
+
+// A refresh is a request to reload stale entries with one call of a loader.
+type refresh[K comparable, V any] struct {
+	ctx     context.Context // the reader's context, for its values
+	loader  Loader[K, V]
+	entries []*Entry[K, V]
+}
+
+const (
+	defaultMaxRefreshes = 16
+	maxQueuedRefreshes  = 1 << 16 // further requests are dropped, and repeated by the next read
+	maxBackoffDoublings = 6
+)
+
+// queueRefresh requests a refresh of the stale entries, except those that are queued, being loaded or backing off.
+func (c *Cache[K, V]) queueRefresh(ctx context.Context, stale []*Entry[K, V], loader Loader[K, V]) {
+	var due []*Entry[K, V]
+	for _, e := range stale {
+		p := c.shardFor(e.hash)
+		p.Lock()
+		if !e.queued && c.needsRefresh(p, e) {
+			e.queued, due = true, append(due, e)
+		}
+		p.Unlock()
+	}
+	if len(due) > 0 && !c.enqueue(refresh[K, V]{c.eng.WithoutTx(ctx), loader, slices.Clip(due)}) {
+		c.dequeued(due, nil)
+	}
+}
+
+// needsRefresh reports whether the stale entry e may be refreshed now. The caller must hold the lock of shard p.
+func (c *Cache[K, V]) needsRefresh(p *shard[K, V], e *Entry[K, V]) bool {
+	if _, loading := p.loads[e.Key]; loading || e.failures > 0 && c.eng.Now() < p.retryAt[e] {
+		return false
+	}
+	current, _ := p.table.Load().find(e.hash, &e.Key)
+	return current == e
+}
+
+// enqueue adds job to the queue, and starts a worker if the limit allows one. It reports false if the queue is full.
+func (c *Cache[K, V]) enqueue(job refresh[K, V]) bool {
+	r := &c.refresher
+	r.Lock()
+	defer r.Unlock()
+	if r.queued >= maxQueuedRefreshes {
+		return false
+	}
+	r.queue, r.queued = append(r.queue, job), r.queued+len(job.entries)
+	if r.workers < cmp.Or(c.o.MaxRefreshes, defaultMaxRefreshes) {
+		r.workers++
+		go c.eng.Contained("refreshing a cache", c.runRefreshes)()
+	}
+	return true
+}
+
+// next removes the oldest request from the queue. If there is none, the calling worker must exit.
+func (r *refresher[K, V]) next() (job refresh[K, V], ok bool) {
+	r.Lock()
+	defer r.Unlock()
+	if len(r.queue) == 0 {
+		r.workers--
+		r.queue = nil
+		return job, false
+	}
+	job, r.queue[0] = r.queue[0], job
+	r.queue, r.queued = r.queue[1:], r.queued-len(job.entries)
+	return job, true
+}
+
+func (c *Cache[K, V]) runRefreshes() {
+	for job, ok := c.refresher.next(); ok; job, ok = c.refresher.next() {
+		l := c.newLoad(job.ctx, job.loader)
+		if c.dequeued(job.entries, l); len(l.keys) > 0 {
+			c.run(job.ctx, l)
+		}
+	}
+}
+
+// dequeued marks entries as no longer queued. If l is not nil, it adds those to l that still need a refresh.
+func (c *Cache[K, V]) dequeued(entries []*Entry[K, V], l *load[K, V]) {
+	for _, e := range entries {
+		p := c.shardFor(e.hash)
+		p.Lock()
+		if e.queued = false; l != nil && c.needsRefresh(p, e) {
+			p.addToLoad(l, e.Key)
+		}
+		p.Unlock()
+	}
+}
+
+// backOff delays the next background refresh of key after a failed load. The caller must hold the lock of shard p.
+func (c *Cache[K, V]) backOff(p *shard[K, V], hash uint64, key K) {
+	e, _ := p.table.Load().find(hash, &key)
+	if e == nil {
+		return
+	}
+	if p.retryAt == nil {
+		p.retryAt = map[*Entry[K, V]]int64{}
+	}
+	e.failures = min(e.failures+1, maxBackoffDoublings+1)
+	p.retryAt[e] = c.eng.Now() + millis(cmp.Or(c.o.RefreshBackoff, time.Second))<<(e.failures-1)
+}

@@ -1,0 +1,143 @@
+package types
+
+import (
+	"context"
+	"time"
+
+	"github.com/residedb/reside/internal/cache"
+)
+
+// A Loader fetches the value of a key for a [Cache], and chooses its TTL. A ttl of 0 selects [CacheOptions].TTL. With a
+// negative ttl, the value is returned to the waiting callers but not cached. ok is false if the source has no such key.
+type Loader[K comparable, V any] = func(ctx context.Context, key K) (v V, ttl time.Duration, ok bool, err error)
+
+// Loaded is one result of [CacheOptions].LoadMany.
+type Loaded[V any] struct {
+	V   V             // the value
+	TTL time.Duration // as for a [Loader]
+}
+
+// ErrLoadCycle is returned to a cache's loader that asks for a key whose load is waiting for that loader, directly or
+// through other loads. The cache recognizes a loader by its context, so the loader must pass that context on.
+var ErrLoadCycle = cache.ErrLoadCycle
+
+// CacheOptions configure the size, expiration and loader of a [Cache]. The zero value retains all entries
+// indefinitely. TTLs have a resolution of one millisecond.
+type CacheOptions[K comparable, V any] struct {
+	// MaxEntries limits the number of entries. When the cache is full, it evicts the entry that was used least
+	// frequently in the recent past (TinyLFU). The limits are exceeded only by the entries of calls in progress.
+	// The default is no limit.
+	MaxEntries int
+	// MaxWeight limits the total weight of the entries, as computed by Weigh. A new entry that is far heavier than
+	// average is evicted at once, unless its key is requested as often as the keys that it would displace. The default
+	// is no limit.
+	MaxWeight int64
+	// Weigh returns the weight of an entry, in any unit. A weight below 1 counts as 1. The default weight is 1.
+	Weigh func(key K, v V) int64
+	// TTL is the time to live of entries that are loaded or set without one. The default is no expiration.
+	TTL time.Duration
+	// Load fetches the value of a key that Get does not find. It returns ok == false if the source has no such key.
+	// Concurrent misses of one key share a single call, which runs in its own goroutine. Its context has the values
+	// of the first caller's context, but is canceled only by LoadTimeout or by closing the cache. An error is
+	// returned to all waiting callers and is not cached. If Load panics, all waiting callers panic. The default is
+	// no loading.
+	Load func(ctx context.Context, key K) (v V, ok bool, err error)
+	// Stale is how long after its TTL an entry is still returned, without waiting, while a new value is loaded in
+	// the background. The default is 0.
+	Stale time.Duration
+	// NegativeTTL is how long the cache remembers that the source has no such key. Each of these entries has weight
+	// 1, so set MaxEntries if untrusted callers choose the keys. The default is not to remember missing keys.
+	NegativeTTL time.Duration
+	// LoadTimeout is the time, by the system clock, after which a load fails with [context.DeadlineExceeded]. The
+	// default is one minute.
+	LoadTimeout time.Duration
+
+	// LoadWithTTL replaces Load with a loader that also chooses the TTL of each value. The default is to use Load.
+	LoadWithTTL Loader[K, V]
+	// LoadMany fetches the values of several keys for GetMany, and is called like Load. It omits the keys that the
+	// source lacks; values for other keys than the requested ones are not cached. A single missing key is fetched with
+	// Load or LoadWithTTL if one is set, and otherwise with LoadMany. The default is to load each key separately.
+	LoadMany func(ctx context.Context, keys []K) (map[K]Loaded[V], error)
+	// Jitter, from 0 to 1, shortens each TTL by a random fraction of up to Jitter, so that entries that were stored
+	// together do not expire together. The default is 0.
+	Jitter float64
+	// IdleTTL makes an entry expire once it has not been read or written for this long, even if its TTL has not
+	// passed. Each read then consults the clock. The default is no such expiration.
+	IdleTTL time.Duration
+	// MaxRefreshes limits the number of concurrent background loads of stale entries. Further ones wait in a queue.
+	// The default is 16.
+	MaxRefreshes int
+	// RefreshBackoff is how long a stale entry is not refreshed in the background after a failed load. The time doubles
+	// with each further failure, up to 64 times its value. The default is one second.
+	RefreshBackoff time.Duration
+	// OnRemove is called exactly once for each value that the cache has accepted from a write or received from a
+	// loader, when the cache no longer holds it. That includes Close, and loaded values that are never cached. Callers
+	// that have read the value may still be using it. The reason is CacheReplaced, CacheDeleted, CacheExpired or
+	// CacheEvicted.
+	//
+	// OnRemove runs in the goroutine that removed the value, without any lock, and may be called concurrently. It may
+	// use the cache, but must not call Close. A panic in it is logged by the store. The default is no callback.
+	OnRemove func(key K, v V, reason CacheEventKind)
+	// InvalidationTopic is the name of a [Topic] of the store. Set, Delete, Clear, Refresh and a Compute that changes
+	// its key then remove the affected keys from all other caches with the same topic, which on a remote store may be
+	// in other processes. Loads and SetIfAbsent do not. A cache that may have missed a message clears itself.
+	//
+	// Each of these calls publishes a message after it has changed its own cache. If that fails or the context is
+	// done, the call returns an error, and the cache keeps trying in the background until it is closed. Keys must
+	// consist of strings, numbers, booleans, arrays and structs, or have MarshalBinary and UnmarshalBinary methods.
+	// The default is no invalidation between caches.
+	InvalidationTopic string
+}
+
+// invalid describes the first invalid option, or returns "" if there is none.
+func (o *CacheOptions[K, V]) invalid() string {
+	switch {
+	case min(o.TTL, o.IdleTTL, o.Stale, o.NegativeTTL, o.LoadTimeout, o.RefreshBackoff) < 0:
+		return "TTL, IdleTTL, Stale, NegativeTTL, LoadTimeout and RefreshBackoff must not be negative"
+	case o.MaxRefreshes < 0:
+		return "MaxRefreshes must not be negative"
+	case !(o.Jitter >= 0 && o.Jitter <= 1):
+		return "Jitter must be between 0 and 1"
+	case o.Load != nil && o.LoadWithTTL != nil:
+		return "Load and LoadWithTTL must not both be set"
+	}
+	return invalidLimits(o.MaxEntries, o.MaxWeight, o.Weigh != nil)
+}
+
+func invalidLimits(maxEntries int, maxWeight int64, weighted bool) string {
+	switch {
+	case maxEntries < 0 || maxWeight < 0:
+		return "MaxEntries and MaxWeight must not be negative"
+	case maxWeight > 0 && !weighted:
+		return "MaxWeight requires Weigh"
+	}
+	return ""
+}
+
+// internal converts o to the options of package cache.
+func (o *CacheOptions[K, V]) internal() cache.Options[K, V] {
+	in := cache.Options[K, V]{
+		MaxEntries: o.MaxEntries, MaxWeight: o.MaxWeight, Weigh: o.Weigh,
+		TTL: o.TTL, Jitter: o.Jitter, IdleTTL: o.IdleTTL, Stale: o.Stale, NegativeTTL: o.NegativeTTL,
+		Load: o.LoadWithTTL, LoadTimeout: o.LoadTimeout, MaxRefreshes: o.MaxRefreshes, RefreshBackoff: o.RefreshBackoff,
+	}
+	if load := o.Load; load != nil {
+		in.Load = func(ctx context.Context, key K) (V, time.Duration, bool, error) {
+			v, ok, err := load(ctx, key)
+			return v, 0, ok, err
+		}
+	}
+	if load := o.LoadMany; load != nil {
+		in.LoadMany = func(ctx context.Context, keys []K, found func(K, V, time.Duration)) error {
+			values, err := load(ctx, keys)
+			for key, l := range values {
+				found(key, l.V, l.TTL)
+			}
+			return err
+		}
+	}
+	if onRemove := o.OnRemove; onRemove != nil {
+		in.OnRemove = func(key K, v V, reason cache.Change) { onRemove(key, v, CacheEventKind(reason)) }
+	}
+	return in
+}

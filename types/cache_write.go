@@ -1,0 +1,130 @@
+package types
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/residedb/reside/internal/cache"
+	"github.com/residedb/reside/store"
+)
+
+// Set stores a value with the given TTL, or with [CacheOptions].TTL if ttl is 0. A negative ttl causes
+// [store.ErrExpiry]. If the key is being loaded, the loaded value is returned to the waiting callers but is not
+// cached. If the entry alone weighs more than MaxWeight, Set deletes the key's old value and returns
+// [store.ErrNoMemory]. O(1).
+func (c *Cache[K, V]) Set(ctx context.Context, key K, v V, ttl time.Duration) error {
+	if err := c.checkWrite(ttl); err != nil {
+		return err
+	}
+	err := c.c.Set(key, v, ttl)
+	if c.peers != nil {
+		err = cmp.Or(err, c.peers.invalidate(ctx, key))
+	}
+	return err
+}
+
+func (c *Cache[K, V]) checkWrite(ttl time.Duration) error {
+	err := c.c.Err()
+	if err == nil && ttl < 0 {
+		return store.ErrExpiry
+	}
+	return err
+}
+
+// SetIfAbsent is like Set if the key has no value, fresh or stale, and otherwise changes nothing. It returns the
+// resulting value of the key, and whether that is v. O(1).
+func (c *Cache[K, V]) SetIfAbsent(ctx context.Context, key K, v V, ttl time.Duration) (actual V, set bool, err error) {
+	if err := c.checkWrite(ttl); err != nil {
+		return actual, false, err
+	}
+	e, err := c.c.Compute(ctx, key, ttl, func(old *cache.Entry[K, V]) (V, cache.Action) {
+		if set = old == nil; set {
+			return v, cache.Store
+		}
+		return v, cache.Keep
+	})
+	if err != nil {
+		return actual, false, err
+	}
+	return e.V, set, nil
+}
+
+// A ComputeOp tells [Cache.Compute] how to change the key.
+type ComputeOp uint8
+
+// The operations of [Cache.Compute].
+const (
+	ComputeKeep   = ComputeOp(cache.Keep)   // leave the key as it is
+	ComputeSet    = ComputeOp(cache.Store)  // store the returned value, as Set does
+	ComputeDelete = ComputeOp(cache.Remove) // remove the key, as Delete does
+)
+
+// Compute changes a key atomically. It calls f exactly once with the cached value, fresh or stale, and applies the
+// operation that f returns; ttl is as for Set. It returns the resulting value. Compute does not load the key. O(1).
+//
+// Calls of Compute and SetIfAbsent for one key run one at a time, so f must not make such a call for its own key.
+// Nothing else waits for f: readers get the old value, and a Set, Delete or Clear counts as having happened after
+// Compute. If f panics, the key is unchanged.
+func (c *Cache[K, V]) Compute(
+	ctx context.Context, key K, ttl time.Duration, f func(old V, ok bool) (V, ComputeOp),
+) (v V, ok bool, err error) {
+	if err := c.checkWrite(ttl); err != nil {
+		return v, false, err
+	}
+	op := ComputeKeep
+	e, err := c.c.Compute(ctx, key, ttl, func(e *cache.Entry[K, V]) (v V, _ cache.Action) {
+		old, ok, _ := entryValue(e, nil)
+		v, op = f(old, ok)
+		return v, cache.Action(op)
+	})
+	if err != nil {
+		e = nil
+	}
+	if c.peers != nil && op != ComputeKeep {
+		err = cmp.Or(err, c.peers.invalidate(ctx, key))
+	}
+	return entryValue(e, err)
+}
+
+// Refresh loads a key now, even if it is cached, and waits for the result until ctx is done. Other callers get the old
+// value until then, and also afterward if the load fails. Refresh does not share a load that is already running,
+// because that load may have read the source before the caller changed it. A cache without a loader returns
+// [store.ErrOptions]. O(1).
+func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (v V, ok bool, err error) {
+	if err := c.c.Err(); err != nil {
+		return v, false, err
+	}
+	if !c.c.HasLoader() {
+		return v, false, fmt.Errorf("%w: Cache.Refresh requires Load, LoadWithTTL or LoadMany", store.ErrOptions)
+	}
+	v, ok, err = entryValue(c.c.Refresh(ctx, key))
+	if c.peers != nil {
+		err = cmp.Or(err, c.peers.invalidate(ctx, key))
+	}
+	return v, ok, err
+}
+
+// Delete removes a key and reports whether it had a value. It also removes a cached "not found" result, and keeps a
+// load in progress from being cached. O(1).
+func (c *Cache[K, V]) Delete(ctx context.Context, key K) (deleted bool, err error) {
+	if err := c.c.Err(); err != nil {
+		return false, err
+	}
+	if deleted = c.c.Delete(key); c.peers != nil {
+		err = c.peers.invalidate(ctx, key)
+	}
+	return deleted, err
+}
+
+// Clear removes all entries. O(n).
+func (c *Cache[K, V]) Clear(ctx context.Context) error {
+	if err := c.c.Err(); err != nil {
+		return err
+	}
+	if c.c.Clear(); c.peers != nil {
+		return c.peers.clear(ctx)
+	}
+	return nil
+}

@@ -1,0 +1,279 @@
+package types_test
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/types"
+)
+
+func increment(old int, _ bool) (int, types.ComputeOp) { return old + 1, types.ComputeSet }
+
+func canceledContext() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+func TestCacheWritesIgnoreCanceledContext(t *testing.T) {
+	withSource(t, 0, func(t *testing.T, c *intCache, _ *slowSource) {
+		ctx := canceledContext()
+		for k := range 4 {
+			require.NoError(t, c.Set(ctx, k, 7, 0))
+		}
+		deleted, err := c.Delete(ctx, 0)
+		require.True(t, deleted && err == nil)
+		_, _, err = c.Compute(ctx, 1, 0, increment)
+		require.NoError(t, err)
+		_, _, err = c.Refresh(ctx, 2)
+		require.ErrorIs(t, err, context.Canceled)
+		time.Sleep(2 * time.Second)
+		require.Equal(t, map[int]int{1: 8, 2: 1, 3: 7}, maps.Collect(c.All()))
+		require.NoError(t, c.Clear(ctx))
+		require.Zero(t, c.Stats().Entries)
+	})
+}
+
+func TestCacheComputeIsAtomic(t *testing.T) {
+	c := cacheOn(t, newStore(t), intOptions{})
+	var all sync.WaitGroup
+	var winners atomic.Int64
+	for range 8 {
+		all.Go(func() {
+			for k := range 2000 {
+				_, _, err := c.Compute(t.Context(), -1, 0, increment)
+				assert.NoError(t, err)
+				if _, set, _ := c.SetIfAbsent(t.Context(), k, k, 0); set {
+					winners.Add(1)
+				}
+			}
+		})
+	}
+	all.Wait()
+	v, _, _ := c.Get(t.Context(), -1)
+	require.Equal(t, 16_000, v)
+	require.EqualValues(t, 2000, winners.Load())
+}
+
+func TestCacheCompute(t *testing.T) {
+	withCache(t, intOptions{}, func(t *testing.T, c *intCache) {
+		ctx := t.Context()
+		apply := func(op types.ComputeOp, during func()) (int, bool) {
+			v, ok, err := c.Compute(ctx, 0, 0, func(old int, _ bool) (int, types.ComputeOp) { during(); return old + 1, op })
+			require.NoError(t, err)
+			return v, ok
+		}
+		apply(types.ComputeSet, func() {})
+		require.Panics(t, func() { apply(types.ComputeSet, func() { panic(errNo) }) })
+		v, ok := apply(types.ComputeKeep, func() {
+			_, _, err := c.SetIfAbsent(canceledContext(), 0, 5, 0)
+			require.ErrorIs(t, err, context.Canceled, "waiting for Compute")
+		})
+		require.True(t, v == 1 && ok)
+
+		apply(types.ComputeSet, func() { require.NoError(t, c.Set(ctx, 0, 9, 0)) })
+		actual, set, err := c.SetIfAbsent(ctx, 0, 5, 0)
+		require.True(t, actual == 9 && !set && err == nil, "the concurrent Set counts as the later write")
+		apply(types.ComputeSet, func() { require.NoError(t, c.Clear(ctx)) })
+		require.False(t, cacheHas(t, c, 0))
+
+		apply(types.ComputeSet, func() {})
+		_, ok = apply(types.ComputeDelete, func() {})
+		require.False(t, ok || cacheHas(t, c, 0))
+	})
+}
+
+func TestCacheIdleTTL(t *testing.T) {
+	withCache(t, intOptions{IdleTTL: time.Minute, TTL: time.Hour}, func(t *testing.T, c *intCache) {
+		for k := range 2 {
+			require.NoError(t, c.Set(t.Context(), k, k, 0))
+		}
+		for range 61 {
+			time.Sleep(59 * time.Second)
+			require.True(t, cacheHas(t, c, 0))
+			_, _, _ = c.Peek(t.Context(), 1)
+		}
+		require.EqualValues(t, 1, c.Stats().Entries)
+		left, _, _ := c.TTL(t.Context(), 0)
+		require.Equal(t, time.Second, left)
+		time.Sleep(time.Second)
+		require.False(t, cacheHas(t, c, 0), "reads do not extend the TTL")
+	})
+}
+
+func TestCacheJitter(t *testing.T) {
+	withCache(t, intOptions{Jitter: 0.25}, func(t *testing.T, c *intCache) {
+		shortest, longest := time.Hour, time.Duration(0)
+		for k := range 1000 {
+			require.NoError(t, c.Set(t.Context(), k, k, 100*time.Second))
+			left, _, _ := c.TTL(t.Context(), k)
+			shortest, longest = min(shortest, left), max(longest, left)
+		}
+		require.InDelta(t, 76, shortest.Seconds(), 1)
+		require.InDelta(t, 99, longest.Seconds(), 1)
+	})
+}
+
+func TestCacheResize(t *testing.T) {
+	const large = 40_000 // has several eviction policies
+	c := cacheOn(t, newStore(t), intOptions{MaxEntries: large})
+	for _, limit := range []int{large, 1000, 1, 5000, 0} {
+		before := c.Stats().Entries
+		require.NoError(t, c.Resize(limit, 0))
+		want := int64(limit)
+		if limit == 0 {
+			want = before + 2*large
+		}
+		require.Equal(t, min(before, want), c.Stats().Entries)
+		var all sync.WaitGroup
+		for g := range 4 {
+			all.Go(func() {
+				for k := range large / 2 {
+					_ = c.Set(t.Context(), (limit*large+k)*4+g, 0, 0)
+				}
+			})
+		}
+		all.Wait()
+		require.LessOrEqual(t, c.Stats().Entries, want)
+		require.InDelta(t, want, c.Stats().Entries, 4, "concurrent writers may each evict for the same entry")
+		require.Len(t, maps.Collect(c.All()), int(c.Stats().Entries))
+	}
+}
+
+// TestCacheOnRemoveIsCalledOnce gives a cache values in every possible way, also while it is being closed, and checks
+// that each one is released exactly once.
+func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *intCache
+		var last atomic.Int64
+		var open sync.Map
+		create := func() int {
+			v := int(last.Add(1))
+			open.Store(v, true)
+			return v
+		}
+		release := func(v int) {
+			_, was := open.LoadAndDelete(v)
+			assert.True(t, was, "released twice")
+		}
+		c = cacheOn(t, newStore(t), intOptions{
+			MaxWeight: 60, Weigh: func(_, v int) int64 { return int64(1 + v%50/49*100) },
+			TTL: time.Second, Stale: time.Second, LoadTimeout: 8 * time.Millisecond,
+			LoadMany: func(_ context.Context, keys []int) (_ map[int]types.Loaded[int], err error) {
+				time.Sleep(rand.N(10 * time.Millisecond))
+				found := map[int]types.Loaded[int]{}
+				for _, k := range append(keys, -1) {
+					found[k] = types.Loaded[int]{V: create(), TTL: rand.N(time.Second) - 100*time.Millisecond}
+				}
+				if rand.N(10) == 0 {
+					err = errNo
+				}
+				return found, err
+			},
+			OnRemove: func(k, v int, _ types.CacheEventKind) {
+				_, _, _ = c.Peek(t.Context(), k)
+				c.Stats() // takes the locks
+				release(v)
+			},
+		})
+		var all sync.WaitGroup
+		for range 8 {
+			all.Go(func() {
+				for range 2000 {
+					time.Sleep(rand.N(2 * time.Millisecond))
+					randomCacheCall(t.Context(), c, create, release)
+				}
+			})
+		}
+		time.Sleep(4 * time.Second)
+		require.NoError(t, c.Close())
+		all.Wait()
+		time.Sleep(time.Second)
+		open.Range(func(v, _ any) bool { return assert.Fail(t, "never released", "value %d", v) })
+	})
+}
+
+// randomCacheCall makes one call on c. It releases a new value itself if the cache does not accept it.
+func randomCacheCall(ctx context.Context, c *intCache, create func() int, release func(int)) {
+	k, v, accepted := rand.N(100), create(), false
+	switch op := rand.N(600); {
+	case op == 0:
+		_ = c.Clear(ctx)
+	case op < 100:
+		accepted = c.Set(ctx, k, v, 0) == nil
+	case op < 200:
+		_, accepted, _ = c.SetIfAbsent(ctx, k, v, 0)
+	case op < 300:
+		_, accepted, _ = c.Compute(ctx, k, 0, func(int, bool) (int, types.ComputeOp) {
+			time.Sleep(time.Millisecond)
+			return v, types.ComputeSet
+		})
+	case op < 350:
+		_, _ = c.Delete(ctx, k)
+	case op < 400:
+		_, _, _ = c.Refresh(ctx, k)
+	default:
+		_, _ = c.GetMany(ctx, k, rand.N(100))
+	}
+	if !accepted {
+		release(v)
+	}
+}
+
+func TestCacheOnRemoveReasons(t *testing.T) {
+	got := make(chan types.CacheEventKind, 10)
+	o := intOptions{MaxEntries: 1, OnRemove: func(_, _ int, reason types.CacheEventKind) { got <- reason }}
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t)
+		c := cacheOn(t, s, o)
+		for _, k := range []int{1, 1, 2} {
+			require.NoError(t, c.Set(t.Context(), k, k, time.Second))
+		}
+		time.Sleep(time.Minute)
+		require.NoError(t, c.Set(t.Context(), 3, 3, 0))
+		require.NoError(t, s.Close())
+		synctest.Wait()
+	})
+	for _, want := range []types.CacheEventKind{types.CacheReplaced, types.CacheEvicted, types.CacheExpired, types.CacheDeleted} {
+		require.Equal(t, want, <-got)
+	}
+}
+
+func TestCacheRetainsKeysThatAreReadLater(t *testing.T) {
+	c, hits := cacheOn(t, newStore(t), intOptions{MaxEntries: 1000}), 0
+	for k := range 10_000 {
+		_ = c.Set(t.Context(), k, k, 0)
+		if _, ok, _ := c.Get(t.Context(), k-20); ok && k >= 5000 {
+			hits++
+		}
+	}
+	require.Greater(t, hits, 4900)
+}
+
+func TestCacheHeavyEntryMustEarnItsSpace(t *testing.T) {
+	ctx, c := t.Context(), cacheOn(t, newStore(t), intOptions{MaxWeight: 1000, Weigh: weighValue})
+	for k := range 1000 {
+		_ = c.Set(ctx, k, 1, 0)
+		cacheHas(t, c, k)
+		cacheHas(t, c, k)
+	}
+	for k := range 100 {
+		require.NoError(t, c.Set(ctx, 1000+k, 100, 0))
+	}
+	require.Greater(t, c.Stats().Entries, int64(800), "entries that are never read displace few others")
+	for range 5 {
+		if !cacheHas(t, c, -1) {
+			require.NoError(t, c.Set(ctx, -1, 100, 0))
+		}
+	}
+	require.True(t, cacheHas(t, c, -1))
+}
