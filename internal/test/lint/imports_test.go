@@ -83,9 +83,9 @@ func layers() []row {
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
-		{"types/lock", []string{"internal/bridge", "types", "store", "store/script", "internal/cluster"}},
+		{"types/lock", []string{"internal/bridge", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
 
-		{"types/limiter", []string{"internal/bridge", "types", "store", "store/script"}},
+		{"types/limiter", []string{"internal/bridge", "internal/engine", "types", "store", "store/script"}},
 
 		{"types/queue", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "store/script", "internal/cluster"}},
 

@@ -1,0 +1,34 @@
+// Package limiter limits the rate of events per key, such as requests per user. All goroutines and processes that share
+// a store share the limit. It works the same on a store in memory, in a directory, on a Redis server and on a cluster.
+//
+//	perUser, err := limiter.New(s, "rate:", limiter.Limit{Rate: 100, Per: time.Minute, Burst: 10})
+//	...
+//	result, err := perUser.Allow(ctx, user)
+//	if err == nil && !result.Allowed {
+//		// Try again after result.RetryAfter.
+//	}
+//
+// [Limiter.Wait] blocks instead, and [Limiter.Middleware] limits an HTTP handler.
+//
+// # Algorithm
+//
+// Each key has a bucket of Burst tokens, which starts full and refills continuously at Rate tokens every Per. An event
+// takes one token, or n with AllowN and WaitN. A period of length d therefore admits at most Burst + d*Rate/Per tokens.
+//
+// The implementation is the generic cell rate algorithm (GCRA), which stores only the time until the bucket is full.
+// Each call is one atomic script, and one round trip on a server. The arithmetic is exact, so no rounding error
+// accumulates at any rate. The clock has a resolution of one microsecond.
+//
+// Time comes from the store: the server's clock, or store.Options.Clock in a test. If that clock goes back, each key
+// continues from the tokens that it had after its last write.
+//
+// # Keys
+//
+// A key's state is a 24-byte string, whose name is the limiter's prefix followed by the key. It expires when the bucket
+// is full. A denied call writes nothing, except once after the clock has gone back.
+//
+// Deleting the string refills the bucket. So does eviction, and a failover or restart can forget recent events. Give
+// each limit its own prefix. If you change a limit, existing buckets are full at the same time as before the change.
+//
+// After an error, such as remote.ErrUnknown, the tokens may have been taken. The call is not repeated.
+package limiter

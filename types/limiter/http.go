@@ -1,0 +1,98 @@
+package limiter
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+)
+
+// HTTPOptions configures [Limiter.Middleware].
+type HTTPOptions struct {
+	// Key returns the key whose bucket a request uses. The default is [KeyByIP].
+	Key func(r *http.Request) string
+	// Denied writes the response to a request that exceeds the limit. The headers are already set. The default
+	// responds with 429 Too Many Requests.
+	Denied http.Handler
+	// OnError is called if the store fails or times out. If it returns true, the request is served without a limit;
+	// otherwise the response is 503 Service Unavailable. The default returns false.
+	OnError func(r *http.Request, err error) (allow bool)
+	// Timeout limits how long a request waits for the store. The default is one second.
+	Timeout time.Duration
+}
+
+// Middleware returns a handler that takes one token for each request, and passes the allowed requests to next. It sets
+// these response headers, with times rounded up to seconds:
+//
+//	RateLimit-Limit, X-RateLimit-Limit            the burst
+//	RateLimit-Remaining, X-RateLimit-Remaining    the number of tokens left
+//	RateLimit-Reset                               the seconds until the bucket is full
+//	X-RateLimit-Reset                             the Unix time at which the bucket is full
+//	Retry-After                                   the seconds until the next token, if the request is denied
+func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
+	if o.Key == nil {
+		o.Key = KeyByIP
+	}
+	if o.Denied == nil {
+		o.Denied = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fail(w, http.StatusTooManyRequests) })
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		key := o.Key(r)
+		// The request's cancellation is ignored. Otherwise a client could cause an error, and so avoid the limit.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), cmp.Or(o.Timeout, time.Second))
+		result, err := l.Allow(ctx, key)
+		cancel()
+		if err == nil {
+			l.setHeaders(w.Header(), result)
+		}
+		switch {
+		case result.Allowed, err != nil && o.OnError != nil && o.OnError(r, err):
+			next.ServeHTTP(w, r)
+		case err != nil:
+			fail(w, http.StatusServiceUnavailable)
+		default:
+			o.Denied.ServeHTTP(w, r)
+		}
+	})
+}
+
+func fail(w http.ResponseWriter, status int) { http.Error(w, http.StatusText(status), status) }
+
+func (l *Limiter) setHeaders(h http.Header, r Result) {
+	const roundUp = time.Second - 1
+	seconds := func(d time.Duration) string { return strconv.FormatInt(int64((d+roundUp)/time.Second), 10) }
+	limit, remaining := strconv.Itoa(l.burst), strconv.Itoa(r.Remaining)
+	h.Set("Ratelimit-Limit", limit)
+	h.Set("Ratelimit-Remaining", remaining)
+	h.Set("Ratelimit-Reset", seconds(r.ResetAfter))
+	h.Set("X-Ratelimit-Limit", limit)
+	h.Set("X-Ratelimit-Remaining", remaining)
+	h.Set("X-Ratelimit-Reset", strconv.FormatInt(bridge.Engine(l.store).Wall().Add(r.ResetAfter+roundUp).Unix(), 10))
+	if !r.Allowed {
+		h.Set("Retry-After", seconds(r.RetryAfter))
+	}
+}
+
+// KeyByIP returns the IP address of the request's connection. For IPv6 it returns the /64 network, because one client
+// usually controls all of its addresses. If r.RemoteAddr is not an IP address, KeyByIP returns it unchanged.
+//
+// It ignores headers such as X-Forwarded-For, which any client can set. Behind a proxy all requests therefore have the
+// same key: set [HTTPOptions.Key] to a function that reads the header that your proxy sets.
+func KeyByIP(r *http.Request) string {
+	addr, err := netip.ParseAddr(r.RemoteAddr) // other middleware may have removed the port
+	if err != nil {
+		withPort, err := netip.ParseAddrPort(r.RemoteAddr)
+		if err != nil {
+			return r.RemoteAddr
+		}
+		addr = withPort.Addr()
+	}
+	if addr = addr.Unmap(); addr.Is4() {
+		return addr.String()
+	}
+	return netip.PrefixFrom(addr, 64).Masked().String()
+}

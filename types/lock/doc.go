@@ -1,0 +1,59 @@
+// Package lock provides a lock that excludes goroutines and processes that share a store. It works the same on a store
+// in memory, in a directory, on a Redis server and on a cluster.
+//
+//	lease, err := lock.New(s, "lock:report", lock.Options{}).Wait(ctx)
+//	if err != nil {
+//		return err
+//	}
+//	defer lease.Release(ctx)
+//	return writeReport(lease.Context(), lease.Token())
+//
+// # Leases
+//
+// The holder of a lock has a [Lease]. The lock's key has a TTL, so that the lock becomes free if the holder crashes.
+// The lease renews the TTL in the background until it is released. If it cannot, its context is canceled before the key
+// can expire. Do the protected work with that context. The lock is not reentrant.
+//
+// # Fencing tokens
+//
+// A holder can be paused just after it has checked its context, and its requests can be delayed. No lock prevents
+// that. If a late write would do harm, send [Lease.Token] with each write, and make the resource reject a token that is
+// lower than the highest that it has seen.
+//
+// A token is the store's time in microseconds, or the previous token plus one if that is greater. Tokens therefore
+// keep increasing if the clock goes back, and also if the store loses the previous token, but not if both happen.
+//
+// # Guarantees
+//
+// At most one lease of a lock has a context that is not done, provided that the store retains the key until it expires,
+// and that the store's clock neither jumps forward nor runs more than 1% faster than the holder's. These events remove
+// the key early:
+//
+//   - Eviction. The key has a TTL, so every policy except noeviction can evict it, including the volatile policies.
+//   - Failover. Replication is asynchronous, so the promoted replica may lack the key or its last renewal. Setting
+//     remote.Options.Wait to the number of replicas prevents that, at the cost of a second round trip.
+//   - A restart that loses recent writes, FLUSHALL, and a client that deletes or overwrites the key.
+//
+// A second caller can then acquire the lock, and both leases appear valid until the first fails its next renewal,
+// normally within a third of the TTL. The second lease has the greater token, unless the counter was lost too and the
+// store's clock is behind the first token, as it can be on a promoted replica.
+//
+// # Keys
+//
+//	<key>                              a random string with a TTL, while the lock is held
+//	reside:lock:{<n>}:token            the last fencing token of all locks in one hash slot; it has no TTL
+//	reside:lock:{<n>}:waiting:<key>    exists while the lock has waiters; it has a TTL
+//
+// The hash tag n is the smallest positive number in the same cluster slot as the key. A database has at most 16,384
+// counters, however many names are locked. The release of a lock that has waiters is published on the channel
+// reside:lock:released. An ACL user needs access to the keys reside:lock:*, and polls if it cannot use the channel.
+//
+// The lock's key has the format of Redis's documented lock (SET with NX and PX), so this package, redislock and redsync
+// on one server exclude each other. Those libraries publish nothing, so waiters also poll.
+//
+// # Tests
+//
+// Renewal and polling follow store.Options.Clock. Advancing a redistest.Clock runs each renewal that becomes due, so a
+// lease stays valid however far the clock moves. To make a lease fail, delete its key and advance by a third of the
+// TTL.
+package lock

@@ -1,0 +1,181 @@
+package lock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/store"
+)
+
+// A Lease is the right to hold a lock. It renews itself until it is released or lost, or the store is closed. It is
+// safe for concurrent use.
+type Lease struct {
+	lock   *Lock
+	value  string
+	token  int64
+	ctx    leaseContext
+	cancel context.CancelCauseFunc
+
+	mu       sync.Mutex
+	deadline time.Time   // the end of the lease, unless it is renewed
+	renewal  store.Timer // starts the next renewal
+	expiry   store.Timer // fires at the deadline; nil unless a renewal is in progress or has failed
+	renewErr error       // the error of the last renewal
+	unhook   func() bool // stops waiting for the store to close
+	released bool
+}
+
+// newLease returns the lease for a key whose TTL was set by a request sent at the given time.
+func newLease(ctx context.Context, lock *Lock, value string, token int64, sent, now time.Time) *Lease {
+	l := &Lease{lock: lock, value: value, token: token}
+	l.ctx.lease = l
+	l.ctx.Context, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unhook = context.AfterFunc(lock.eng.Context(), l.validate)
+	l.extend(sent, now)
+	return l
+}
+
+// Context returns a context that is canceled when the lease ends. [context.Cause] then returns an error that matches
+// [ErrLost] or store.ErrClosed, or context.Canceled after Release. The context has the values of the context that was
+// passed to Try or Wait, but not its deadline or cancellation.
+//
+// The context's Err method reads the clock, so it reports an expired lease even if the process has just resumed from a
+// pause and its timers have not run yet.
+func (l *Lease) Context() context.Context { return &l.ctx }
+
+// Token returns the fencing token, which is positive and greater than that of every earlier lease of the lock. Tokens
+// are not consecutive.
+func (l *Lease) Token() int64 { return l.token }
+
+// Release cancels the lease's context, frees the lock and wakes its waiters. It does so even if ctx is done, and waits
+// for a remote server for at most the TTL. If Release fails, the lock expires.
+//
+// The error matches [ErrLost] if the lease was lost, so the work may not have been exclusive. Release never frees the
+// lock of another holder. A second call does nothing and returns nil.
+func (l *Lease) Release(ctx context.Context) error {
+	l.mu.Lock()
+	again := l.released
+	l.released = true
+	l.endIfInvalid()
+	cause := context.Cause(l.ctx.Context)
+	l.end(context.Canceled)
+	l.mu.Unlock()
+	if again {
+		return nil
+	}
+	err := l.lock.release(ctx, l.value) // a lost lease may still own the key
+	if cause != nil {
+		return cause
+	}
+	return l.lock.wrap("release", err)
+}
+
+// extend records that a request sent at the given time has set the key's TTL, and schedules the next renewal. The
+// caller must hold l.mu.
+func (l *Lease) extend(sent, now time.Time) {
+	l.deadline, l.renewErr = sent.Add(l.lock.validity()), nil
+	if l.expiry != nil {
+		l.expiry.Stop()
+		l.expiry = nil
+	}
+	l.renewAfter(l.lock.ttl/3 - now.Sub(sent))
+}
+
+// renewAfter schedules a renewal. The caller must hold l.mu.
+func (l *Lease) renewAfter(d time.Duration) {
+	l.renewal = l.lock.eng.Clock().AfterFunc(d, l.renew)
+}
+
+// renew makes one attempt to renew the lease, and schedules the next. It runs in the timer's goroutine, so a test clock
+// does not advance until it has finished.
+func (l *Lease) renew() {
+	sent, ok := l.beginRenewal()
+	if !ok {
+		return
+	}
+	eng := l.lock.eng
+	err := eng.Contain("lock renewal", func() error { return l.lock.renew(l.ctx.Context, l.value) })
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.endIfInvalid():
+	case err == nil:
+		l.extend(sent, eng.Clock().Now())
+	case errors.Is(err, ErrLost):
+		l.end(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
+	default:
+		l.renewErr = err
+		l.renewAfter(l.lock.ttl / 10)
+	}
+}
+
+// beginRenewal starts the timer that ends the lease if the renewal fails or hangs. It returns the current time, and
+// false if the lease has ended.
+func (l *Lease) beginRenewal() (now time.Time, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.endIfInvalid() {
+		return now, false
+	}
+	clock := l.lock.eng.Clock()
+	if now = clock.Now(); l.expiry == nil {
+		l.expiry = clock.AfterFunc(l.deadline.Sub(now), l.validate)
+	}
+	return now, true
+}
+
+// validate ends the lease if its deadline has passed or the store is closed.
+func (l *Lease) validate() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.endIfInvalid()
+}
+
+// endIfInvalid is validate for a caller that holds l.mu. It reports whether the lease has ended.
+func (l *Lease) endIfInvalid() (ended bool) {
+	if l.ctx.Context.Err() != nil {
+		return true
+	}
+	if err := l.lock.eng.Err(); err != nil {
+		l.end(err)
+		return true
+	}
+	// The monotonic clock stops while the machine is suspended, so the wall clock is checked too.
+	if now := l.lock.eng.Clock().Now(); now.Before(l.deadline) && now.Round(0).Before(l.deadline) {
+		return false
+	}
+	cause := fmt.Errorf("%w: key %q was not renewed in time", ErrLost, l.lock.key)
+	if l.renewErr != nil {
+		cause = fmt.Errorf("%w: %w", cause, l.renewErr)
+	}
+	l.end(cause)
+	return true
+}
+
+// end cancels the context and stops the timers. The caller must hold l.mu.
+func (l *Lease) end(cause error) {
+	l.cancel(cause)
+	l.unhook()
+	l.renewal.Stop()
+	if l.expiry != nil {
+		l.expiry.Stop()
+	}
+}
+
+// A leaseContext is the context of a lease. Its Err method does not depend on timers.
+type leaseContext struct {
+	context.Context
+	lease *Lease
+}
+
+func (c *leaseContext) Err() error {
+	if c.Context.Err() == nil {
+		c.lease.validate()
+	}
+	return c.Context.Err()
+}
