@@ -15,6 +15,8 @@ func arraySize(n int) int {
 	return 1 << bits.Len(uint(n-1))
 }
 
+var statusOK = newStr("OK")
+
 // readReply converts the first RESP reply in reply to a Lua value, and returns the remaining bytes.
 func (in *Interp) readReply(reply []byte) (v value, rest []byte) {
 	in.spend(1)
@@ -25,6 +27,9 @@ func (in *Interp) readReply(reply []byte) (v value, rest []byte) {
 		n, _ := strconv.ParseInt(string(line), 10, 64)
 		return number(float64(n)), rest
 	case '+':
+		if string(line) == "OK" {
+			return in.singleFieldTable(nameOK, text(statusOK)), rest
+		}
 		return in.singleFieldTable(constant("ok"), in.bytes(line)), rest
 	case '-':
 		t := in.redisError(string(reply[:i-1]))

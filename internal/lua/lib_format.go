@@ -9,6 +9,10 @@ import (
 
 func stringFormat(in *Interp, args []value) []value {
 	format := in.checkText(args, 1)
+	if format == "%d" && len(args) > 1 { // fast path: the usual way to print an integer of more than 14 digits
+		var digits [20]byte
+		return return1(args, in.bytes(strconv.AppendInt(digits[:0], toInt(in.checkNumber(args, 2)), 10)))
+	}
 	b := in.newBuffer()
 	n := 1
 	for i := 0; i < len(format); i++ {

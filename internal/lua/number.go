@@ -9,9 +9,26 @@ import (
 // parseNumber parses a number as Lua's tonumber does, with C's strtod: decimal, hexadecimal,
 // "inf" or "nan", with optional space around it.
 func (m *meter) parseNumber(s string) (float64, bool) {
+	if n, ok := parseDigits(s); ok { // fast path: most numbers in arguments and replies are plain integers
+		return float64(n), true
+	}
 	s = s[m.span(s, isSpace):]
 	f, n := m.parseFloat(s)
 	return f, n > 0 && m.isBlank(s[n:])
+}
+
+// parseDigits parses s if it consists of 1 to 18 decimal digits, which always fit in an int64.
+func parseDigits(s string) (n int64, ok bool) {
+	if s == "" || len(s) > 18 {
+		return 0, false
+	}
+	for i := range len(s) {
+		if !isDigit(s[i]) {
+			return 0, false
+		}
+		n = n*10 + int64(s[i]-'0')
+	}
+	return n, true
 }
 
 // isBlank reports whether s contains only whitespace up to its first NUL byte.

@@ -20,8 +20,8 @@ type packFormat struct {
 
 const maxAlign = 8
 
-func (in *Interp) packFormat(args []value) *packFormat {
-	return &packFormat{in: in, format: in.cString(in.checkText(args, 1)), align: 1}
+func (in *Interp) packFormat(args []value) packFormat {
+	return packFormat{in: in, format: in.cString(in.checkText(args, 1)), align: 1}
 }
 
 // next consumes the next option of a struct.pack format. It returns the option, its size in bytes, and the padding
@@ -94,8 +94,9 @@ func structPack(in *Interp, args []value) []value {
 	n := 2
 	for f.format != "" {
 		option, size, pad := f.next(len(b.b))
-		b.grow(pad)
-		b.b = append(b.b, make([]byte, pad)...)
+		if b.grow(pad); pad > 0 {
+			b.b = append(b.b, make([]byte, pad)...)
+		}
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'i', 'I', 'T':
 			b.b = f.appendInt(b.b, in.checkNumber(args, n), size)
@@ -131,6 +132,9 @@ func (f *packFormat) appendInt(b []byte, x float64, size int) []byte {
 }
 
 func (f *packFormat) appendBits(b []byte, u uint64, size int) []byte {
+	if size == 8 && !f.big {
+		return binary.LittleEndian.AppendUint64(b, u)
+	}
 	var buf [32]byte
 	binary.LittleEndian.PutUint64(buf[:], u)
 	bytes := buf[:size]
@@ -194,6 +198,9 @@ func structUnpack(in *Interp, args []value) []value {
 }
 
 func (f *packFormat) readBits(s string) (u uint64) {
+	if len(s) == 8 && !f.big {
+		return binary.LittleEndian.Uint64(bytesOf(s))
+	}
 	for i := range len(s) {
 		if f.big {
 			u = u<<8 | uint64(s[i])

@@ -18,10 +18,15 @@ func decode[T any](b []byte, p *T) error {
 		*n, err = strconv.ParseInt(unsafe.String(unsafe.SliceData(r.Text), len(r.Text)), 10, 64)
 		return err
 	}
-	_, err := read(b, reflect.ValueOf(p).Elem())
-	if err != nil {
-		var zero T
-		*p = zero
+	if s, ok := any(p).(*string); ok && wire.Kind(b[0]) == wire.KindBulk {
+		r, _ := wire.CutToken(b)
+		*s = string(r.Text)
+		return nil
+	}
+	v := new(T) // reflection would move *p to the heap, also for the fast paths
+	_, err := read(b, reflect.ValueOf(v).Elem())
+	if err == nil {
+		*p = *v
 	}
 	return err
 }

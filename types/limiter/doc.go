@@ -24,7 +24,7 @@
 //
 // # Keys
 //
-// A key's state is a 24-byte string, whose name is the limiter's prefix followed by the key. It expires when the bucket
+// A key's state is a 26-byte string, whose name is the limiter's prefix followed by the key. It expires when the bucket
 // is full. A denied call writes nothing, except once after the clock has gone back.
 //
 // Deleting the string refills the bucket. So does eviction, and a failover or restart can forget recent events. Give

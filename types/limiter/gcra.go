@@ -18,52 +18,59 @@ import (
 // multiplication and division, in 128 bits. The scripts only add and compare integers below 2^53, which Lua's doubles
 // hold exactly. Numbers are passed and stored as little-endian doubles, because Lua prints only 14 digits:
 //
-//	| time of the write, Unix µs | debt, whole µs | debt, fraction |
+//	| magic, 2 bytes | time of the write, Unix µs | debt, whole µs | debt, fraction |
+
+// magic begins every state, so that an unrelated string is not overwritten. The scripts have it as a literal.
+const magic = 0xB7C1
 
 // takeScript adds a cost to the debt of KEYS[1], unless the debt exceeds a maximum. ARGV[1] holds the cost, the maximum
-// and the denominator of fractions. The script returns the time and the previous debt.
+// and the denominator of fractions. The script returns the resulting state, which begins with 0 instead of magic if the
+// cost was not added.
 var takeScript = script.New[string](`
 local cost, costFrac, max, maxFrac, denom = struct.unpack('<ddddd', ARGV[1])
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
-local debt, frac, write = 0, 0, false
 local state = redis.call('GET', KEYS[1])
+local magic, at, debt, frac = 0xB7C1, now, 0, 0
 if state then
-	local at, d, f
-	if #state == 24 then
-		at, d, f = struct.unpack('<ddd', state)
+	if #state == 26 then
+		magic, at, debt, frac = struct.unpack('<Hddd', state)
 	end
-	if not (at and d >= 0 and d < 2^53 and f >= 0 and at % 1 == 0 and d % 1 == 0 and f % 1 == 0) then
+	if #state ~= 26 or magic ~= 0xB7C1 then
 		return redis.error_reply('ERR the key holds a string that is not the state of a limiter')
 	end
-	if now < at then
-		write = true -- the clock went back, so the debt decreases from now on
-	else
-		d = d - (now - at)
+	if now > at then
+		debt = debt - (now - at)
 	end
-	if d >= 0 then
-		debt, frac = d, f < denom and f or denom - 1 -- the limit may have had another denominator
+	if debt < 0 then
+		debt, frac = 0, 0
+	elseif frac >= denom then -- the limit has changed
+		debt, frac = debt + 1, 0
 	end
 end
-local before = struct.pack('<ddd', now, debt, frac)
-if cost + costFrac > 0 and (debt < max or debt == max and frac <= maxFrac) then
-	debt, frac, write = debt + cost, frac + costFrac, true
+local granted = debt < max or debt == max and frac <= maxFrac
+if granted then
+	debt, frac = debt + cost, frac + costFrac
 	if frac >= denom then
 		debt, frac = debt + 1, frac - denom
 	end
 end
-if write then
-	redis.call('SET', KEYS[1], struct.pack('<ddd', now, debt, frac), 'PX', string.format('%d', debt / 1000 + 2))
+if granted and cost + costFrac > 0 or now < at then -- after the clock has gone back, the debt decreases from now on
+	state = struct.pack('<Hddd', magic, now, debt, frac)
+	redis.call('SET', KEYS[1], state, 'PX', string.format('%d', debt / 1000 + 2))
+	if granted then
+		return state
+	end
 end
-return before`)
+return struct.pack('<Hddd', granted and magic or 0, now, debt, frac)`)
 
 // refundScript restores the state ARGV[2] of KEYS[1] if the bucket is full at the same time as in the state ARGV[1],
 // which means that no later call has taken tokens.
 var refundScript = script.New[int64](`
 local state = redis.call('GET', KEYS[1])
-if state and #state == 24 then
-	local at, debt, frac = struct.unpack('<ddd', state)
-	local myAt, myDebt, myFrac = struct.unpack('<ddd', ARGV[1])
+if state and #state == 26 then
+	local _, at, debt, frac = struct.unpack('<Hddd', state)
+	local _, myAt, myDebt, myFrac = struct.unpack('<Hddd', ARGV[1])
 	if at + debt == myAt + myDebt and frac == myFrac then
 		redis.call('SET', KEYS[1], ARGV[2], 'KEEPTTL')
 	end
@@ -79,6 +86,7 @@ const (
 // A span is a duration of micros + frac/interval.denom microseconds.
 type span struct{ micros, frac int64 }
 
+// exceeds reports whether a is longer than b.
 func (a span) exceeds(b span) bool {
 	return a.micros > b.micros || a.micros == b.micros && a.frac > b.frac
 }
@@ -122,13 +130,12 @@ func (i interval) count(s span) int {
 	return int(n + min(rest, 1))
 }
 
-// add returns a+b.
-func (i interval) add(a, b span) span {
-	sum := span{a.micros + b.micros, a.frac + b.frac}
-	if sum.frac >= int64(i.denom) {
-		return span{sum.micros + 1, sum.frac - int64(i.denom)}
+// subtract returns a-b.
+func (i interval) subtract(a, b span) span {
+	if a.frac < b.frac {
+		a = span{a.micros - 1, a.frac + int64(i.denom)}
 	}
-	return sum
+	return span{a.micros - b.micros, a.frac - b.frac}
 }
 
 // pack appends numbers to b in the format of the scripts.
@@ -139,14 +146,20 @@ func pack(b []byte, numbers ...int64) []byte {
 	return b
 }
 
-// unpack decodes the state of a key. It returns false if state has the wrong length.
-func unpack(state string) (at int64, debt span, ok bool) {
-	var n [3]int64
-	if len(state) != 8*len(n) {
-		return 0, span{}, false
-	}
-	for i := range n {
-		n[i] = int64(math.Float64frombits(binary.LittleEndian.Uint64([]byte(state[8*i:][:8]))))
-	}
-	return n[0], span{n[1], n[2]}, true
+// A state is the debt of a key at a time in Unix microseconds.
+type state struct {
+	at   int64
+	debt span
+}
+
+const stateSize = 2 + 3*8
+
+func (s state) encode() []byte {
+	return pack(binary.LittleEndian.AppendUint16(nil, magic), s.at, s.debt.micros, s.debt.frac)
+}
+
+// decodeReply decodes the reply of takeScript, which must have stateSize bytes.
+func decodeReply(b []byte) (s state, granted bool) {
+	number := func(i int) int64 { return int64(math.Float64frombits(binary.LittleEndian.Uint64(b[2+8*i:]))) }
+	return state{number(0), span{number(1), number(2)}}, binary.LittleEndian.Uint16(b) == magic
 }

@@ -67,9 +67,9 @@ func (l *Limiter) AllowN(ctx context.Context, key string, n int) (Result, error)
 	if err != nil {
 		return Result{}, l.wrap(err)
 	}
-	result := Result{Allowed: r.granted, RetryAfter: r.delay, ResetAfter: r.after.minus(span{})}
-	if l.capacity.exceeds(r.after) {
-		result.Remaining = l.burst - l.interval.count(r.after)
+	result := Result{Allowed: r.granted, RetryAfter: r.delay, ResetAfter: r.after.debt.minus(span{})}
+	if l.capacity.exceeds(r.after.debt) {
+		result.Remaining = l.burst - l.interval.count(r.after.debt)
 	}
 	return result, nil
 }
@@ -114,8 +114,7 @@ func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
 type reservation struct {
 	granted       bool
 	delay         time.Duration // the time until the tokens are available
-	at            int64         // the store's time, in Unix microseconds
-	before, after span          // the key's debt
+	before, after state
 }
 
 // reserve takes n tokens if they are available within maxDelay.
@@ -126,15 +125,19 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	cost, slack := l.interval.times(n), l.interval.times(l.burst-n)
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
 	args := pack(make([]byte, 0, 40), cost.micros, cost.frac, maxDebt.micros, maxDebt.frac, int64(l.interval.denom))
-	state, err := takeScript.Run(ctx, l.store, []string{l.prefix + key}, args)
-	at, debt, ok := unpack(state)
-	if err != nil || !ok {
+	reply, err := takeScript.Run(ctx, l.store, []string{l.prefix + key}, args)
+	if err != nil || len(reply) != stateSize {
 		return reservation{}, cmp.Or(err, types.ErrDecode)
 	}
-	r := reservation{granted: !debt.exceeds(maxDebt), delay: debt.minus(slack), at: at, before: debt, after: debt}
-	if r.granted {
-		r.after = l.interval.add(debt, cost)
+	var r reservation
+	r.after, r.granted = decodeReply([]byte(reply))
+	if r.after.debt.micros < 0 || r.after.debt.frac < 0 {
+		return reservation{}, types.ErrDecode
 	}
+	if r.before = r.after; r.granted {
+		r.before.debt = l.interval.subtract(r.after.debt, cost)
+	}
+	r.delay = r.before.debt.minus(slack)
 	return r, nil
 }
 
@@ -146,8 +149,7 @@ const refundTimeout = time.Second
 func (l *Limiter) refund(ctx context.Context, key string, r reservation) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), refundTimeout)
 	defer cancel()
-	after, before := pack(nil, r.at, r.after.micros, r.after.frac), pack(nil, r.at, r.before.micros, r.before.frac)
-	_, _ = refundScript.Run(ctx, l.store, []string{l.prefix + key}, after, before)
+	_, _ = refundScript.Run(ctx, l.store, []string{l.prefix + key}, r.after.encode(), r.before.encode())
 }
 
 // wrap adds the limiter's prefix to err. It omits the key, which may be a secret such as an API key.

@@ -13,8 +13,11 @@ const channel = "reside:lock:released"
 // slotKeys returns the names of the token counter and the waiting flag of a lock. Both are in the same cluster slot as
 // key. They cannot use key as their hash tag, because it may be empty or contain braces.
 func slotKeys(key string) (counter, waiting string) {
-	tag := strconv.Itoa(int(slotTags()[cluster.KeySlot([]byte(key))]))
-	return "reside:lock:{" + tag + "}:token", "reside:lock:{" + tag + "}:waiting:" + key
+	var buf [10]byte
+	tag := string(strconv.AppendInt(buf[:0], int64(slotTags()[cluster.KeySlot([]byte(key))]), 10))
+	both := "reside:lock:{" + tag + "}:token" + "reside:lock:{" + tag + "}:waiting:" + key // one allocation
+	n := len("reside:lock:{}:token") + len(tag)
+	return both[:n], both[n:]
 }
 
 // slotTags returns, for each slot, the smallest positive number whose decimal form hashes to that slot.

@@ -16,26 +16,23 @@ type Lease struct {
 	lock   *Lock
 	value  string
 	token  int64
-	ctx    leaseContext
-	cancel context.CancelCauseFunc
+	values context.Context // the context of Try or Wait
 
 	mu       sync.Mutex
-	deadline time.Time   // the end of the lease, unless it is renewed
-	renewal  store.Timer // starts the next renewal
-	expiry   store.Timer // fires at the deadline; nil unless a renewal is in progress or has failed
-	renewErr error       // the error of the last renewal
-	unhook   func() bool // stops waiting for the store to close
+	deadline time.Time     // the end of the lease, unless it is renewed
+	renewal  store.Timer   // starts the next renewal
+	expiry   store.Timer   // fires at the deadline; nil unless a renewal is in progress or has failed
+	renewErr error         // the error of the last renewal
+	cause    error         // the reason why the lease has ended, or nil
+	ctx      *leaseContext // nil until it is needed
 	released bool
 }
 
 // newLease returns the lease for a key whose TTL was set by a request sent at the given time.
 func newLease(ctx context.Context, lock *Lock, value string, token int64, sent, now time.Time) *Lease {
-	l := &Lease{lock: lock, value: value, token: token}
-	l.ctx.lease = l
-	l.ctx.Context, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	l := &Lease{lock: lock, value: value, token: token, values: ctx}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.unhook = context.AfterFunc(lock.eng.Context(), l.validate)
 	l.extend(sent, now)
 	return l
 }
@@ -46,7 +43,22 @@ func newLease(ctx context.Context, lock *Lock, value string, token int64, sent, 
 //
 // The context's Err method reads the clock, so it reports an expired lease even if the process has just resumed from a
 // pause and its timers have not run yet.
-func (l *Lease) Context() context.Context { return &l.ctx }
+func (l *Lease) Context() context.Context { return l.context() }
+
+func (l *Lease) context() *leaseContext {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ctx == nil {
+		ctx, cancel := context.WithCancelCause(context.WithoutCancel(l.values))
+		if l.endIfInvalid() {
+			cancel(l.cause)
+			l.ctx = &leaseContext{Context: ctx}
+		} else {
+			l.ctx = &leaseContext{ctx, l, cancel, context.AfterFunc(l.lock.eng.Context(), l.validate)}
+		}
+	}
+	return l.ctx
+}
 
 // Token returns the fencing token, which is positive and greater than that of every earlier lease of the lock. Tokens
 // are not consecutive.
@@ -61,16 +73,17 @@ func (l *Lease) Release(ctx context.Context) error {
 	l.mu.Lock()
 	again := l.released
 	l.released = true
-	l.endIfInvalid()
-	cause := context.Cause(l.ctx.Context)
-	l.end(context.Canceled)
+	ended := l.endIfInvalid()
+	if !ended {
+		l.end(context.Canceled)
+	}
 	l.mu.Unlock()
 	if again {
 		return nil
 	}
 	err := l.lock.release(ctx, l.value) // a lost lease may still own the key
-	if cause != nil {
-		return cause
+	if ended {
+		return l.cause
 	}
 	return l.lock.wrap("release", err)
 }
@@ -99,7 +112,7 @@ func (l *Lease) renew() {
 		return
 	}
 	eng := l.lock.eng
-	err := eng.Contain("lock renewal", func() error { return l.lock.renew(l.ctx.Context, l.value) })
+	err := eng.Contain("lock renewal", func() error { return l.lock.renew(l.context().Context, l.value) })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -138,7 +151,7 @@ func (l *Lease) validate() {
 
 // endIfInvalid is validate for a caller that holds l.mu. It reports whether the lease has ended.
 func (l *Lease) endIfInvalid() (ended bool) {
-	if l.ctx.Context.Err() != nil {
+	if l.cause != nil {
 		return true
 	}
 	if err := l.lock.eng.Err(); err != nil {
@@ -157,10 +170,12 @@ func (l *Lease) endIfInvalid() (ended bool) {
 	return true
 }
 
-// end cancels the context and stops the timers. The caller must hold l.mu.
+// end cancels the context and stops the timers. The caller must hold l.mu, and the lease must not have ended.
 func (l *Lease) end(cause error) {
-	l.cancel(cause)
-	l.unhook()
+	if l.cause = cause; l.ctx != nil {
+		l.ctx.cancel(cause)
+		l.ctx.unhook()
+	}
 	l.renewal.Stop()
 	if l.expiry != nil {
 		l.expiry.Stop()
@@ -170,7 +185,9 @@ func (l *Lease) end(cause error) {
 // A leaseContext is the context of a lease. Its Err method does not depend on timers.
 type leaseContext struct {
 	context.Context
-	lease *Lease
+	lease  *Lease
+	cancel context.CancelCauseFunc
+	unhook func() bool // stops waiting for the store to close
 }
 
 func (c *leaseContext) Err() error {

@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
 )
 
 // ErrLost means that a lease ended before it was released: its key was deleted or overwritten, or could not be renewed
@@ -102,14 +103,14 @@ func (l *Lock) acquire(ctx context.Context, waiter bool) (*Lease, error) {
 	} else {
 		token, err = acquireScript.Run(ctx, l.store, []string{l.key, l.counter}, value, l.ttl.Milliseconds())
 	}
-	if err != nil && (!l.remote || errors.Is(err, command.ErrUnknown)) {
-		l.abandon(value) // in process, the write is applied even if the wait for its fsync fails
+	if err != nil && l.mayHaveWritten(err) {
+		l.abandon(value)
 	}
 	if err != nil || token == 0 {
 		return nil, err
 	}
 	now := l.eng.Clock().Now()
-	if now.Sub(sent) >= l.validity() { // the call was slow or was retried, so the key may have expired already
+	if now.Sub(sent) > l.ttl/2 { // the call was slow or was retried, so little or none of the lease is left
 		sent = now
 		if err := l.renew(ctx, value); err != nil {
 			l.abandon(value)
@@ -118,6 +119,13 @@ func (l *Lock) acquire(ctx context.Context, waiter bool) (*Lease, error) {
 		now = l.eng.Clock().Now()
 	}
 	return newLease(ctx, l, value, token, sent, now), nil
+}
+
+// mayHaveWritten reports whether a script that failed with err may have changed the store. A server does not roll a
+// script back, and an in-process store applies a write before it waits for the fsync, which can fail.
+func (l *Lock) mayHaveWritten(err error) bool {
+	var raised *script.Error
+	return !l.remote || errors.Is(err, command.ErrUnknown) || errors.As(err, &raised)
 }
 
 // validity returns how long a lease is valid after the request that set the TTL was sent. The margin is Redlock's: 1%
@@ -146,8 +154,10 @@ func (l *Lock) release(ctx context.Context, value string) error {
 	switch {
 	case err == nil && held == 0:
 		return ErrLost
-	case errors.Is(err, command.ErrUnknown) && ctx.Err() == nil:
-		_, err = releaseScript.Run(ctx, l.store, keys, value) // the first request may have deleted the key
+	case errors.Is(err, command.ErrUnknown):
+		if _, err := releaseScript.Run(ctx, l.store, keys, value); err == nil {
+			return nil // even if the key is gone, because the first request may have deleted it
+		}
 	}
 	return err
 }

@@ -16,10 +16,10 @@ if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'GET', 'PX', ARGV[2]) then
 end
 local time = redis.call('TIME')
 local token = time[1] * 1000000 + time[2]
-local last = tonumber(redis.call('SET', KEYS[2], string.format('%d', token), 'GET')) or 0
+local last = tonumber(redis.call('SET', KEYS[2], token, 'GET')) or 0
 if token <= last then
 	token = last + 1
-	redis.call('SET', KEYS[2], string.format('%d', token))
+	redis.call('SET', KEYS[2], token)
 end
 return token`)
 

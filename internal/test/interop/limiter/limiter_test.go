@@ -1,0 +1,133 @@
+package limiter
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/interop/backend"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/limiter"
+)
+
+// year is a period so long that no token is refilled during a test.
+const year = 365 * 24 * time.Hour
+
+func TestBehavior(t *testing.T) { backend.Each(t, runCases) }
+
+func TestOtherVersions(t *testing.T) {
+	for _, name := range []string{"redis-8.0", "valkey-9.1"} {
+		t.Run(name, func(t *testing.T) { runCases(t, backend.Backend{Addrs: []string{oracle.StartOther(t, name)}}) })
+	}
+}
+
+func runCases(t *testing.T, b backend.Backend) {
+	for name, test := range map[string]func(*testing.T, backend.Backend){
+		"burst": burst, "concurrent": concurrent, "large numbers": largeNumbers, "wait": wait, "bad input": badInput,
+	} {
+		t.Run(name, func(t *testing.T) { test(t, b) })
+	}
+}
+
+// newLimiter returns a limiter whose prefix is the name of the test.
+func newLimiter(t *testing.T, s *store.Store, limit limiter.Limit) *limiter.Limiter {
+	l, err := limiter.New(s, t.Name(), limit)
+	require.NoError(t, err)
+	return l
+}
+
+func allow(t *testing.T, l *limiter.Limiter, key string, n int) limiter.Result {
+	t.Helper()
+	r, err := l.AllowN(t.Context(), key, n)
+	require.NoError(t, err)
+	return r
+}
+
+func burst(t *testing.T, b backend.Backend) {
+	s := b.Open(t)
+	l := newLimiter(t, s, limiter.Limit{Rate: 1, Per: year, Burst: 3})
+	for _, key := range []string{"a", "", "{}", "}{"} {
+		require.Equal(t, limiter.Result{Allowed: true, Remaining: 1, ResetAfter: 2 * year}, allow(t, l, key, 2))
+		denied := allow(t, l, key, 2)
+		require.Equal(t, limiter.Result{Remaining: 1, RetryAfter: denied.ResetAfter - year, ResetAfter: denied.ResetAfter}, denied)
+		require.True(t, allow(t, l, key, 1).Allowed)
+		ttl, _, err := s.TTL(t.Context(), t.Name()+key)
+		require.NoError(t, err)
+		require.Equal(t, 3*year, ttl.Round(24*time.Hour))
+	}
+}
+
+func concurrent(t *testing.T, b backend.Backend) {
+	var allowed atomic.Int64
+	var wg sync.WaitGroup
+	for range 4 {
+		l := newLimiter(t, b.Open(t), limiter.Limit{Rate: 101, Per: year})
+		wg.Go(func() {
+			for range 50 {
+				if r, err := l.Allow(t.Context(), "k"); assert.NoError(t, err) && r.Allowed {
+					allowed.Add(1)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	require.EqualValues(t, 101, allowed.Load())
+}
+
+// largeNumbers uses a debt of 16 digits and a fraction, which the server must not round.
+func largeNumbers(t *testing.T, b backend.Backend) {
+	const most = min(1e12, math.MaxInt) - 11
+	l := newLimiter(t, b.Open(t), limiter.Limit{Rate: most, Per: 49*year + 1})
+	require.Equal(t, 1, allow(t, l, "k", most-1).Remaining)
+	require.Equal(t, 49*year+time.Microsecond, allow(t, l, "other", most).ResetAfter)
+}
+
+func wait(t *testing.T, b backend.Backend) {
+	fast := newLimiter(t, b.Open(t), limiter.Limit{Rate: 100, Burst: 1})
+	for range 3 {
+		require.NoError(t, fast.Wait(t.Context(), "fast"))
+	}
+
+	l := newLimiter(t, b.Open(t), limiter.Limit{Rate: 1, Per: year})
+	require.NoError(t, l.Wait(t.Context(), "k"))
+	limited, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	require.ErrorIs(t, l.Wait(limited, "k"), context.DeadlineExceeded)
+
+	waiting, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- l.Wait(waiting, "k") }()
+	require.Eventually(t, func() bool {
+		r, err := l.AllowN(t.Context(), "k", 0)
+		return err == nil && r.ResetAfter > year
+	}, 2*time.Minute, time.Millisecond)
+	cancel()
+	require.ErrorIs(t, <-done, context.Canceled)
+}
+
+func badInput(t *testing.T, b backend.Backend) {
+	s := b.Open(t)
+	l := newLimiter(t, s, limiter.Limit{Rate: 5})
+	for _, n := range []int{-1, 6, math.MaxInt} {
+		_, err := l.AllowN(t.Context(), "k", n)
+		require.ErrorIs(t, err, limiter.ErrTokens)
+		require.ErrorIs(t, l.WaitN(t.Context(), "k", n), limiter.ErrTokens)
+	}
+	for _, value := range []string{"", "17", "abcdefghijklmnopqrstuvwxyz"} {
+		require.NoError(t, types.NewString[string](s, t.Name()+"k").Set(t.Context(), value))
+		_, err := l.Allow(t.Context(), "k")
+		require.ErrorContains(t, err, "not the state of a limiter")
+	}
+	_, err := types.NewSet[int](s, t.Name()+"set").Add(t.Context(), 1)
+	require.NoError(t, err)
+	_, err = l.Allow(t.Context(), "set")
+	require.ErrorIs(t, err, store.ErrWrongType)
+}

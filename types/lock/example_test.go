@@ -1,0 +1,54 @@
+package lock_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/types/lock"
+)
+
+func Example() {
+	ctx := context.Background()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+
+	report := lock.New(s, "lock:report", lock.Options{})
+	lease, err := report.Wait(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	_, ok, err := report.Try(ctx)
+	fmt.Println("acquired twice:", ok, err)
+	fmt.Println("release:", lease.Release(ctx))
+	// Output:
+	// acquired twice: false <nil>
+	// release: <nil>
+}
+
+// A test can make a lease fail by deleting its key and advancing the clock to the next renewal.
+func ExampleLease_Context() {
+	ctx, clock := context.Background(), redistest.NewClock(time.Time{})
+	s := store.New(store.Options{Clock: clock})
+	defer func() { _ = s.Close() }()
+
+	lease, err := lock.New(s, "leader", lock.Options{TTL: 30 * time.Second}).Wait(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	clock.Advance(time.Hour)
+	fmt.Println("after an hour:", lease.Context().Err())
+
+	if _, err := s.Delete(ctx, "leader"); err != nil {
+		log.Fatal(err)
+	}
+	clock.Advance(10 * time.Second)
+	fmt.Println("lost:", errors.Is(context.Cause(lease.Context()), lock.ErrLost))
+	// Output:
+	// after an hour: <nil>
+	// lost: true
+}
