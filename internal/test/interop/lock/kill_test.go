@@ -140,6 +140,7 @@ func stallHolder(f *fleet, holder *worker) {
 	holder.proxy.Stall(true)
 	f.nextHolder().proceed()
 	holder.proxy.Stall(false)
+	holder.proceed() // on a slow machine the other report may have been an old one
 }
 
 // disconnectHolder closes the holder's connections, and refuses new ones until another worker has taken over.
@@ -147,6 +148,7 @@ func disconnectHolder(f *fleet, holder *worker) {
 	holder.proxy.Route("")
 	f.nextHolder().proceed()
 	holder.proxy.Route(f.addr)
+	holder.proceed()
 }
 
 func restartServer(f *fleet, holder *worker) {

@@ -68,6 +68,9 @@ func work(addr, path string, proceed <-chan struct{}) error {
 		}
 		hold := n%5 == 0
 		if hold {
+			for len(proceed) > 0 {
+				<-proceed // meant for a lease that was lost first
+			}
 			fmt.Println(holding)
 		}
 		for again := true; again; again = hold && lease.Context().Err() == nil {
