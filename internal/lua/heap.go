@@ -95,6 +95,7 @@ func (h *heap) release(n int) { h.building -= n }
 // bytes would exceed the limit.
 func (h *heap) measure(n int) {
 	h.used -= n // in case the measurement is canceled
+	h.in.arena.disownTables()
 	w := h.in.measureAll()
 	h.sweep, h.orphans, h.in.steps = true, len(w.orphans) > 0, 0
 	h.live = int(w.live)
@@ -165,6 +166,11 @@ func (in *Interp) restore(h holdings) {
 
 func (in *Interp) newTable(array, hash int) *table {
 	in.heap.charge(tableSize)
+	if t := in.arena.newTable(array, hash); t != nil {
+		t.heap = in.heap
+		in.heap.charge(array*valueSize + hash*nodeSize)
+		return t
+	}
 	t := &table{heap: in.heap}
 	if array > 0 || hash > 0 {
 		t.resize(array, hash)

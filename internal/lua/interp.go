@@ -18,6 +18,7 @@ type Interp struct {
 	ctx          context.Context
 	host         Host
 	heap         *heap
+	arena        arena
 	proto        int       // RESP version of command replies: 2 or 3
 	threads      []*thread // live coroutines
 	depth        int       // nesting depth of coroutine.resume

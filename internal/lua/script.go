@@ -72,6 +72,7 @@ func asError(e *Error) error {
 // it, and no goroutine is leaked. The caller must then discard the Interp and anything written to w.
 func (in *Interp) Run(ctx context.Context, h Host, s *Script, keys, args [][]byte, w *wire.Writer) error {
 	return asError(in.run(ctx, h, s.SHA, w, func() value {
+		in.arena.begin()
 		in.globals = in.evalGlobals
 		in.fillArray(in.keys, keys)
 		in.fillArray(in.argv, args)
@@ -121,6 +122,7 @@ func (in *Interp) end() {
 	}
 	in.keys.reset()
 	in.argv.reset()
+	in.arena.end()
 	in.ctx, in.host = nil, nil
 }
 

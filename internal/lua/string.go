@@ -1,6 +1,7 @@
 package lua
 
-// A str is a Lua string. It never shares its bytes with a longer string, which it would keep alive.
+// A str is a Lua string. It never shares its bytes with a longer string, which it would keep alive. The few strings
+// from the arena share small blocks.
 type str struct {
 	s      string
 	h      uint32
@@ -62,8 +63,10 @@ type (
 // allocText returns a new Lua string of n bytes, and its memory for the caller to fill.
 func (in *Interp) allocText(n int) (v value, b []byte) {
 	in.heap.charge(textSize + n)
-	var s *str
+	s, b := in.arena.newString(n)
 	switch {
+	case s != nil:
+		return text(s), b
 	case n <= 8:
 		t := &str8{}
 		s, b = &t.str, t.b[:n]
@@ -82,7 +85,7 @@ func (in *Interp) allocText(n int) (v value, b []byte) {
 
 // copyText returns a copy of s as a Lua string.
 func (in *Interp) copyText(s string) value {
-	if len(s) <= 8 {
+	if len(s) <= 8 && !in.arena.active {
 		in.heap.charge(textSize + len(s))
 		t := &str8{}
 		t.s = stringOf(t.b[:copy(t.b[:], s)])
