@@ -135,10 +135,15 @@ func TestClockGoesBack(t *testing.T) {
 
 func TestChangedLimitKeepsResetTime(t *testing.T) {
 	old, s := newLimiter(t, redistest.NewClock(time.Time{}), limiter.Limit{Rate: 7000})
-	reset := allow(t, old, 6999).ResetAfter
+	reset := allow(t, old, 6998).ResetAfter
 	changed, err := limiter.New(s, "rate:", limiter.Limit{Rate: 10, Burst: 1})
 	require.NoError(t, err)
 	require.Equal(t, limiter.Result{RetryAfter: reset, ResetAfter: reset}, allow(t, changed, 1))
+
+	fast, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1, Per: time.Microsecond, Burst: 2e6})
+	require.NoError(t, err)
+	require.Equal(t, 2e6-int(reset.Microseconds()), allow(t, fast, 0).Remaining)
+	require.Equal(t, reset+time.Microsecond, allow(t, fast, 1).ResetAfter)
 }
 
 // startWait calls Wait, and returns once the call has returned or is blocked. It must run under synctest.
