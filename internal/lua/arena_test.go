@@ -12,7 +12,8 @@ import (
 
 func TestNextScriptSeesFreshValues(t *testing.T) {
 	in := lua.New()
-	_, first := run(t, in, `local a, b = setmetatable({1, 2}, {}), {x = 1} b[('a'):rep(3)] = a error({err = ('E'):rep(3)})`)
+	_, first := run(t, in, `local a, b = setmetatable({1, 2}, {}), {x = 1}
+		b[('a'):rep(3)] = a error({err = ('E'):rep(3)})`)
 	require.ErrorContains(t, first, "EEE")
 	for range 100 {
 		got, err := run(t, in, `local a, b, c = {nil, nil}, {y = nil}, {y = nil}

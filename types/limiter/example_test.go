@@ -3,7 +3,6 @@ package limiter_test
 import (
 	"context"
 	"fmt"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"time"
@@ -19,12 +18,12 @@ func Example() {
 
 	logins, err := limiter.New(s, "logins:", limiter.Limit{Rate: 6, Per: time.Minute, Burst: 2})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	for range 3 {
 		result, err := logins.Allow(context.Background(), "alice")
 		if err != nil {
-			log.Fatal(err)
+			panic(err)
 		}
 		fmt.Printf("%+v\n", result)
 	}
@@ -40,7 +39,7 @@ func ExampleLimiter_Middleware() {
 
 	perIP, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1, Per: time.Minute})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	hello := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "hello") })
 	handler := perIP.Middleware(hello, limiter.HTTPOptions{})

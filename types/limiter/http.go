@@ -38,7 +38,9 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 		o.Key = KeyByIP
 	}
 	if o.Denied == nil {
-		o.Denied = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fail(w, http.StatusTooManyRequests) })
+		o.Denied = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			fail(w, http.StatusTooManyRequests)
+		})
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := o.Key(r)

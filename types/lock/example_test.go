@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -20,7 +19,7 @@ func Example() {
 	report := lock.New(s, "lock:report", lock.Options{})
 	lease, err := report.Wait(ctx)
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	_, ok, err := report.Try(ctx)
 	fmt.Println("acquired twice:", ok, err)
@@ -38,13 +37,13 @@ func ExampleLease_Context() {
 
 	lease, err := lock.New(s, "leader", lock.Options{TTL: 30 * time.Second}).Wait(ctx)
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	clock.Advance(time.Hour)
 	fmt.Println("after an hour:", lease.Context().Err())
 
 	if _, err := s.Delete(ctx, "leader"); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	clock.Advance(10 * time.Second)
 	fmt.Println("lost:", errors.Is(context.Cause(lease.Context()), lock.ErrLost))

@@ -41,7 +41,9 @@ func BenchmarkLimiter(b *testing.B) {
 			for p, peer := range []string{"redis_rate", "reside_redis", "reside"} {
 				b.Run(fmt.Sprintf("op=%s/g=%d/peer=%s", op.name, goroutines, peer), func(b *testing.B) {
 					ctx := b.Context()
-					backend.Spread(b, goroutines, func(g, i int) error { return allow[p](ctx, keys[(13*g+i)%len(keys)]) })
+					backend.Spread(b, goroutines, func(g, i int) error {
+						return allow[p](ctx, keys[(13*g+i)%len(keys)])
+					})
 				})
 			}
 		}

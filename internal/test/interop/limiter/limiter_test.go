@@ -57,7 +57,8 @@ func burst(t *testing.T, b backend.Backend) {
 	for _, key := range []string{"a", "", "{}", "}{"} {
 		require.Equal(t, limiter.Result{Allowed: true, Remaining: 1, ResetAfter: 2 * year}, allow(t, l, key, 2))
 		denied := allow(t, l, key, 2)
-		require.Equal(t, limiter.Result{Remaining: 1, RetryAfter: denied.ResetAfter - year, ResetAfter: denied.ResetAfter}, denied)
+		reset := denied.ResetAfter
+		require.Equal(t, limiter.Result{Remaining: 1, RetryAfter: reset - year, ResetAfter: reset}, denied)
 		require.True(t, allow(t, l, key, 1).Allowed)
 		ttl, _, err := s.TTL(t.Context(), t.Name()+key)
 		require.NoError(t, err)

@@ -25,7 +25,9 @@ var rounds = flag.Int("rounds", 0, "how often the kill tests inject each kind of
 func TestKills(t *testing.T) {
 	t.Parallel()
 	for name, command := range map[string]func(t *testing.T, port, dir string) *exec.Cmd{
-		"directory": func(t *testing.T, port, dir string) *exec.Cmd { return child(t, "server", "127.0.0.1:"+port, dir) },
+		"directory": func(t *testing.T, port, dir string) *exec.Cmd {
+			return child(t, "server", "127.0.0.1:"+port, dir)
+		},
 		"redis": func(t *testing.T, port, dir string) *exec.Cmd {
 			return exec.Command(oracle.LookPath(t, "redis-server"), "--bind", "127.0.0.1", "--port", port, "--dir", dir,
 				"--save", "", "--appendonly", "yes", "--appendfsync", "always")

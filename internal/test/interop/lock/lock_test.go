@@ -64,7 +64,8 @@ func TestOtherVersions(t *testing.T) {
 
 func runCases(t *testing.T, b backend.Backend) {
 	for name, test := range map[string]func(*testing.T, backend.Backend){
-		"odd names": oddNames, "contention": contention, "data loss": dataLoss, "wrong type": wrongType, "close": closing,
+		"odd names": oddNames, "contention": contention, "data loss": dataLoss,
+		"wrong type": wrongType, "close": closing,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, b) })
 	}
@@ -183,8 +184,8 @@ func TestExclusionWithOtherLibraries(t *testing.T) {
 }
 
 func TestACLWithoutChannels(t *testing.T) {
-	server := backend.Backend{Addrs: []string{oracle.StartRedis(t, "--user", "default", "on", "nopass", "~*", "+@all", "resetchannels")}}
-	s, ctx := server.Open(t), guard(t)
+	addr := oracle.StartRedis(t, "--user", "default", "on", "nopass", "~*", "+@all", "resetchannels")
+	s, ctx := backend.Backend{Addrs: []string{addr}}.Open(t), guard(t)
 	lease := mustWait(t, s, "{1}", noTimers)
 	acquired := make(chan error)
 	go func() {
