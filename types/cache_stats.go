@@ -7,10 +7,10 @@ import (
 
 // CacheStats holds the counters of a [Cache] since it was created, and its current size.
 type CacheStats struct {
-	Hits        int64         // calls of Get and Lookup answered from the cache, including cached "not found" results
+	Hits        int64         // keys that Lookup or a Get method found, including cached "not found" results
 	StaleHits   int64         // the subset of Hits that returned a stale value
-	Misses      int64         // all other calls of Get and Lookup
-	Loads       int64         // completed loads
+	Misses      int64         // all other keys that these methods were asked for
+	Loads       int64         // completed calls of a loader
 	LoadErrors  int64         // the subset of Loads that failed
 	LoadTime    time.Duration // total duration of all loads
 	Evictions   int64         // entries evicted to stay within a limit
