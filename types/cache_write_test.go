@@ -261,16 +261,18 @@ func TestCacheRetainsKeysThatAreReadLater(t *testing.T) {
 
 func TestCacheHeavyEntryMustEarnItsSpace(t *testing.T) {
 	ctx, c := t.Context(), cacheOn(t, newStore(t), intOptions{MaxWeight: 1000, Weigh: weighValue})
-	for k := range 1000 {
-		_ = c.Set(ctx, k, 1, 0)
-		cacheHas(t, c, k)
-		cacheHas(t, c, k)
+	misses := 0
+	for round := range 20 {
+		for k := range 1000 {
+			if !cacheHas(t, c, k) {
+				require.NoError(t, c.Set(ctx, k, 1, 0))
+				misses += min(round/5, 1)
+			}
+		}
+		require.NoError(t, c.Set(ctx, 1000+round, 100, 0))
 	}
-	for k := range 100 {
-		require.NoError(t, c.Set(ctx, 1000+k, 100, 0))
-	}
-	require.Greater(t, c.Stats().Entries, int64(800), "entries that are never read displace few others")
-	for range 5 {
+	require.Less(t, misses, 100, "entries that are never read must not displace the others")
+	for range 20 {
 		if !cacheHas(t, c, -1) {
 			require.NoError(t, c.Set(ctx, -1, 100, 0))
 		}
