@@ -87,7 +87,7 @@ func layers() []row {
 
 		{"types/limiter", []string{"internal/bridge", "types", "store", "store/script"}},
 
-		{"types/queue", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "store/script", "internal/cluster"}},
+		{"types/queue", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
 
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},

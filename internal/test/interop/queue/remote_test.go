@@ -1,0 +1,137 @@
+package queue
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/interop/backend"
+	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/store/remote"
+	"github.com/residedb/reside/types/queue"
+)
+
+func TestIdleWorkersWriteNothingToRedis(t *testing.T) {
+	t.Parallel()
+	b := backend.Redis(t)
+	node := oracle.NodeAt(t, b.Addrs[0])
+	q := queue.New[int](b.Open(t), "q", patient())
+	_, err := q.AddAfter(t.Context(), 1, time.Hour)
+	require.NoError(t, err)
+	dirty := regexp.MustCompile(`rdb_changes_since_last_save:\d+`)
+	before := dirty.FindString(node.Must("INFO persistence"))
+	require.NotEmpty(t, before)
+	stop := start(t, q, 4, sendTo(make(chan queue.Job[int], 1), nil))
+	node.Until("a pool has looked for jobs", func() bool { return strings.Contains(node.Must("INFO commandstats"), "cmdstat_hmget") })
+	require.NoError(t, stop())
+	require.Equal(t, before, dirty.FindString(node.Must("INFO persistence")))
+}
+
+func TestFullRedisIsDrained(t *testing.T) {
+	t.Parallel()
+	b := backend.Redis(t)
+	s := b.Open(t)
+	q := queue.New[int](s, "q", patient())
+	add(t, q, 1)
+	oracle.NodeAt(t, b.Addrs[0]).Must("CONFIG SET maxmemory 1")
+	_, err := q.Add(t.Context(), 2)
+	require.ErrorIs(t, err, store.ErrNoMemory)
+	for _, result := range []error{errFailed, nil} {
+		jobs := make(chan queue.Job[int], 100)
+		stop := start(t, q, 1, func(ctx context.Context, job queue.Job[int]) error {
+			return sendTo(jobs, queue.Permanent(result))(ctx, job)
+		})
+		id := receive(t, jobs).ID
+		require.NoError(t, stop())
+		_, err = q.Requeue(t.Context(), id)
+		require.NoError(t, err)
+	}
+	requireNoKeys(t, s, "q")
+}
+
+// TestChannelsDenied checks that a queue works for an ACL user without pub/sub permissions.
+func TestChannelsDenied(t *testing.T) {
+	t.Parallel()
+	b := backend.Redis(t)
+	oracle.NodeAt(t, b.Addrs[0]).Must("ACL SETUSER default resetchannels")
+	errs, o := make(chan error, 1000), patient()
+	o.OnError = func(err error) { errs <- err }
+	q := queue.New[int](b.Open(t), "q", o)
+	add(t, q, 7)
+	jobs := make(chan queue.Job[int], 1)
+	start(t, q, 1, sendTo(jobs, nil))
+	require.ErrorContains(t, receive(t, errs), "subscribe")
+	require.Equal(t, 7, receive(t, jobs).Value)
+}
+
+// TestClosedWorkerLosesItsJob checks that Close ends Run on a remote store, and that the lease then expires.
+func TestClosedWorkerLosesItsJob(t *testing.T) {
+	t.Parallel()
+	withFake(t, func(t *testing.T, _ *redistest.Server, open func() *store.Store) {
+		s := open()
+		q := queue.New[int](s, "q", queue.Options{})
+		add(t, q, 7)
+		jobs := make(chan queue.Job[int], 1)
+		done := make(chan error)
+		go func() { done <- q.Run(t.Context(), 1, hold(jobs)) }()
+		require.Equal(t, 1, receive(t, jobs).Attempt)
+		start(t, queue.New[int](open(), "q", queue.Options{}), 1, sendTo(jobs, nil))
+		time.Sleep(2 * time.Minute)
+		require.Empty(t, jobs)
+		require.NoError(t, s.Close())
+		require.ErrorIs(t, receive(t, done), store.ErrClosed)
+		require.Equal(t, 2, receive(t, jobs).Attempt)
+	})
+}
+
+// withFake runs test in a synctest bubble, with a fake server and a function that connects a remote store to it.
+func withFake(t *testing.T, test func(t *testing.T, fake *redistest.Server, open func() *store.Store)) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := redistest.New(t, redistest.Options{})
+		test(t, fake, func() *store.Store {
+			s := remote.New(remote.Options{Addresses: []string{"localhost:6379"}, Dial: fake.Dial})
+			t.Cleanup(func() {
+				_ = s.Close()
+				time.Sleep(time.Minute) // lets the client's goroutines exit
+			})
+			return s
+		})
+	})
+}
+
+// TestLostReplies loses the reply to each script in turn. Every attempt of the job must still happen exactly once.
+func TestLostReplies(t *testing.T) {
+	t.Parallel()
+	for nth := 1; nth <= 7; nth++ {
+		withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
+			s, o := open(), patient()
+			o.MaxAttempts = 3
+			q := queue.New[int](s, "q", o)
+			jobs := make(chan queue.Job[int], 10)
+			add(t, q, 0) // loads the scripts
+			stop := start(t, q, 1, sendTo(jobs, nil))
+			receive(t, jobs)
+			require.NoError(t, stop())
+
+			rule := fake.Fault(redistest.Fault{Command: "EVALSHA", Nth: nth, Cut: redistest.CutAfter})
+			add(t, q, 1)
+			require.Equal(t, queue.Stats{Ready: 1}, depth(t, q))
+			stop = start(t, q, 2, sendTo(jobs, errFailed))
+			time.Sleep(time.Minute)
+			require.NoError(t, stop())
+			require.Equal(t, 1, rule.Fired())
+			require.Len(t, jobs, 3, "reply %d", nth)
+			for attempt := 1; attempt <= 3; attempt++ {
+				require.Equal(t, attempt, receive(t, jobs).Attempt)
+			}
+			require.Equal(t, queue.Stats{Dead: 1}, depth(t, q))
+		})
+	}
+}

@@ -1,0 +1,109 @@
+package queue
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+func TestFailedAttempts(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail              func() error
+		attempts, reports int
+		text              string
+	}{
+		"error":       {func() error { return errFailed }, 3, 0, "failed"},
+		"permanent":   {func() error { return fmt.Errorf("a: %w", Permanent(errFailed)) }, 1, 0, "a: failed"},
+		"long error":  {func() error { return fmt.Errorf("%s", strings.Repeat("€", 1000)) }, 3, 0, strings.Repeat("€", 341)},
+		"nil pointer": {func() error { return (*fs.PathError)(nil) }, 3, 3, "panic: runtime error"},
+		"panic":       {func() error { panic("bug") }, 3, 3, "panic: bug"},
+		"Goexit":      {func() error { runtime.Goexit(); return nil }, 3, 0, "the handler called runtime.Goexit"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+				var errs recorder[error]
+				q := New[int](s, "q", Options{MaxAttempts: 3, OnError: errs.add})
+				id := add(t, q, 7)
+				var runs recorder[time.Time]
+				start(t, q, 1, func(context.Context, Job[int]) error {
+					runs.add(time.Now())
+					return c.fail()
+				})
+				pass(time.Minute)
+				requireStats(t, q, Stats{Dead: 1})
+				d, times := deadLetters(t, q)[0], runs.take()
+				require.Len(t, times, c.attempts)
+				require.Equal(t, Job[int]{id, 7, c.attempts, times[0].Local()}, d.Job)
+				require.Equal(t, times[len(times)-1].UnixMilli(), d.Failed.UnixMilli())
+				require.True(t, strings.HasPrefix(d.LastError, c.text), d.LastError)
+				require.LessOrEqual(t, len(d.LastError), maxErrorText)
+				require.Len(t, errs.take(), c.reports)
+			})
+		})
+	}
+}
+
+func TestPermanent(t *testing.T) {
+	require.NoError(t, Permanent(nil))
+	require.ErrorIs(t, Permanent(errFailed), errFailed)
+}
+
+func TestUndecodableJobs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		ids := []string{add(t, New[string](s, "q", Options{}), "text"), add(t, q, 1)}
+		_, err := types.NewHash[string, string](s, q.keys[jobsKey]).Remove(t.Context(), ids[1])
+		require.NoError(t, err)
+		add(t, q, 2)
+		var got recorder[int]
+		start(t, q, 1, recordValues(&got))
+		require.Equal(t, []int{2}, got.take())
+		var listed []string
+		for d, err := range q.Dead(t.Context()) {
+			require.ErrorIs(t, err, types.ErrDecode)
+			require.Contains(t, d.LastError, "cannot decode")
+			require.Equal(t, 1, d.Attempt)
+			listed = append(listed, d.ID)
+		}
+		require.Equal(t, ids, listed)
+	})
+}
+
+func TestDeleteWhileListing(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxAttempts: 1})
+		const n = 600 // several pages, and several batches
+		for i := range n {
+			add(t, q, i)
+		}
+		start(t, q, n, func(context.Context, Job[int]) error { return errFailed })
+		require.Len(t, deadLetters(t, q), n)
+		for d := range q.Dead(t.Context()) {
+			for _, id := range []string{"", d.ID[:len(d.ID)-1], d.ID + " 1"} {
+				found, err := q.DeleteDead(t.Context(), id)
+				require.NoError(t, err)
+				require.False(t, found, id)
+			}
+			break
+		}
+		next := 0
+		for d, err := range q.Dead(t.Context()) {
+			require.NoError(t, err)
+			require.Equal(t, next, d.Value)
+			next++
+			found, err := q.DeleteDead(t.Context(), d.ID)
+			require.NoError(t, err)
+			require.True(t, found)
+		}
+		requireNoKeys(t, s)
+	})
+}

@@ -1,0 +1,89 @@
+package queue_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
+)
+
+func Example() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx, stop := context.WithCancel(context.Background()) // a service would use signal.NotifyContext
+	defer stop()
+
+	type Email struct{ To string }
+	emails := queue.New[Email](s, "emails", queue.Options{
+		Backoff: func(attempt int) time.Duration { return time.Duration(attempt) * time.Millisecond },
+	})
+	if _, err := emails.Add(ctx, Email{To: "ada@example.com"}); err != nil {
+		log.Panic(err)
+	}
+
+	err := emails.Run(ctx, 4, func(_ context.Context, job queue.Job[Email]) error {
+		fmt.Println("attempt", job.Attempt, "for", job.Value.To)
+		if job.Attempt == 1 {
+			return errors.New("mail server unavailable")
+		}
+		stop()
+		return nil
+	})
+	fmt.Println(err)
+	// Output:
+	// attempt 1 for ada@example.com
+	// attempt 2 for ada@example.com
+	// <nil>
+}
+
+func ExampleQueue_Dead() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx := context.Background()
+
+	images := queue.New[string](s, "images", queue.Options{})
+	_, _ = images.Add(ctx, "cat.tiff")
+	runCtx, stop := context.WithCancel(ctx)
+	_ = images.Run(runCtx, 1, func(context.Context, queue.Job[string]) error {
+		stop()
+		return queue.Permanent(errors.New("unsupported format"))
+	})
+
+	for letter, err := range images.Dead(ctx) {
+		if err != nil {
+			log.Panic(err)
+		}
+		fmt.Println(letter.Value, "failed:", letter.LastError)
+		_, _ = images.Requeue(ctx, letter.ID)
+	}
+	stats, _ := images.Stats(ctx)
+	fmt.Println(stats.Ready, "ready,", stats.Dead, "dead")
+	// Output:
+	// cat.tiff failed: unsupported format
+	// 1 ready, 0 dead
+}
+
+// An order and the job that sends its receipt are stored together or not at all.
+func ExampleQueue_In() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx := context.Background()
+
+	order := types.NewString[string](s, "order:7")
+	receipts := queue.New[int](s, "receipts", queue.Options{})
+	err := s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+		if err := order.In(tx).Set(ctx, "paid"); err != nil {
+			return err
+		}
+		_, err := receipts.In(tx).Add(ctx, 7)
+		return err
+	})
+	stats, _ := receipts.Stats(ctx)
+	fmt.Println(stats.Ready, err)
+	// Output: 1 <nil>
+}

@@ -1,0 +1,106 @@
+package queue
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/types"
+)
+
+// A Job is a value that was added to a queue.
+type Job[T any] struct {
+	ID      string    // the result of Add, which is the same in every attempt
+	Value   T         // the argument of Add
+	Attempt int       // the number of the attempt, starting at 1
+	Added   time.Time // when the job was added, by the store's clock
+}
+
+// idCounter starts at a random value, so that processes create different IDs.
+var idCounter = func() *atomic.Uint64 {
+	n := new(atomic.Uint64)
+	n.Store(rand.Uint64() >> 1)
+	return n
+}()
+
+// newID returns a unique ID: 48 bits of time and a 64-bit counter, in hexadecimal. The IDs of one process sort in
+// the order of their creation, which keeps jobs with the same due time in that order.
+func newID(now time.Time) string {
+	var id [16]byte
+	binary.BigEndian.PutUint64(id[:], uint64(now.UnixMilli()))
+	binary.BigEndian.PutUint64(id[8:], idCounter.Add(1))
+	var text [28]byte
+	hex.Encode(text[:], id[2:])
+	return string(text[:])
+}
+
+// parseEntry returns the job ID and the number of failed attempts in an entry.
+func parseEntry(entry string) (id string, failures int) {
+	id, n, ok := strings.Cut(entry, " ")
+	if ok {
+		failures, _ = strconv.Atoi(n)
+	}
+	return id, failures
+}
+
+// decode sets the job's time and value from its record in the jobs hash. Its errors match types.ErrDecode.
+func (q *Queue[T]) decode(job *Job[T], record string) error {
+	added, payload, ok := strings.Cut(record, " ")
+	ms, err := strconv.ParseInt(added, 10, 64)
+	if !ok || err != nil {
+		return fmt.Errorf("%w: the job's record is missing or corrupt", types.ErrDecode)
+	}
+	job.Added = time.UnixMilli(ms)
+	v, err := q.codec.Decode([]byte(payload))
+	if err != nil {
+		return ensureIs(err, types.ErrDecode)
+	}
+	job.Value = v
+	return nil
+}
+
+// A codecError is an error of a custom codec. Its message omits the cause, which may quote the value.
+type codecError struct{ kind, cause error }
+
+func (e codecError) Error() string   { return e.kind.Error() }
+func (e codecError) Unwrap() []error { return []error{e.kind, e.cause} }
+
+// ensureIs returns an error that matches both err and kind.
+func ensureIs(err, kind error) error {
+	if errors.Is(err, kind) {
+		return err
+	}
+	return codecError{kind, err}
+}
+
+// defaultCodec encodes values as the handles of package types do.
+type defaultCodec[T any] struct{}
+
+func (defaultCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+	if reflect.TypeFor[T]().Kind() == reflect.Interface { // the encoding must not depend on the dynamic type
+		boxed := v
+		return codec.Append(dst, &boxed)
+	}
+	return codec.Append(dst, v)
+}
+
+func (defaultCodec[T]) Decode(b []byte) (v T, err error) {
+	err = codec.Decode(b, reflect.ValueOf(&v).Elem())
+	return v, err
+}
+
+// millis returns d in milliseconds, rounded up. It returns 0 if d is negative.
+func millis(d time.Duration) int64 {
+	if d <= 0 {
+		return 0
+	}
+	return int64((d-1)/time.Millisecond) + 1
+}

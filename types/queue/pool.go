@@ -1,0 +1,211 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/residedb/reside/store"
+)
+
+const (
+	maxBatch        = 256                   // the most results, and the most claims, in one call
+	pollInterval    = 5 * time.Second       // how often an idle pool checks for jobs without being woken
+	firstRetryDelay = 50 * time.Millisecond // the backoff after the store's first error
+	releaseTimeout  = 5 * time.Second       // how long after the shutdown timeout a pool tries to store its results
+)
+
+// A lease is a pool's claim on one job.
+type lease struct {
+	name, entry string
+	cancel      context.CancelCauseFunc // cancels the handler
+	timer       store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
+}
+
+// A result is an action that ends a lease.
+type result struct {
+	*lease
+	action, parameter string
+}
+
+// A pool is the state of one call of Run. One goroutine owns it and makes all calls to the store, so that the
+// results that accumulate during one call share the next. A call can block for long, so timers cancel the handlers
+// without that goroutine.
+type pool[T any] struct {
+	q       *Queue[T]
+	clock   store.Clock
+	workers int
+	handler func(context.Context, Job[T]) error
+
+	wake     chan struct{} // signals that the first waiting job may have changed
+	finished chan result   // has room for every worker
+	alarm    alarm
+
+	stopCtx context.Context // done when the pool must stop claiming jobs
+	workCtx context.Context // the parent of the handlers' contexts; done after the shutdown timeout
+	callCtx context.Context // for calls to the store; done releaseTimeout after workCtx
+
+	stopping, timedOut bool // whether stopCtx and workCtx were done at the start of the current step
+
+	running map[string]*lease // the leases of running handlers, by name
+	results []result          // the results that the store has not confirmed
+
+	// A failed call may have claimed jobs. The next call finds them by using the same prefix for its lease names.
+	prefix      string
+	unconfirmed int // the number of jobs that failed calls may have claimed
+
+	claimAt  time.Time // when free workers should next look for jobs
+	renewAt  time.Time // when the running jobs need a heartbeat
+	retryAt  time.Time // when the backoff after a failed call ends
+	failures int       // the number of consecutive failed calls
+	lastErr  error     // the error of the last call
+
+	shutdownErr error // ErrShutdownTimeout if the timeout has interrupted a handler
+}
+
+func newPool[T any](q *Queue[T], workers int, handler func(context.Context, Job[T]) error) *pool[T] {
+	clock := q.eng.Clock()
+	return &pool[T]{
+		q: q, clock: clock, workers: workers, handler: handler,
+		wake:     make(chan struct{}, 1),
+		finished: make(chan result, workers),
+		alarm:    alarm{clock: clock, rang: make(chan struct{}, 1)},
+		running:  make(map[string]*lease),
+	}
+}
+
+// run runs jobs until ctx is done and the shutdown is complete, or until the store is closed.
+func (p *pool[T]) run(ctx context.Context) (err error) {
+	var cancelWork, cancelCalls context.CancelCauseFunc
+	p.stopCtx = ctx
+	p.callCtx, cancelCalls = context.WithCancelCause(context.WithoutCancel(ctx))
+	p.workCtx, cancelWork = context.WithCancelCause(p.callCtx)
+	defer func() {
+		cancelCalls(err)
+		p.alarm.stop()
+		for _, l := range p.running {
+			l.stopTimer()
+		}
+	}()
+	p.cancelAfter(p.stopCtx, p.q.opts.ShutdownTimeout, cancelWork)
+	p.cancelAfter(p.workCtx, releaseTimeout, cancelCalls)
+
+	for {
+		p.stopping, p.timedOut = ctx.Err() != nil, p.workCtx.Err() != nil
+		p.collect()
+		if p.timedOut {
+			p.releaseAll()
+		}
+		switch {
+		case p.stopping && len(p.running)+len(p.results)+p.unconfirmed == 0:
+			return p.shutdownErr
+		case p.q.eng.Err() != nil:
+			return p.q.eng.Err()
+		case errors.Is(p.lastErr, store.ErrClosed):
+			return p.lastErr
+		case p.callCtx.Err() != nil:
+			return cmp.Or(errors.Join(p.shutdownErr, p.lastErr), ErrShutdownTimeout)
+		}
+		if now, next := p.clock.Now(), p.nextCall(); next.After(now) {
+			p.wait(next)
+		} else {
+			p.exchange(now)
+		}
+	}
+}
+
+// cancelAfter calls cancel when ctx has been done for d, unless the pool has stopped by then.
+func (p *pool[T]) cancelAfter(ctx context.Context, d time.Duration, cancel context.CancelCauseFunc) {
+	go p.q.eng.Contained("queue shutdown", func() {
+		select {
+		case <-ctx.Done():
+			timer := p.clock.AfterFunc(d, func() { cancel(ErrShutdownTimeout) })
+			<-p.callCtx.Done()
+			timer.Stop()
+		case <-p.callCtx.Done():
+		}
+	})()
+}
+
+// collect takes the pending results and the pending wake-up, without blocking.
+func (p *pool[T]) collect() {
+	for len(p.finished) > 0 {
+		p.finish(<-p.finished)
+	}
+	if len(p.wake) > 0 {
+		<-p.wake
+		p.claimAt = time.Time{}
+	}
+}
+
+// finish frees the worker of a handler that has returned, and queues its result.
+func (p *pool[T]) finish(r result) {
+	if p.running[r.name] == nil { // released by releaseAll
+		return
+	}
+	delete(p.running, r.name)
+	if r.action == actionRelease {
+		p.shutdownErr = ErrShutdownTimeout
+	}
+	r.stopTimer()
+	r.cancel(nil)
+	p.results = append(p.results, r)
+}
+
+// releaseAll gives back the jobs of all running handlers.
+func (p *pool[T]) releaseAll() {
+	for _, l := range p.running {
+		p.finish(result{lease: l, action: actionRelease})
+	}
+}
+
+// free returns the number of jobs that the pool can claim.
+func (p *pool[T]) free() int {
+	if p.stopping {
+		return 0
+	}
+	return min(p.workers-len(p.running), maxBatch)
+}
+
+// nextCall returns the time at which the pool must next call the store.
+func (p *pool[T]) nextCall() time.Time {
+	switch {
+	case p.failures > 0:
+		return p.retryAt
+	case len(p.results) > 0 || p.unconfirmed > 0:
+		return time.Time{}
+	case len(p.running) > 0 && (p.free() == 0 || p.renewAt.Before(p.claimAt)):
+		return p.renewAt
+	}
+	return p.claimAt
+}
+
+// wait blocks until the given time, or until an event may have changed the pool's next step.
+func (p *pool[T]) wait(until time.Time) {
+	p.alarm.set(until)
+	var wake <-chan struct{}
+	if p.free() > 0 {
+		wake = p.wake
+	}
+	select {
+	case r := <-p.finished:
+		p.finish(r)
+	case <-wake:
+		p.claimAt = time.Time{}
+	case <-p.alarm.rang:
+	case <-p.nextPhase():
+	case <-p.q.eng.Done():
+	}
+}
+
+// nextPhase returns a channel that is closed when the shutdown enters its next phase.
+func (p *pool[T]) nextPhase() <-chan struct{} {
+	switch {
+	case !p.stopping:
+		return p.stopCtx.Done()
+	case !p.timedOut:
+		return p.workCtx.Done()
+	}
+	return p.callCtx.Done()
+}

@@ -1,0 +1,132 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
+	"github.com/residedb/reside/types"
+)
+
+// Options configures the workers of a queue. Processes that run the same queue should use the same MaxAttempts,
+// because any of them may handle an expired lease.
+type Options struct {
+	// MaxAttempts is the number of failed attempts after which a job becomes a dead letter. The default is 20.
+	MaxAttempts int
+
+	// Backoff returns the delay before a job is retried, given the number of the attempt that failed. It must be safe
+	// for concurrent use. A job whose lease has expired is retried without a further delay. The default is one second,
+	// doubled after each attempt up to one hour, and reduced by a random jitter of up to 50%.
+	Backoff func(attempt int) time.Duration
+
+	// Lease is how long a running job stays reserved without a heartbeat, and therefore how long the jobs of a dead
+	// process wait for another worker. It does not limit the duration of a job: Run sends a heartbeat after each third
+	// of it. The minimum is 10 milliseconds. The default is 30 seconds.
+	Lease time.Duration
+
+	// ShutdownTimeout is how long Run waits for running handlers after its context is done. The default is 10 seconds.
+	ShutdownTimeout time.Duration
+
+	// OnError receives the errors from which Run recovers: failed calls to the store, lost leases, and panics of
+	// handlers. It does not receive the errors that handlers return. It must be safe for concurrent use and must not
+	// block. The default is to log a warning to the store's logger.
+	OnError func(error)
+}
+
+const minLease = 10 * time.Millisecond
+
+func defaultBackoff(attempt int) time.Duration { return backoff(attempt, time.Second, time.Hour) }
+
+// backoff returns the delay after the nth consecutive failure. It starts at first, doubles up to limit, and has jitter.
+func backoff(n int, first, limit time.Duration) time.Duration {
+	d := min(first<<min(max(n-1, 0), 20), limit)
+	return d - rand.N(d/2)
+}
+
+// A Queue is a handle for a queue of jobs with values of type T. It is safe for concurrent use.
+type Queue[T any] struct {
+	store *store.Store
+	eng   *engine.Engine
+	name  string
+	keys  []string // the KEYS of every script
+	codec types.Codec[T]
+	opts  Options
+}
+
+// Indexes into Queue.keys.
+const (
+	jobsKey = iota
+	waitingKey
+)
+
+var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
+
+// New returns a handle for the queue with the given name. It does not access the store. Values are encoded as in
+// package types.
+func New[T any](s *store.Store, name string, o Options) *Queue[T] {
+	return NewCodec[T](s, name, nil, o)
+}
+
+// NewCodec is like New, but uses a custom codec.
+func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *Queue[T] {
+	if c == nil {
+		c = defaultCodec[T]{}
+	}
+	o.MaxAttempts = cmp.Or(o.MaxAttempts, 20)
+	o.Lease = cmp.Or(o.Lease, 30*time.Second)
+	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 10*time.Second)
+	if o.Backoff == nil {
+		o.Backoff = defaultBackoff
+	}
+	p := "queue:{" + cmp.Or(tagEscaper.Replace(name), "%") + "}:" // Redis ignores an empty hash tag
+	keys := []string{p + "jobs", p + "waiting", p + "running", p + "leases", p + "dead"}
+	return &Queue[T]{store: s, eng: bridge.Engine(s), name: name, keys: keys, codec: c, opts: o}
+}
+
+// wrap adds the operation and the queue's name to err. It returns nil if err is nil.
+func (q *Queue[T]) wrap(op string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, err)
+}
+
+// runIdempotent runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
+func runIdempotent[R any](ctx context.Context, s *store.Store, code *script.Script[R], keys []string, args ...any) (R, error) {
+	result, err := code.Run(ctx, s, keys, args...)
+	if errors.Is(err, command.ErrUnknown) {
+		if result, err := code.Run(ctx, s, keys, args...); err == nil {
+			return result, nil
+		}
+	}
+	return result, err
+}
+
+// Stats is a point-in-time view of a queue.
+type Stats struct {
+	Ready   int64 // jobs that wait for a worker, including those whose lease has expired
+	Delayed int64 // jobs that are not due yet, including retries
+	Running int64 // jobs with a valid lease
+	Dead    int64 // dead letters
+
+	// OldestAge is how long the oldest ready job has been ready. It is zero if no job is ready.
+	OldestAge time.Duration
+}
+
+// Stats returns the depth of the queue and the age of its oldest ready job. O(log n).
+func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
+	n, err := runIdempotent(ctx, q.store, statsScript, q.keys)
+	if err != nil {
+		return Stats{}, q.wrap("stats", err)
+	}
+	return Stats{Ready: n[0], Delayed: n[1], Running: n[2], Dead: n[3], OldestAge: time.Duration(n[4]) * time.Millisecond}, nil
+}

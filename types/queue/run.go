@@ -1,0 +1,144 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"strconv"
+	"sync"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+// Causes for which a handler's context is canceled; see [context.Cause].
+var (
+	// ErrLeaseLost means that the job's lease could not be renewed in time, so another worker may be running the job.
+	ErrLeaseLost = errors.New("reside: the job's lease was lost")
+	// ErrShutdownTimeout means that the handler was still running after [Options.ShutdownTimeout].
+	ErrShutdownTimeout = errors.New("reside: handlers were still running after the shutdown timeout")
+)
+
+var errGoexit = errors.New("the handler called runtime.Goexit")
+
+const maxWorkers = 10_000
+
+// Run calls handler for each job, in up to workers goroutines at a time, until ctx is done. The number of workers
+// must be from 1 to 10,000. Run may be called concurrently, and by several processes.
+//
+// If the handler returns nil, the job is deleted. If it returns an error or panics, the job is retried; see also
+// [Permanent]. A job whose value cannot be decoded becomes a dead letter without a call to the handler. The handler's
+// context has the values of ctx, but is canceled only by [ErrLeaseLost], [ErrShutdownTimeout] or [store.ErrClosed].
+//
+// When ctx is done, Run stops claiming jobs, waits for the running handlers, stores their results and returns nil.
+// After [Options.ShutdownTimeout] it cancels the remaining handlers, makes their jobs ready again without counting
+// the attempt, and returns ErrShutdownTimeout. It does not wait for canceled handlers. If the store is unavailable
+// for five more seconds, Run returns the store's error, and the jobs run again when their leases expire.
+//
+// Until then, Run passes the store's errors to [Options.OnError] and retries with backoff. If the store is closed,
+// Run cancels its handlers and returns store.ErrClosed.
+func (q *Queue[T]) Run(ctx context.Context, workers int, handler func(context.Context, Job[T]) error) error {
+	if err := q.checkRun(ctx, workers, handler); err != nil {
+		return q.wrap("run", err)
+	}
+	p := newPool(q, workers, handler)
+	listenCtx, stopListening := context.WithCancel(ctx)
+	var listener sync.WaitGroup
+	listener.Go(q.eng.Contained("queue subscription", func() { p.listen(listenCtx) }))
+	defer listener.Wait()
+	defer stopListening()
+	return q.wrap("run", q.eng.Contain("queue", func() error { return p.run(ctx) }))
+}
+
+func (q *Queue[T]) checkRun(ctx context.Context, workers int, handler func(context.Context, Job[T]) error) error {
+	switch {
+	case workers < 1 || workers > maxWorkers:
+		return fmt.Errorf("%w: the number of workers must be from 1 to %d", store.ErrOptions, maxWorkers)
+	case handler == nil:
+		return fmt.Errorf("%w: the handler is nil", store.ErrOptions)
+	case q.opts.MaxAttempts < 0 || q.opts.ShutdownTimeout < 0:
+		return fmt.Errorf("%w: MaxAttempts and ShutdownTimeout must not be negative", store.ErrOptions)
+	case q.opts.Lease < minLease:
+		return fmt.Errorf("%w: Lease must be at least %v", store.ErrOptions, minLease)
+	case q.eng.InTx(ctx):
+		return store.ErrInTx
+	}
+	return nil
+}
+
+// report passes an error from which Run recovers to Options.OnError, or logs it with the given attributes.
+func (q *Queue[T]) report(op string, err error, attrs ...slog.Attr) {
+	if q.opts.OnError == nil {
+		q.eng.Log().Emit("queue: "+op, slog.LevelWarn, "queue: cannot "+op, "error", err, slog.GroupAttrs("", attrs...))
+		return
+	}
+	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.wrap(op, err)) })()
+}
+
+// listen wakes the pool whenever a job may have become the first waiting job, until ctx is done.
+func (p *pool[T]) listen(ctx context.Context) {
+	topic := types.NewTopic[string](p.q.store, p.q.keys[waitingKey])
+	for failures := 1; ; failures++ {
+		messages := topic.Subscribe(ctx)
+		signal(p.wake) // a job may have been added before the subscription began
+		var last error
+		for _, last = range messages {
+			if last == nil || errors.Is(last, store.ErrGap) {
+				signal(p.wake)
+			}
+		}
+		if ctx.Err() != nil || errors.Is(last, store.ErrClosed) {
+			return
+		}
+		p.q.report("subscribe", last)
+		retry := make(chan struct{})
+		timer := p.clock.AfterFunc(backoff(failures, firstRetryDelay, 2*pollInterval), func() { close(retry) })
+		select {
+		case <-retry:
+		case <-ctx.Done():
+			timer.Stop()
+			return
+		}
+	}
+}
+
+// work runs one attempt of a job and passes its result to the pool.
+func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
+	id, failures := parseEntry(l.entry)
+	job := Job[T]{ID: id, Attempt: failures + 1}
+	res := result{lease: l}
+	defer func() { p.finished <- res }()
+	defer func() {
+		if res.action != "" {
+			return
+		}
+		res.action, res.parameter = actionRetry, "0" // used if Options.Backoff panics
+		err := errGoexit
+		if v := recover(); v != nil {
+			stack := string(debug.Stack())
+			err = fmt.Errorf("panic: %v\n\n%s", v, stack)
+			p.q.report("run a handler", err, slog.String("stack", stack))
+		}
+		res.action, res.parameter = p.q.outcome(ctx, job.Attempt, err)
+	}()
+	err := Permanent(p.q.decode(&job, record))
+	if err == nil {
+		err = p.handler(ctx, job)
+	}
+	res.action, res.parameter = p.q.outcome(ctx, job.Attempt, err)
+}
+
+// outcome returns the action, and its parameter, for an attempt that ended with err.
+func (q *Queue[T]) outcome(ctx context.Context, attempt int, err error) (action, parameter string) {
+	switch {
+	case err == nil:
+		return actionAck, ""
+	case context.Cause(ctx) == ErrShutdownTimeout:
+		return actionRelease, ""
+	case attempt >= q.opts.MaxAttempts || isPermanent(err):
+		return actionBury, errorText(err)
+	}
+	return actionRetry, strconv.FormatInt(millis(q.opts.Backoff(attempt)), 10)
+}

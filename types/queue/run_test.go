@@ -1,0 +1,274 @@
+package queue
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+func TestRunRejectsInvalidOptions(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		handler := recordValues(new(recorder[int]))
+		for _, o := range []Options{{MaxAttempts: -1}, {Lease: 30}, {ShutdownTimeout: -1}} {
+			require.ErrorIs(t, New[int](s, "q", o).Run(t.Context(), 1, handler), store.ErrOptions)
+		}
+		q := New[int](s, "q", Options{})
+		require.ErrorIs(t, q.Run(t.Context(), 0, handler), store.ErrOptions)
+		require.ErrorIs(t, q.Run(t.Context(), maxWorkers+1, handler), store.ErrOptions)
+		require.ErrorIs(t, q.Run(t.Context(), 1, nil), store.ErrOptions)
+	})
+}
+
+func TestIdleWorkersWriteNothing(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		_, err := q.AddAfter(t.Context(), 1, time.Hour)
+		require.NoError(t, err)
+		before := s.Position()
+		start(t, q, 4, recordValues(new(recorder[int])))
+		pass(time.Hour - time.Millisecond)
+		require.Equal(t, before, s.Position())
+		pass(time.Millisecond)
+		require.Greater(t, s.Position(), before)
+	})
+}
+
+// TestHeartbeat checks that long jobs keep their leases, with one write for all of them, and that a pool claims no
+// more jobs than it has workers.
+func TestHeartbeat(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{Lease: 3 * time.Second})
+		for i := range 5 {
+			add(t, q, i)
+		}
+		var causes recorder[error]
+		start(t, q, 3, recordCause(&causes))
+		before := s.Position()
+		pass(time.Minute)
+		require.EqualValues(t, 60, s.Position()-before)
+		require.Empty(t, causes.take())
+		requireStats(t, q, Stats{Ready: 2, Running: 3, OldestAge: time.Minute})
+	})
+}
+
+// TestExpiredLeases checks that a job whose workers always die is retried, and then becomes a dead letter.
+func TestExpiredLeases(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxAttempts: 2})
+		id := add(t, q, 7)
+		_, claimed := call(t, q, "a", 1)
+		require.Equal(t, id, claimed[1])
+		pass(1500 * time.Millisecond)
+		requireStats(t, q, Stats{Ready: 1, OldestAge: 500 * time.Millisecond})
+		_, claimed = call(t, q, "b", 1)
+		require.Equal(t, id+" 1", claimed[1])
+
+		var got recorder[int]
+		start(t, q, 1, recordValues(&got))
+		pass(time.Second) // before the next poll
+		require.Empty(t, got.take())
+		requireStats(t, q, Stats{Dead: 1})
+		d := deadLetters(t, q)[0]
+		require.Equal(t, 2, d.Attempt)
+		require.Contains(t, d.LastError, "lease expired")
+	})
+}
+
+func TestStaleActionsAreIgnored(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		id := add(t, q, 7)
+		call(t, q, "a", 1)
+		pass(time.Second)
+		call(t, q, "b", 1)
+		before := s.Position()
+		for _, name := range []string{"a1", "b1"} {
+			for _, action := range []string{actionAck, actionRetry, actionBury, actionRelease} {
+				call(t, q, "c", 0, name, id, action, "0")
+			}
+			lost, _ := call(t, q, "c", 0, name, id, actionRenew, "")
+			require.Equal(t, []string{name}, lost)
+		}
+		require.Equal(t, before, s.Position())
+		call(t, q, "c", 0, "b1", id+" 1", actionAck, "")
+		requireNoKeys(t, s)
+	})
+}
+
+func TestHeartbeatDetectsLostLease(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		var causes, errs recorder[error]
+		q := New[int](s, "q", Options{OnError: errs.add})
+		add(t, q, 7)
+		start(t, q, 1, recordCause(&causes))
+		require.NoError(t, s.Flush(t.Context()))
+		pass(q.opts.Lease / 3)
+		require.Equal(t, []error{ErrLeaseLost}, causes.take())
+		require.ErrorIs(t, errs.take()[0], ErrLeaseLost)
+		requireNoKeys(t, s)
+	})
+}
+
+// block holds the queue's keys in a transaction for d, so that a pool's calls wait.
+func block[T any](t *testing.T, q *Queue[T], d time.Duration) {
+	go func() {
+		if err := q.store.Update(t.Context(), func(context.Context, *store.Tx) error {
+			time.Sleep(d)
+			return nil
+		}, q.keys...); err != nil {
+			t.Error(err)
+		}
+	}()
+	synctest.Wait()
+}
+
+func TestLeaseExpiresWhileStoreHangs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		add(t, q, 7)
+		var causes recorder[error]
+		start(t, q, 1, recordCause(&causes))
+		block(t, q, time.Minute)
+		pass(q.opts.Lease - time.Millisecond)
+		require.Empty(t, causes.take())
+		pass(time.Millisecond)
+		require.Equal(t, []error{ErrLeaseLost}, causes.take())
+		pass(time.Minute)
+	})
+}
+
+// TestSlowClaim checks that a job starts with a valid lease even if its claim took longer than a lease.
+func TestSlowClaim(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxAttempts: 1})
+		add(t, q, 7)
+		block(t, q, time.Minute)
+		var causes recorder[error]
+		start(t, q, 1, recordCause(&causes))
+		pass(2 * time.Minute)
+		require.Empty(t, causes.take())
+		requireStats(t, q, Stats{Running: 1})
+	})
+}
+
+// logWriter records the lines of a log.
+type logWriter struct{ recorder[string] }
+
+func (w *logWriter) Write(b []byte) (int, error) {
+	w.add(string(b))
+	return len(b), nil
+}
+
+func TestStoreErrorsAreRetried(t *testing.T) {
+	var log logWriter
+	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
+		var errs recorder[error]
+		q := New[int](s, "q", Options{OnError: errs.add})
+		add(t, q, 7)
+		obstacle := types.NewString[string](s, "queue:{q}:leases")
+		require.NoError(t, obstacle.Set(t.Context(), "not a sorted set"))
+		var got recorder[int]
+		start(t, q, 1, recordValues(&got))
+		start(t, New[int](s, "q", Options{}), 1, recordValues(&got))
+		pass(time.Minute)
+		reported := errs.take()
+		require.ErrorIs(t, reported[0], store.ErrWrongType)
+		require.InDelta(t, 50, len(reported), 20) // one or two seconds apart
+		require.Contains(t, strings.Join(log.take(), ""), "queue: cannot update jobs")
+
+		_, err := obstacle.Delete(t.Context())
+		require.NoError(t, err)
+		pass(2 * time.Second)
+		require.Equal(t, []int{7}, got.take())
+	})
+}
+
+func TestShutdownWaitsForHandlers(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{Lease: time.Second})
+		add(t, q, 1)
+		add(t, q, 2)
+		stop := start(t, q, 1, func(ctx context.Context, _ Job[int]) error {
+			time.Sleep(9 * time.Second)
+			return ctx.Err()
+		})
+		require.NoError(t, stop())
+		requireStats(t, q, Stats{Ready: 1, OldestAge: 9 * time.Second})
+	})
+}
+
+func TestShutdownTimeoutReleasesJobs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxAttempts: 1})
+		for i := range 20 {
+			add(t, q, i)
+		}
+		var causes recorder[error]
+		stop := start(t, q, 20, func(ctx context.Context, job Job[int]) error {
+			if job.Value == 0 {
+				<-t.Context().Done() // ignores its own context
+			}
+			return recordCause(&causes)(ctx, job)
+		})
+		began := time.Now()
+		require.ErrorIs(t, stop(), ErrShutdownTimeout)
+		require.Equal(t, q.opts.ShutdownTimeout, time.Since(began))
+		require.Equal(t, ErrShutdownTimeout, causes.take()[0])
+		requireStats(t, q, Stats{Ready: 20})
+		start(t, q, 1, func(_ context.Context, job Job[int]) error {
+			if job.Attempt != 1 {
+				return errFailed
+			}
+			return nil
+		})
+		requireNoKeys(t, s)
+	})
+}
+
+func TestShutdownDuringClaim(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		add(t, q, 7)
+		block(t, q, time.Second)
+		var got recorder[int]
+		require.NoError(t, start(t, q, 1, recordValues(&got))())
+		require.Empty(t, got.take())
+		requireStats(t, q, Stats{Ready: 1})
+	})
+}
+
+func TestShutdownWhileStoreHangs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		add(t, q, 7)
+		stop := start(t, q, 1, recordCause(new(recorder[error])))
+		block(t, q, time.Minute)
+		began := time.Now()
+		require.ErrorIs(t, stop(), ErrShutdownTimeout)
+		require.Equal(t, q.opts.ShutdownTimeout+releaseTimeout, time.Since(began))
+		pass(time.Minute)
+	})
+}
+
+func TestCloseEndsRun(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		add(t, q, 7)
+		var causes recorder[error]
+		stop := start(t, q, 2, recordCause(&causes))
+		require.NoError(t, s.Close())
+		require.Equal(t, []error{store.ErrClosed}, causes.take())
+		require.ErrorIs(t, stop(), store.ErrClosed)
+		for _, err := range q.Dead(t.Context()) {
+			require.ErrorIs(t, err, store.ErrClosed)
+		}
+	})
+}
