@@ -2,7 +2,7 @@ package queue
 
 import (
 	"context"
-	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -10,27 +10,19 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Add adds a job that is ready immediately, and returns its ID. O(log n).
+// Add adds a job that is ready immediately, and returns its ID. O(1).
 //
-// On a remote store, Add repeats its request once if the reply is lost. If that fails too, the job may or may not
-// have been added: Add returns its ID with an error that matches remote.ErrUnknown.
-func (q *Queue[T]) Add(ctx context.Context, v T) (id string, err error) { return q.AddAfter(ctx, v, 0) }
-
-// AddAfter is like Add, but the job is not due until delay has elapsed. A negative delay is treated as zero.
-func (q *Queue[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	id, payload, err := q.prepare(v)
-	if err == nil {
-		_, err = runIdempotent(ctx, q.store, addScript, q.keys[:waitingKey+1], id, payload, millis(delay))
-	}
-	return id, q.wrap("add", err)
+// On a remote store, Add repeats its request once if the reply is lost, so the job may be added twice, with the same
+// ID. If the second request fails too, the job may or may not have been added: Add returns its ID with an error that
+// matches remote.ErrUnknown.
+func (q *Queue[T]) Add(ctx context.Context, v T) (id string, err error) {
+	return q.add(ctx, q.store, v, 0)
 }
 
-// prepare returns the ID and the encoded value of a new job.
-func (q *Queue[T]) prepare(v T) (id string, payload []byte, err error) {
-	if payload, err = q.codec.Append(nil, v); err != nil {
-		return "", nil, ensureIs(err, types.ErrEncode)
-	}
-	return newID(q.eng.Clock().Now()), payload, nil
+// AddAfter is like Add, but the job is not due until delay has elapsed. A negative delay is treated as zero.
+// O(log n).
+func (q *Queue[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
+	return q.add(ctx, q.store, v, delay)
 }
 
 // A Tx adds jobs to a queue inside a transaction.
@@ -41,46 +33,62 @@ type Tx[T any] struct {
 
 // In returns a handle that adds jobs inside the transaction tx, so that they exist only if the transaction commits.
 //
-// On a remote store the transaction is optimistic. It is rerun if another client adds, claims or finishes a job
-// of this queue meanwhile, so on a very busy queue it can fail with [store.ErrChanged]. On a cluster, the
-// transaction's other keys need the queue's name as their hash tag.
+// On a remote store the transaction is optimistic. It is rerun if another client adds or claims a job of this
+// queue meanwhile, so on a very busy queue it can fail with [store.ErrChanged]. On a cluster, the transaction's
+// other keys need the queue's name as their hash tag.
 func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(bridge.Target(q.store).DB)} }
 
 // Add is like [Queue.Add].
-func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) { return t.AddAfter(ctx, v, 0) }
+func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) { return t.q.add(ctx, t.tx, v, 0) }
 
 // AddAfter is like [Queue.AddAfter].
 func (t Tx[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	id, payload, err := t.q.prepare(v)
-	if err == nil {
-		err = t.add(ctx, id, payload, delay)
-	}
-	return id, t.q.wrap("add", err)
+	return t.q.add(ctx, t.tx, v, delay)
 }
 
-// add makes the same changes as addScript. It uses handles, because a script in a remote transaction would download
-// the whole queue.
-func (t Tx[T]) add(ctx context.Context, id string, payload []byte, delay time.Duration) error {
-	s, keys := t.q.store, t.q.keys
-	waiting := types.NewZSet[string](s, keys[waitingKey]).In(t.tx)
-	// A remote transaction learns the server's time when it first reads a key.
-	if _, err := waiting.Len(ctx); err != nil {
-		return err
-	}
-	now, err := nowScript.Run(ctx, t.tx, nil)
+// add adds a job through db, which is the queue's store or a transaction on it.
+func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, delay time.Duration) (id string, err error) {
+	payload, err := q.codec.Append(nil, v)
 	if err != nil {
-		return err
+		return "", q.wrap("add", ensureIs(err, types.ErrEncode))
 	}
-	record := fmt.Appendf(nil, "%d %s", now, payload)
-	if _, err = types.NewHash[string, []byte](s, keys[jobsKey]).In(t.tx).Set(ctx, id, record); err != nil {
-		return err
+	id, ms := newID(q.eng.Clock().Now()), millis(delay)
+	if at := bridge.Target(db); at.Remote != nil && at.Tx == nil {
+		_, err = runRepeatable(ctx, q.store, addScript, q.keys[:1+min(ms, 1)], id, payload, ms)
+	} else {
+		err = q.addDirectly(ctx, db, id, payload, ms)
 	}
-	if _, err = waiting.Add(ctx, id, float64(now+millis(delay))); err != nil {
-		return err
+	return id, q.wrap("add", err)
+}
+
+// addDirectly makes the same change as addScript, with handles. It is several times faster in the process, and in a
+// remote transaction a script would download the whole queue.
+func (q *Queue[T]) addDirectly(ctx context.Context, db store.DB, id string, payload []byte, delay int64) error {
+	at, ready := bridge.Target(db), types.NewList[[]byte](db, q.keys[readyKey])
+	if at.Remote != nil { // a remote transaction learns the server's time when it first reads a key
+		if _, err := ready.Len(ctx); err != nil {
+			return err
+		}
 	}
-	rank, _, err := waiting.Rank(ctx, id)
-	if err == nil && rank == 0 {
-		_, err = types.NewTopic[string](s, keys[waitingKey]).In(t.tx).Publish(ctx, "")
+	now := at.Engine.WallMillis()
+	record := append(make([]byte, 0, len(id)+len(payload)+20), id...)
+	record = strconv.AppendInt(append(record, " 0 "...), now, 10)
+	record = append(append(record, ' '), payload...)
+
+	if delay == 0 {
+		if n, err := ready.PushBack(ctx, record); err != nil || n > 1 {
+			return err
+		}
+	} else {
+		scheduled := types.NewZSet[[]byte](db, q.keys[scheduledKey])
+		if _, err := scheduled.Add(ctx, record, float64(now+delay)); err != nil {
+			return err
+		}
+		if rank, _, _ := scheduled.Rank(ctx, record); rank > 0 {
+			return nil
+		}
 	}
-	return err
+	// The job has been added. If the message cannot be sent, the next poll finds it.
+	_, _ = types.NewTopic[string](db, q.keys[readyKey]).Publish(context.WithoutCancel(ctx), "")
+	return nil
 }

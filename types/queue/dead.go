@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,7 +47,7 @@ type DeadLetter[T any] struct {
 func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	return func(yield func(DeadLetter[T], error) bool) {
 		for from := "-"; ; {
-			page, err := runIdempotent(ctx, q.store, listDeadScript, q.keys, from)
+			page, err := runRepeatable(ctx, q.store, listDeadScript, q.keys, from)
 			if err != nil {
 				yield(DeadLetter[T]{}, q.wrap("list dead letters", err))
 				return
@@ -56,10 +55,9 @@ func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 			if len(page) == 0 {
 				return
 			}
-			for pair := range slices.Chunk(page, 2) {
-				d := parseDeadLetter[T](pair[0])
-				err := q.wrap("read dead letter", q.decode(&d.Job, pair[1]))
-				if !yield(d, err) {
+			for _, member := range page {
+				d, err := q.decodeDeadLetter(member)
+				if !yield(d, q.wrap("read dead letter", err)) {
 					return
 				}
 				from = "[" + d.ID + "!" // the character after the space that ends the ID
@@ -68,15 +66,18 @@ func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	}
 }
 
-// parseDeadLetter parses a member of the dead key.
-func parseDeadLetter[T any](member string) (d DeadLetter[T]) {
-	var fields [4]string
-	copy(fields[:], strings.SplitN(member, " ", len(fields)))
-	d.ID, d.LastError = fields[0], fields[3]
-	d.Attempt, _ = strconv.Atoi(fields[1])
-	ms, _ := strconv.ParseInt(fields[2], 10, 64)
-	d.Failed = time.UnixMilli(ms)
-	return d
+// decodeDeadLetter decodes a member of the dead key.
+func (q *Queue[T]) decodeDeadLetter(member string) (DeadLetter[T], error) {
+	job, rest, err := parseHeader[T](member)
+	failed, rest, _ := strings.Cut(rest, " ")
+	quoted, payload, ok := strings.Cut(rest, "\n")
+	ms, err1 := strconv.ParseInt(failed, 10, 64)
+	text, err2 := strconv.Unquote(quoted)
+	if !ok || errors.Join(err, err1, err2) != nil {
+		return DeadLetter[T]{Job: job}, errCorrupt
+	}
+	err = q.decode(&job, payload)
+	return DeadLetter[T]{Job: job, Failed: time.UnixMilli(ms), LastError: text}, err
 }
 
 // Requeue makes the dead letter with the given ID ready again, starting at attempt 1. It reports whether the dead

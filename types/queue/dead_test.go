@@ -60,8 +60,8 @@ func TestPermanent(t *testing.T) {
 func TestUndecodableJobs(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
-		ids := []string{add(t, New[string](s, "q", Options{}), "text"), add(t, q, 1)}
-		_, err := types.NewHash[string, string](s, q.keys[jobsKey]).Remove(t.Context(), ids[1])
+		id := add(t, New[string](s, "q", Options{}), "text")
+		_, err := types.NewList[string](s, q.keys[readyKey]).PushBack(t.Context(), "corrupt")
 		require.NoError(t, err)
 		add(t, q, 2)
 		var got recorder[int]
@@ -74,7 +74,8 @@ func TestUndecodableJobs(t *testing.T) {
 			require.Equal(t, 1, d.Attempt)
 			listed = append(listed, d.ID)
 		}
-		require.Equal(t, ids, listed)
+		require.Len(t, listed, 2)
+		require.Equal(t, id, listed[0])
 	})
 }
 

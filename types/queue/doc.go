@@ -17,11 +17,11 @@
 //	                   |                      v
 //	                   +-------Requeue------ dead
 //
-// A waiting job is delayed until it is due, and ready after that. Workers claim ready jobs in the order in which
-// they became due, to the millisecond. A claim gives the worker a lease on the job, which [Queue.Run] renews for as
-// long as the handler runs. An attempt fails if the handler returns an error or panics, or if the lease expires, for
-// example because the process was killed. After [Options.MaxAttempts] failed attempts the job becomes a dead letter.
-// It stays in the store until you requeue or delete it; see [Queue.Dead].
+// A waiting job is delayed until it is due, and ready after that. Workers claim ready jobs in about the order in
+// which they became due. A claim gives the worker a lease on the job, which [Queue.Run] renews for as long as the
+// handler runs. An attempt fails if the handler returns an error or panics, or if the lease expires, for example
+// because the process was killed. After [Options.MaxAttempts] failed attempts the job becomes a dead letter. It stays
+// in the store until you requeue or delete it; see [Queue.Dead].
 //
 // A finished job takes no memory, and an empty queue has no keys. Idle workers write nothing. They wait for a
 // pub/sub message or for the next due time, and poll every five seconds in case a message was lost.
@@ -29,8 +29,9 @@
 // # Guarantees
 //
 // Delivery is at least once. A job runs again if its worker dies before the result is stored. It can even run twice
-// at the same time, if a worker stalls for longer than its lease. Make handlers idempotent, for example by using
-// [Job.ID] as an idempotency key. The result of an attempt is ignored once the job has been taken from its worker.
+// at the same time, if a worker stalls for longer than its lease or if [Queue.Add] loses a reply. Make handlers
+// idempotent, for example by using [Job.ID] as an idempotency key. The result of an attempt is ignored once the job
+// has been taken from its worker.
 //
 // A job is as durable as any other write to the store:
 //
@@ -49,15 +50,15 @@
 //
 // # Stored format
 //
-// A queue has up to five keys, named queue:{name}:jobs and so on. The name is their hash tag, so they are in one
+// A queue has up to five keys, named queue:{name}:ready and so on. The name is their hash tag, so they are in one
 // cluster slot. In the tag, "%" is written as "%25", "}" as "%7D", and an empty name as "%". Times are Unix
-// milliseconds. An entry is a job's ID, followed by a space and the number of failed attempts unless that is zero.
+// milliseconds. A job's record is "<ID> <failed attempts> <time added> <encoded value>".
 //
-//	jobs     hash        ID -> "<time added> <encoded value>"
-//	waiting  sorted set  entry, scored by due time
-//	running  hash        lease name -> entry
-//	leases   sorted set  lease name, scored by expiration time
-//	dead     sorted set  "<ID> <attempts> <time failed> <error>", with score 0
+//	ready      list        records of jobs that were added without a delay
+//	scheduled  sorted set  records of all other waiting jobs, scored by due time
+//	running    hash        lease name -> record
+//	leases     sorted set  lease names, scored by expiration time
+//	dead       sorted set  "<ID> <attempts> <time added> <time failed> <quoted error>\n<encoded value>", with score 0
 //
-// Workers subscribe to the channel that has the name of the waiting key.
+// Workers subscribe to the channel that has the name of the ready key.
 package queue

@@ -14,44 +14,76 @@ import (
 
 var errSlowReply = errors.New("reside: the store took more than half of Options.Lease to reply")
 
+// A request holds the arguments of exchangeScript, except the lease time and the maximum number of attempts.
+type request struct {
+	wanted     int      // the number of jobs to claim
+	prefix     string   // the unique prefix for the names of new leases
+	lostPrefix string   // if leases with this prefix exist, they are renewed and returned instead of new ones
+	scan       bool     // whether to consider scheduled jobs and expired leases
+	results    []result // the actions to apply first
+}
+
+// send runs exchangeScript.
+func (q *Queue[T]) send(ctx context.Context, r request) (reply [][]string, err error) {
+	const fixed = 7
+	args := make([]any, 0, fixed+len(r.results))
+	args = append(args, millis(q.opts.Lease), q.opts.MaxAttempts, r.wanted, r.prefix, r.lostPrefix, r.scan, 0)
+	for _, res := range r.results {
+		if res.action == actionAck {
+			args = append(args, res.name)
+		}
+	}
+	args[fixed-1] = len(args) - fixed // the number of acknowledgements
+	for _, res := range r.results {
+		if res.action != actionAck {
+			args = append(args, res.name, res.action, res.parameter)
+		}
+	}
+	return exchangeScript.Run(ctx, q.store, q.keys, args...)
+}
+
 // exchange stores the results, renews the leases if a heartbeat is due, and claims jobs for the free workers, all
 // in one call. Times are counted from now, which precedes the call, so that a handler is canceled by the time its
 // lease expires in the store.
 func (p *pool[T]) exchange(now time.Time) {
-	o := &p.q.opts
-	if p.unconfirmed == 0 {
-		p.prefix = newID(now) + "."
+	batch := min(len(p.results), maxBatch)
+	r := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: p.results[:batch:batch]}
+	if p.unconfirmed {
+		r.lostPrefix = p.prefix
+	} else {
+		p.prefix = newID(now)
 	}
-	free, batch := p.free(), p.results[:min(len(p.results), maxBatch)]
-	wanted := max(free, p.unconfirmed)
-	args := make([]any, 0, 5+4*len(batch))
-	args = append(args, millis(o.Lease), o.MaxAttempts, p.prefix, wanted, min(free, 1))
-	for _, r := range batch {
-		args = append(args, r.name, r.entry, r.action, r.parameter)
-	}
+	p.calls++
+	r.prefix = p.prefix + strconv.Itoa(p.calls) + "."
 	heartbeat := len(p.running) == 0 || !now.Before(p.renewAt)
 	if heartbeat {
 		for _, l := range p.running {
 			if l.timer != nil {
-				args = append(args, l.name, l.entry, actionRenew, "")
+				r.results = append(r.results, result{lease: l, action: actionRenew})
 			}
 		}
 	}
 
-	reply, err := exchangeScript.Run(p.callCtx, p.q.store, p.q.keys, args...)
+	reply, err := p.q.send(p.callCtx, r)
 	if err != nil {
-		p.unconfirmed = wanted
+		p.unconfirmed = p.unconfirmed || r.wanted > 0
 		p.backOff(err)
 		return
 	}
-	p.failures, p.lastErr, p.unconfirmed = 0, nil, 0
-	p.results = slices.Delete(p.results, 0, len(batch))
-	if heartbeat {
-		p.renewed(now, reply[1])
+	status, lost, claimed := reply[0], reply[1], reply[2]
+	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, false, status[0] == "0"
+	if len(status) > 1 {
+		wait, _ := strconv.Atoi(status[1])
+		p.scanAt = now.Add(min(time.Duration(wait)*time.Millisecond, pollInterval))
 	}
-	wait, _ := strconv.Atoi(reply[0][0])
-	p.claimAt = now.Add(min(time.Duration(wait)*time.Millisecond, pollInterval))
-	p.startAll(now, reply[2], wanted)
+	if slices.ContainsFunc(r.results, func(r result) bool { return r.action == actionRetry }) {
+		p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
+	}
+	p.results = slices.Delete(p.results, 0, batch)
+	if heartbeat {
+		p.renewed(now, lost)
+	}
+	p.startAll(now, claimed)
 }
 
 // backOff reports the error of a call and delays the next call.
@@ -84,14 +116,14 @@ func (p *pool[T]) renewed(sent time.Time, lost []string) {
 }
 
 // startAll starts the handlers for the jobs that were claimed by a call sent at the given time.
-func (p *pool[T]) startAll(sent time.Time, claimed []string, wanted int) {
+func (p *pool[T]) startAll(sent time.Time, claimed []string) {
 	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.q.opts.Lease/2 {
-		p.unconfirmed = wanted // the leases may be about to expire, so the next call renews them first
+		p.unconfirmed = true // the leases may be about to expire, so the next call renews them first
 		p.q.report("claim jobs", errSlowReply)
 		return
 	}
-	for job := range slices.Chunk(claimed, 3) {
-		l := &lease{name: job[0], entry: job[1]}
+	for job := range slices.Chunk(claimed, 2) {
+		l := &lease{name: job[0]}
 		if p.stopCtx.Err() != nil {
 			p.results = append(p.results, result{lease: l, action: actionRelease})
 			continue
@@ -100,7 +132,7 @@ func (p *pool[T]) startAll(sent time.Time, claimed []string, wanted int) {
 		ctx, l.cancel = context.WithCancelCause(p.workCtx)
 		p.running[l.name] = l
 		p.startTimer(l, sent)
-		go p.q.eng.Contained("queue worker", func() { p.work(ctx, l, job[2]) })()
+		go p.q.eng.Contained("queue worker", func() { p.work(ctx, l, job[1]) })()
 	}
 }
 

@@ -42,23 +42,24 @@ func newID(now time.Time) string {
 	return string(text[:])
 }
 
-// parseEntry returns the job ID and the number of failed attempts in an entry.
-func parseEntry(entry string) (id string, failures int) {
-	id, n, ok := strings.Cut(entry, " ")
-	if ok {
-		failures, _ = strconv.Atoi(n)
+// parseHeader parses the first three fields of a record or a dead letter, and returns the rest. It sets Attempt to
+// the stored number of failed attempts.
+func parseHeader[T any](record string) (job Job[T], rest string, err error) {
+	id, rest, _ := strings.Cut(record, " ")
+	failures, rest, _ := strings.Cut(rest, " ")
+	added, rest, ok := strings.Cut(rest, " ")
+	n, err1 := strconv.Atoi(failures)
+	ms, err2 := strconv.ParseInt(added, 10, 64)
+	if !ok || err1 != nil || err2 != nil {
+		return Job[T]{ID: id}, "", errCorrupt
 	}
-	return id, failures
+	return Job[T]{ID: id, Attempt: n, Added: time.UnixMilli(ms)}, rest, nil
 }
 
-// decode sets the job's time and value from its record in the jobs hash. Its errors match types.ErrDecode.
-func (q *Queue[T]) decode(job *Job[T], record string) error {
-	added, payload, ok := strings.Cut(record, " ")
-	ms, err := strconv.ParseInt(added, 10, 64)
-	if !ok || err != nil {
-		return fmt.Errorf("%w: the job's record is missing or corrupt", types.ErrDecode)
-	}
-	job.Added = time.UnixMilli(ms)
+var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)
+
+// decode sets the job's value. Its errors match types.ErrDecode.
+func (q *Queue[T]) decode(job *Job[T], payload string) error {
 	v, err := q.codec.Decode([]byte(payload))
 	if err != nil {
 		return ensureIs(err, types.ErrDecode)

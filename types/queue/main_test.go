@@ -116,12 +116,12 @@ func deadLetters[T any](t *testing.T, q *Queue[T]) (all []DeadLetter[T]) {
 	return all
 }
 
-// call runs exchangeScript as another pool would, with a lease of one second. It returns the names of lost leases,
-// and the lease name, entry and record of each claimed job.
-func call[T any](t *testing.T, q *Queue[T], prefix string, wanted int, actions ...any) (lost, claimed []string) {
+// claim claims one job as another pool would. Its lease lasts one second, and is named prefix+"1".
+func claim[T any](t *testing.T, q *Queue[T], prefix string) (record string) {
 	t.Helper()
-	args := append([]any{1000, q.opts.MaxAttempts, prefix, wanted, 1}, actions...)
-	reply, err := exchangeScript.Run(t.Context(), q.store, q.keys, args...)
+	other := *q
+	other.opts.Lease = time.Second
+	reply, err := other.send(t.Context(), request{wanted: 1, prefix: prefix, scan: true})
 	require.NoError(t, err)
-	return reply[1], reply[2]
+	return reply[2][1]
 }

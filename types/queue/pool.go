@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -18,9 +19,9 @@ const (
 
 // A lease is a pool's claim on one job.
 type lease struct {
-	name, entry string
-	cancel      context.CancelCauseFunc // cancels the handler
-	timer       store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
+	name   string
+	cancel context.CancelCauseFunc // cancels the handler
+	timer  store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
 }
 
 // A result is an action that ends a lease.
@@ -38,7 +39,7 @@ type pool[T any] struct {
 	workers int
 	handler func(context.Context, Job[T]) error
 
-	wake     chan struct{} // signals that the first waiting job may have changed
+	wake     chan struct{} // signals that a job may have become the next to run
 	finished chan result   // has room for every worker
 	alarm    alarm
 
@@ -51,11 +52,13 @@ type pool[T any] struct {
 	running map[string]*lease // the leases of running handlers, by name
 	results []result          // the results that the store has not confirmed
 
-	// A failed call may have claimed jobs. The next call finds them by using the same prefix for its lease names.
-	prefix      string
-	unconfirmed int // the number of jobs that failed calls may have claimed
+	// A failed call may have claimed jobs. The next call finds them by the prefix of their lease names.
+	prefix      string // changes after each confirmed call
+	calls       int    // makes the lease names of each call unique
+	unconfirmed bool   // a call with the current prefix may have claimed jobs that the pool has not started
 
-	claimAt  time.Time // when free workers should next look for jobs
+	drained  bool      // the last claim found no more ready jobs
+	scanAt   time.Time // when to look for due jobs and expired leases
 	renewAt  time.Time // when the running jobs need a heartbeat
 	retryAt  time.Time // when the backoff after a failed call ends
 	failures int       // the number of consecutive failed calls
@@ -98,7 +101,7 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 			p.releaseAll()
 		}
 		switch {
-		case p.stopping && len(p.running)+len(p.results)+p.unconfirmed == 0:
+		case p.stopping && len(p.running)+len(p.results) == 0 && !p.unconfirmed:
 			return p.shutdownErr
 		case p.q.eng.Err() != nil:
 			return p.q.eng.Err()
@@ -135,7 +138,7 @@ func (p *pool[T]) collect() {
 	}
 	if len(p.wake) > 0 {
 		<-p.wake
-		p.claimAt = time.Time{}
+		p.scanAt = time.Time{}
 	}
 }
 
@@ -173,12 +176,12 @@ func (p *pool[T]) nextCall() time.Time {
 	switch {
 	case p.failures > 0:
 		return p.retryAt
-	case len(p.results) > 0 || p.unconfirmed > 0:
+	case len(p.results) > 0 || p.unconfirmed || p.free() > 0 && !p.drained:
 		return time.Time{}
-	case len(p.running) > 0 && (p.free() == 0 || p.renewAt.Before(p.claimAt)):
+	case len(p.running) > 0 && (p.free() == 0 || p.renewAt.Before(p.scanAt)):
 		return p.renewAt
 	}
-	return p.claimAt
+	return p.scanAt
 }
 
 // wait blocks until the given time, or until an event may have changed the pool's next step.
@@ -191,8 +194,11 @@ func (p *pool[T]) wait(until time.Time) {
 	select {
 	case r := <-p.finished:
 		p.finish(r)
+		if len(p.running) > 0 {
+			runtime.Gosched() // lets other short handlers finish, so that their results share the next call
+		}
 	case <-wake:
-		p.claimAt = time.Time{}
+		p.scanAt = time.Time{}
 	case <-p.alarm.rang:
 	case <-p.nextPhase():
 	case <-p.q.eng.Done():

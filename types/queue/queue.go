@@ -64,8 +64,8 @@ type Queue[T any] struct {
 
 // Indexes into Queue.keys.
 const (
-	jobsKey = iota
-	waitingKey
+	readyKey = iota
+	scheduledKey
 )
 
 var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
@@ -88,7 +88,7 @@ func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *
 		o.Backoff = defaultBackoff
 	}
 	p := "queue:{" + cmp.Or(tagEscaper.Replace(name), "%") + "}:" // Redis ignores an empty hash tag
-	keys := []string{p + "jobs", p + "waiting", p + "running", p + "leases", p + "dead"}
+	keys := []string{p + "ready", p + "scheduled", p + "running", p + "leases", p + "dead"}
 	return &Queue[T]{store: s, eng: bridge.Engine(s), name: name, keys: keys, codec: c, opts: o}
 }
 
@@ -100,8 +100,8 @@ func (q *Queue[T]) wrap(op string, err error) error {
 	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, err)
 }
 
-// runIdempotent runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
-func runIdempotent[R any](ctx context.Context, s *store.Store, code *script.Script[R], keys []string, args ...any) (R, error) {
+// runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
+func runRepeatable[R any](ctx context.Context, s *store.Store, code *script.Script[R], keys []string, args ...any) (R, error) {
 	result, err := code.Run(ctx, s, keys, args...)
 	if errors.Is(err, command.ErrUnknown) {
 		if result, err := code.Run(ctx, s, keys, args...); err == nil {
@@ -124,7 +124,7 @@ type Stats struct {
 
 // Stats returns the depth of the queue and the age of its oldest ready job. O(log n).
 func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
-	n, err := runIdempotent(ctx, q.store, statsScript, q.keys)
+	n, err := runRepeatable(ctx, q.store, statsScript, q.keys)
 	if err != nil {
 		return Stats{}, q.wrap("stats", err)
 	}

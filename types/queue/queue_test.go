@@ -38,6 +38,22 @@ func TestJobsRunInOrder(t *testing.T) {
 	})
 }
 
+// TestDelayedAndReadyJobsAreMerged checks that a backlog runs in the order in which its jobs became due.
+func TestDelayedAndReadyJobsAreMerged(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		for i := 0; i < 6; i += 2 {
+			add(t, q, i)
+			_, err := q.AddAfter(t.Context(), i+1, time.Second)
+			require.NoError(t, err)
+			time.Sleep(2 * time.Second)
+		}
+		var got recorder[int]
+		start(t, q, 1, recordValues(&got))
+		require.Equal(t, []int{0, 1, 2, 3, 4, 5}, got.take())
+	})
+}
+
 // TestStoreClock checks that delays and retries follow a test clock, and need no poll.
 func TestStoreClock(t *testing.T) {
 	clock := redistest.NewClock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
@@ -78,7 +94,7 @@ func TestMessageOnlyForFirstJob(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		var got recorder[string]
-		messages := types.NewTopic[string](s, "queue:{q}:waiting").Subscribe(t.Context())
+		messages := types.NewTopic[string](s, "queue:{q}:ready").Subscribe(t.Context())
 		go func() {
 			for m := range messages {
 				got.add(m)
@@ -103,23 +119,18 @@ func TestStoredFormat(t *testing.T) {
 			return nil
 		})
 		const p = "queue:{a%7D%25}:"
-		for key, fields := range map[string]map[string]string{
-			"jobs": {"a": "1 v a", "b": "2 ", "c": "3 c", "d": "4 d"}, "running": {"lease": "c 1"},
-		} {
-			for field, v := range fields {
-				_, err := types.NewHash[string, string](s, p+key).Set(t.Context(), field, v)
-				require.NoError(t, err)
-			}
-		}
-		for member, key := range map[string]string{"a": "waiting", "b 4": "waiting", "lease": "leases", "d 7 9 an error": "dead"} {
+		_, err1 := types.NewList[string](s, p+"ready").PushBack(t.Context(), "a 0 2 v a")
+		_, err2 := types.NewHash[string, string](s, p+"running").Set(t.Context(), "lease", "c 1 3 c")
+		require.NoError(t, errors.Join(err1, err2))
+		for key, member := range map[string]string{"scheduled": "b 4 1 ", "leases": "lease", "dead": `d 7 4 9 "an\nerror"` + "\nd\n"} {
 			_, err := types.NewZSet[string](s, p+key).Add(t.Context(), member, 0)
 			require.NoError(t, err)
 		}
 		pass(pollInterval)
 		require.Equal(t, []Job[string]{
-			{"a", "v a", 1, time.UnixMilli(1)}, {"b", "", 5, time.UnixMilli(2)}, {"c", "c", 3, time.UnixMilli(3)},
+			{"b", "", 5, time.UnixMilli(1)}, {"a", "v a", 1, time.UnixMilli(2)}, {"c", "c", 3, time.UnixMilli(3)},
 		}, got.take())
-		require.Equal(t, []DeadLetter[string]{{Job[string]{"d", "d", 7, time.UnixMilli(4)}, time.UnixMilli(9), "an error"}},
+		require.Equal(t, []DeadLetter[string]{{Job[string]{"d", "d\n", 7, time.UnixMilli(4)}, time.UnixMilli(9), "an\nerror"}},
 			deadLetters(t, q))
 	})
 }

@@ -77,9 +77,9 @@ func (q *Queue[T]) report(op string, err error, attrs ...slog.Attr) {
 	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.wrap(op, err)) })()
 }
 
-// listen wakes the pool whenever a job may have become the first waiting job, until ctx is done.
+// listen wakes the pool whenever a job may have become the next to run, until ctx is done.
 func (p *pool[T]) listen(ctx context.Context) {
-	topic := types.NewTopic[string](p.q.store, p.q.keys[waitingKey])
+	topic := types.NewTopic[string](p.q.store, p.q.keys[readyKey])
 	for failures := 1; ; failures++ {
 		messages := topic.Subscribe(ctx)
 		signal(p.wake) // a job may have been added before the subscription began
@@ -106,8 +106,8 @@ func (p *pool[T]) listen(ctx context.Context) {
 
 // work runs one attempt of a job and passes its result to the pool.
 func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
-	id, failures := parseEntry(l.entry)
-	job := Job[T]{ID: id, Attempt: failures + 1}
+	job, payload, err := parseHeader[T](record)
+	job.Attempt++
 	res := result{lease: l}
 	defer func() { p.finished <- res }()
 	defer func() {
@@ -123,9 +123,13 @@ func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
 		}
 		res.action, res.parameter = p.q.outcome(ctx, job.Attempt, err)
 	}()
-	err := Permanent(p.q.decode(&job, record))
+	if err == nil {
+		err = p.q.decode(&job, payload)
+	}
 	if err == nil {
 		err = p.handler(ctx, job)
+	} else {
+		err = Permanent(err)
 	}
 	res.action, res.parameter = p.q.outcome(ctx, job.Attempt, err)
 }
@@ -138,7 +142,7 @@ func (q *Queue[T]) outcome(ctx context.Context, attempt int, err error) (action,
 	case context.Cause(ctx) == ErrShutdownTimeout:
 		return actionRelease, ""
 	case attempt >= q.opts.MaxAttempts || isPermanent(err):
-		return actionBury, errorText(err)
+		return actionBury, strconv.Quote(errorText(err))
 	}
 	return actionRetry, strconv.FormatInt(millis(q.opts.Backoff(attempt)), 10)
 }

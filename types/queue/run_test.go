@@ -64,12 +64,10 @@ func TestExpiredLeases(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, q, 7)
-		_, claimed := call(t, q, "a", 1)
-		require.Equal(t, id, claimed[1])
+		require.Equal(t, id+" 0 946684800000 7", claim(t, q, "a"))
 		pass(1500 * time.Millisecond)
 		requireStats(t, q, Stats{Ready: 1, OldestAge: 500 * time.Millisecond})
-		_, claimed = call(t, q, "b", 1)
-		require.Equal(t, id+" 1", claimed[1])
+		require.Equal(t, id+" 1 946684800000 7", claim(t, q, "b"))
 
 		var got recorder[int]
 		start(t, q, 1, recordValues(&got))
@@ -85,20 +83,22 @@ func TestExpiredLeases(t *testing.T) {
 func TestStaleActionsAreIgnored(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
-		id := add(t, q, 7)
-		call(t, q, "a", 1)
-		pass(time.Second)
-		call(t, q, "b", 1)
-		before := s.Position()
-		for _, name := range []string{"a1", "b1"} {
-			for _, action := range []string{actionAck, actionRetry, actionBury, actionRelease} {
-				call(t, q, "c", 0, name, id, action, "0")
-			}
-			lost, _ := call(t, q, "c", 0, name, id, actionRenew, "")
-			require.Equal(t, []string{name}, lost)
+		apply := func(name, action string) (lost []string) {
+			reply, err := q.send(t.Context(), request{results: []result{{&lease{name: name}, action, "0"}}})
+			require.NoError(t, err)
+			return reply[1]
 		}
+		add(t, q, 7)
+		claim(t, q, "a")
+		pass(time.Second)
+		claim(t, q, "b")
+		before := s.Position()
+		for _, action := range []string{actionAck, actionRetry, actionBury, actionRelease} {
+			apply("a1", action)
+		}
+		require.Equal(t, []string{"a1"}, apply("a1", actionRenew))
 		require.Equal(t, before, s.Position())
-		call(t, q, "c", 0, "b1", id+" 1", actionAck, "")
+		apply("b1", actionAck)
 		requireNoKeys(t, s)
 	})
 }

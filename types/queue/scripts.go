@@ -4,202 +4,195 @@ import "github.com/residedb/reside/store/script"
 
 // This file holds the scripts that read and change a queue. The package comment describes the keys.
 //
-// Every script is safe to repeat after a lost reply. Except in addScript, the first write is always a deletion,
-// because a full store rejects a script only if its first write needs memory.
+// Except in addScript, the first write is always a deletion, because a full store rejects a script only if its first
+// write needs memory. Scripts read records one at a time and stop after 1 MiB, so that large values cannot exceed the
+// limit on a script's memory together.
 
-const luaKeys = `
-local jobs, waiting, running, leases, dead = KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5]
-local call = redis.call
-`
-
-const luaNow = `
+// luaStart begins every script.
+const luaStart = `
+local ready, scheduled, running, leases, dead = KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5]
+local call, maxBytes = redis.call, 1048576
 local time = call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 `
 
-// luaSchedule defines the function that makes a job wait. Idle workers have a timer for the first waiting job, so
-// they need a message only if the new job precedes it. If an ACL denies the message, they still poll.
+// luaSchedule defines the function that makes a job wait until it is due. Workers have a timer for the first
+// scheduled job, so they need a message only if the new job precedes it. If an ACL denies the message, they poll.
 const luaSchedule = `
-local function schedule(entry, due)
-	call('ZADD', waiting, due, entry)
-	if call('ZRANK', waiting, entry) == 0 then
-		redis.pcall('PUBLISH', waiting, '')
+local function schedule(record, due)
+	call('ZADD', scheduled, due, record)
+	if call('ZRANK', scheduled, record) == 0 then
+		redis.pcall('PUBLISH', ready, '')
 	end
 end
 `
 
-// luaFirstScore defines a function that returns the lowest score in a sorted set, or infinity if it is empty.
-const luaFirstScore = `
+// luaFirst defines functions that return the earliest time in a key, or infinity if the key is empty.
+const luaFirst = `
 local function firstScore(key)
-	return tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2]) or math.huge
+	return tonumber(call('ZRANGE', key, '0', '0', 'WITHSCORES')[2] or math.huge)
+end
+
+local function firstAdded()
+	return tonumber(string.match(call('LINDEX', ready, '0') or '', '^[^ ]+ %d+ (%d+) ') or math.huge)
 end
 `
 
-// luaRead defines a function that returns the records for a list of entries or dead letters. It stops after 1 MiB,
-// so that large values cannot exceed the limit on a script's memory together.
-const luaRead = `
-local function read(entries)
-	local records, size = {}, 0
-	for i = 1, #entries do
-		records[i] = call('HGET', jobs, string.match(entries[i], '^[^ ]*')) or ''
-		size = size + #records[i]
-		if size > 1048576 then break end
-	end
-	return records
-end
-`
-
-var nowScript = script.New[int64](`local call = redis.call` + luaNow + `return now`)
-
-// addScript takes an ID, an encoded value and a delay. It needs only the first two keys.
-var addScript = script.New[int64](luaKeys + luaNow + luaSchedule + `
-if call('HSETNX', jobs, ARGV[1], now .. ' ' .. ARGV[2]) == 1 then
-	schedule(ARGV[1], now + ARGV[3])
+// addScript takes an ID, an encoded value and a delay. It needs only the first key if there is no delay, and the
+// first two otherwise.
+var addScript = script.New[int64](luaStart + `
+local record = ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2]
+if ARGV[3] ~= '0' then` + luaSchedule + `
+	schedule(record, now + ARGV[3])
+elseif call('RPUSH', ready, record) == 1 then
+	redis.pcall('PUBLISH', ready, '')
 end
 return 0`)
 
 // statsScript returns the fields of Stats.
-var statsScript = script.New[[]int64](luaKeys + luaNow + luaFirstScore + `
-local due, expired = call('ZCOUNT', waiting, '-inf', now), call('ZCOUNT', leases, '-inf', now)
-local oldest = math.min(now, firstScore(waiting), firstScore(leases))
-return {due + expired, call('ZCARD', waiting) - due, call('ZCARD', leases) - expired, call('ZCARD', dead), now - oldest}`)
+var statsScript = script.New[[]int64](luaStart + luaFirst + `
+local due, expired = call('ZCOUNT', scheduled, '-inf', now), call('ZCOUNT', leases, '-inf', now)
+return {
+	call('LLEN', ready) + due + expired, call('ZCARD', scheduled) - due, call('ZCARD', leases) - expired,
+	call('ZCARD', dead), now - math.min(now, firstAdded(), firstScore(scheduled), firstScore(leases)),
+}`)
 
-// listDeadScript takes the start of a lexicographical range, and returns dead letters, each followed by its record.
-var listDeadScript = script.New[[]string](luaKeys + luaRead + `
-local letters, page = call('ZRANGEBYLEX', dead, ARGV[1], '+', 'LIMIT', '0', '100'), {}
-for i, record in ipairs(read(letters)) do
-	page[2 * i - 1], page[2 * i] = letters[i], record
+// listDeadScript takes the start of a lexicographical range, and returns the first dead letters in it.
+var listDeadScript = script.New[[]string](luaStart + `
+local page, from, size = {}, ARGV[1], 0
+while #page < 100 and size < maxBytes do
+	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
+	if not letter then break end
+	page[#page + 1], from, size = letter, '[' .. string.match(letter, '^[^ ]*') .. '!', size + #letter
 end
 return page`)
 
 // removeDeadScript takes an ID and "requeue" or "delete", and returns whether the dead letter existed.
-var removeDeadScript = script.New[bool](luaKeys + luaNow + luaSchedule + `
+var removeDeadScript = script.New[bool](luaStart + luaSchedule + `
 local id = ARGV[1]
-if string.find(id, ' ', 1, true) or call('ZREMRANGEBYLEX', dead, '[' .. id .. ' ', '(' .. id .. '!') == 0 then
+local from, to = '[' .. id .. ' ', '(' .. id .. '!'
+local letter = call('ZRANGEBYLEX', dead, from, to, 'LIMIT', '0', '1')[1]
+if not letter or string.find(id, ' ', 1, true) then
 	return 0
 end
-if ARGV[2] == 'requeue' then
-	schedule(id, now)
-else
-	call('HDEL', jobs, id)
+local added, value = string.match(letter, '^[^ ]+ %d+ (%d+) [^\n]*\n()')
+local record = ARGV[2] == 'requeue' and id .. ' 0 ' .. added .. ' ' .. string.sub(letter, value)
+call('ZREMRANGEBYLEX', dead, from, to)
+if record then
+	schedule(record, now)
 end
 return 1`)
 
 // The actions that exchangeScript can apply to a lease.
 const (
-	actionRenew   = "renew"
 	actionAck     = "ack"     // deletes the job
-	actionRetry   = "retry"   // takes the delay
-	actionBury    = "bury"    // makes the job a dead letter; takes the error text
+	actionRenew   = "renew"   // extends the lease
+	actionRetry   = "retry"   // schedules the job; takes the delay
+	actionBury    = "bury"    // makes the job a dead letter; takes the quoted error
 	actionRelease = "release" // makes the job ready without counting the attempt
 )
 
-// exchangeScript does all the work of a pool: it applies actions to the pool's leases, and then claims jobs.
+// exchangeScript does all the work of a pool: it applies actions to the pool's leases, and then claims jobs. The
+// type request describes its arguments.
 //
-// Its arguments are the lease time, the maximum number of attempts, a prefix for the names of new leases, the number
-// n of jobs wanted, and 1 if it may claim new jobs. Four arguments follow for each action: the lease's name, its
-// entry, the action and its parameter. An action is ignored unless the lease still holds that entry.
+// The script is safe to repeat. A lease's name is never reused, so an action on a lease that has ended has no effect.
 //
-// New leases are named prefix1 to prefix<n>. If any of these exist, the reply to an earlier call was lost, and the
-// script renews and returns those leases instead of claiming more jobs.
-//
-// The result has three lists: the milliseconds until a further claim may succeed; the names of the leases that could
-// not be renewed; and the lease name, entry and record of each claimed job.
-var exchangeScript = script.New[[][]string](luaKeys + luaNow + luaSchedule + luaFirstScore + luaRead + `
-local expiry, maxAttempts, prefix, wanted = now + ARGV[1], tonumber(ARGV[2]), ARGV[3], tonumber(ARGV[4])
-local lost, claimed = {}, {}
+// The result has three lists. The first has 1 if more jobs may be ready, followed, after a scan, by the milliseconds
+// until the next job is due or the next lease expires. The second has the names of the leases that could not be
+// renewed. The third has the lease name and the record of each claimed job.
+var exchangeScript = script.New[[][]string](luaStart + luaSchedule + `
+local expiry, maxAttempts, wanted = now + ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3])
+local prefix, lostPrefix, scan, lastAck = ARGV[4], ARGV[5], ARGV[6] == '1', 7 + ARGV[7]
+local status, lost, claimed = {1}, {}, {}
 
-local function parse(entry)
-	return string.match(entry, '^[^ ]*'), (tonumber(string.match(entry, ' (%d+)$') or 0)) + 1
+-- finish ends a lease. After 'expire' the job is retried at once, unless it has no attempts left.
+local function finish(name, action, parameter)
+	local record = call('HGET', running, name)
+	call('ZREM', leases, name)
+	if not record then return end
+	call('HDEL', running, name)
+	if action == 'release' then return schedule(record, now) end
+	local id, failures, added, value = string.match(record, '^([^ ]+) (%d+) (%d+) ()')
+	if not id then -- a corrupt record becomes the value of a new one
+		id, failures, added, value = name, 0, 0, 1
+	end
+	local header = id .. ' ' .. (failures + 1) .. ' ' .. added .. ' '
+	if action == 'retry' then
+		schedule(header .. string.sub(record, value), now + parameter)
+	elseif action == 'expire' and failures + 1 < maxAttempts then
+		schedule(header .. string.sub(record, value), now)
+	else
+		call('ZADD', dead, '0', header .. now .. ' ' .. parameter .. '\n' .. string.sub(record, value))
+	end
 end
 
 local function renew(name)
-	call('ZREM', leases, name)
-	call('ZADD', leases, expiry, name)
+	return call('ZREM', leases, name) == 1 and call('ZADD', leases, expiry, name)
 end
 
-local function fail(entry, due, reason)
-	local id, attempt = parse(entry)
-	if due then
-		schedule(id .. ' ' .. attempt, due)
-	else
-		call('ZADD', dead, '0', id .. ' ' .. attempt .. ' ' .. now .. ' ' .. reason)
+if lastAck > 7 then
+	call('ZREM', leases, unpack(ARGV, 8, lastAck))
+	call('HDEL', running, unpack(ARGV, 8, lastAck))
+end
+for i = lastAck + 1, #ARGV, 3 do
+	if ARGV[i + 1] ~= 'renew' then
+		finish(ARGV[i], ARGV[i + 1], ARGV[i + 2])
+	elseif not renew(ARGV[i]) then
+		lost[#lost + 1] = ARGV[i]
 	end
 end
 
-local function finish(name, entry, action, parameter)
-	call('ZREM', leases, name)
-	call('HDEL', running, name)
-	if action == 'ack' then
-		call('HDEL', jobs, string.match(entry, '^[^ ]*'))
-	elseif action == 'retry' then
-		fail(entry, now + parameter)
-	elseif action == 'bury' then
-		fail(entry, nil, parameter)
-	elseif action == 'release' then
-		schedule(entry, now)
-	end
-end
-
-local function reclaimExpired()
-	for _, name in ipairs(call('ZRANGEBYSCORE', leases, '-inf', now, 'LIMIT', '0', '256')) do
-		local entry = call('HGET', running, name)
-		finish(name)
-		if entry then
-			local _, attempt = parse(entry)
-			fail(entry, attempt < maxAttempts and now, 'lease expired: the worker died or stalled')
+-- Return the jobs that a failed call has claimed. Any that are not among the newest leases expire instead.
+-- A pool that wants no jobs is shutting down, and releases all of them.
+if lostPrefix ~= '' then
+	for _, name in ipairs(call('ZREVRANGE', leases, '0', '9999')) do
+		if (#claimed < 2 * wanted or wanted == 0) and string.sub(name, 1, #lostPrefix) == lostPrefix then
+			renew(name)
+			claimed[#claimed + 1] = name
+			claimed[#claimed + 1] = call('HGET', running, name) or ''
 		end
 	end
 end
+if #claimed > 0 or wanted == 0 then
+	return {status, lost, claimed}
+end
+` + luaClaim + `
+return {status, lost, claimed}`)
 
-local function deliver(name, entry, record)
-	local n = #claimed
-	claimed[n + 1], claimed[n + 2], claimed[n + 3] = name, entry, record
+// luaClaim is the part of exchangeScript that claims jobs. It takes a scheduled job before the first job of the ready
+// list only if it became due first, so that neither kind of job can starve the other.
+const luaClaim = luaFirst + `
+local due = false
+if scan then
+	for _, name in ipairs(call('ZRANGEBYSCORE', leases, '-inf', now, 'LIMIT', '0', '256')) do
+		finish(name, 'expire', '"lease expired: the worker died or stalled"')
+	end
+	due = math.min(now, firstAdded())
 end
 
-local function claim(names)
-	local entries = call('ZRANGEBYSCORE', waiting, '-inf', now, 'LIMIT', '0', ARGV[4])
-	local records, fields, scores = read(entries), {}, {}
-	if #records == 0 then return end
-	local score = tostring(expiry)
-	for i = 1, #records do
-		fields[2 * i - 1], fields[2 * i] = names[i], entries[i]
-		scores[2 * i - 1], scores[2 * i] = score, names[i]
-		deliver(names[i], entries[i], records[i])
+local scores, score, size = {}, tostring(expiry), 0
+for i = 1, wanted do
+	local record = due and call('ZRANGEBYSCORE', scheduled, '-inf', due, 'LIMIT', '0', '1')[1]
+	if record then
+		call('ZREMRANGEBYRANK', scheduled, '0', '0')
+	else
+		due, record = false, call('LPOP', ready)
 	end
-	call('ZREMRANGEBYRANK', waiting, '0', #records - 1)
-	call('HSET', running, unpack(fields))
+	if not record then
+		status[1] = 0
+		break
+	end
+	local name = prefix .. i
+	claimed[2 * i - 1], claimed[2 * i], scores[2 * i - 1], scores[2 * i] = name, record, score, name
+	size = size + #record
+	if size >= maxBytes then break end
+end
+if #claimed > 0 then
+	call('HSET', running, unpack(claimed))
 	call('ZADD', leases, unpack(scores))
 end
 
-for i = 6, #ARGV, 4 do
-	local name, entry, action = ARGV[i], ARGV[i + 1], ARGV[i + 2]
-	local held = call('HGET', running, name) == entry
-	if action ~= 'renew' then
-		if held then finish(name, entry, action, ARGV[i + 3]) end
-	elseif held then
-		renew(name)
-	else
-		lost[#lost + 1] = name
-	end
+if scan then
+	status[2] = math.ceil(math.max(0, math.min(firstScore(scheduled) - now, firstScore(leases) - now, 3600000)))
 end
-
-local wait = 0
-if wanted > 0 then
-	local names = {}
-	for i = 1, wanted do names[i] = prefix .. i end
-	for i, entry in ipairs(call('HMGET', running, unpack(names))) do
-		if entry then
-			renew(names[i])
-			deliver(names[i], entry, read({entry})[1])
-		end
-	end
-	if #claimed == 0 and ARGV[5] == '1' then
-		reclaimExpired()
-		claim(names)
-	end
-	if #claimed < 3 * wanted then
-		wait = math.max(0, math.min(firstScore(waiting) - now, firstScore(leases) - now, 3600000))
-	end
-end
-return {{math.ceil(wait)}, lost, claimed}`)
+`

@@ -29,7 +29,7 @@ func TestIdleWorkersWriteNothingToRedis(t *testing.T) {
 	before := dirty.FindString(node.Must("INFO persistence"))
 	require.NotEmpty(t, before)
 	stop := start(t, q, 4, sendTo(make(chan queue.Job[int], 1), nil))
-	node.Until("a pool has looked for jobs", func() bool { return strings.Contains(node.Must("INFO commandstats"), "cmdstat_hmget") })
+	node.Until("a pool has looked for jobs", func() bool { return strings.Contains(node.Must("INFO commandstats"), "cmdstat_lpop") })
 	require.NoError(t, stop())
 	require.Equal(t, before, dirty.FindString(node.Must("INFO persistence")))
 }
@@ -106,10 +106,57 @@ func withFake(t *testing.T, test func(t *testing.T, fake *redistest.Server, open
 	})
 }
 
-// TestLostReplies loses the reply to each script in turn. Every attempt of the job must still happen exactly once.
+func TestAddRepeatsWithSameID(t *testing.T) {
+	t.Parallel()
+	withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
+		q := queue.New[int](open(), "q", patient())
+		first := add(t, q, 0) // loads the script
+		fake.Fault(redistest.Fault{Command: "EVALSHA", First: 3, Cut: redistest.CutAfter})
+		unknown, err := q.Add(t.Context(), 1)
+		require.ErrorIs(t, err, remote.ErrUnknown)
+		repeated := add(t, q, 2)
+		jobs := make(chan queue.Job[int], 10)
+		start(t, q, 1, sendTo(jobs, nil))
+		for _, id := range []string{first, unknown, unknown, repeated, repeated} {
+			require.Equal(t, id, receive(t, jobs).ID)
+		}
+	})
+}
+
+// TestMessagesWakeRemoteWorkers checks that each way of adding a job sends a message, so that the job need not wait
+// for a poll.
+func TestMessagesWakeRemoteWorkers(t *testing.T) {
+	t.Parallel()
+	withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
+		fake.Clock().Advance(time.Hour) // the server's clock differs from the client's
+		s := open()
+		q, jobs := queue.New[int](s, "q", patient()), make(chan queue.Job[int], 1)
+		start(t, q, 1, sendTo(jobs, nil))
+		for _, delay := range []time.Duration{0, 100 * time.Millisecond} {
+			for _, addJob := range []func(context.Context, int, time.Duration) (string, error){
+				q.AddAfter,
+				func(ctx context.Context, v int, d time.Duration) (id string, _ error) {
+					return id, s.Update(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
+						id, err = q.In(tx).AddAfter(ctx, v, d)
+						return err
+					})
+				},
+			} {
+				time.Sleep(100 * time.Millisecond)
+				began := fake.Clock().Now()
+				_, err := addJob(t.Context(), 1, delay)
+				require.NoError(t, err)
+				require.Equal(t, began.UnixMilli(), receive(t, jobs).Added.UnixMilli())
+				require.Equal(t, delay, fake.Clock().Now().Sub(began))
+			}
+		}
+	})
+}
+
+// TestLostReplies loses the reply to each call of a pool in turn. Every attempt of the job must still happen exactly once.
 func TestLostReplies(t *testing.T) {
 	t.Parallel()
-	for nth := 1; nth <= 7; nth++ {
+	for nth := 1; nth <= 8; nth++ {
 		withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
 			s, o := open(), patient()
 			o.MaxAttempts = 3
@@ -120,9 +167,8 @@ func TestLostReplies(t *testing.T) {
 			receive(t, jobs)
 			require.NoError(t, stop())
 
-			rule := fake.Fault(redistest.Fault{Command: "EVALSHA", Nth: nth, Cut: redistest.CutAfter})
 			add(t, q, 1)
-			require.Equal(t, queue.Stats{Ready: 1}, depth(t, q))
+			rule := fake.Fault(redistest.Fault{Command: "EVALSHA", Nth: nth, Cut: redistest.CutAfter})
 			stop = start(t, q, 2, sendTo(jobs, errFailed))
 			time.Sleep(time.Minute)
 			require.NoError(t, stop())
