@@ -23,23 +23,41 @@ type request struct {
 	results    []result // the actions to apply first
 }
 
-// send runs exchangeScript.
-func (q *Queue[T]) send(ctx context.Context, r request) (reply [][]string, err error) {
+// A response is the result of exchangeScript.
+type response struct {
+	drained bool          // fewer jobs were ready than wanted
+	wait    time.Duration // until the next job is due or the next lease expires; negative if the script did not scan
+	lost    []string      // the names of the leases that could not be renewed
+	claimed []string      // the lease name and the record of each claimed job
+}
+
+// send runs exchangeScript, or its fast path.
+func (q *Queue[T]) send(ctx context.Context, r request) (response, error) {
 	const fixed = 7
-	args := make([]any, 0, fixed+len(r.results))
-	args = append(args, millis(q.opts.Lease), q.opts.MaxAttempts, r.wanted, r.prefix, r.lostPrefix, r.scan, 0)
+	args := make([]any, fixed, fixed+len(r.results))
 	for _, res := range r.results {
 		if res.action == actionAck {
 			args = append(args, res.name)
 		}
 	}
-	args[fixed-1] = len(args) - fixed // the number of acknowledgements
+	acks := len(args) - fixed
+	copy(args, []any{millis(q.opts.Lease), r.wanted, r.prefix, acks, q.opts.MaxAttempts, r.lostPrefix, r.scan})
 	for _, res := range r.results {
 		if res.action != actionAck {
 			args = append(args, res.name, res.action, res.parameter)
 		}
 	}
-	return exchangeScript.Run(ctx, q.store, q.keys, args...)
+	code := exchangeScript
+	if acks == len(r.results) && r.lostPrefix == "" && !r.scan {
+		code = ackAndClaimScript
+	}
+	reply, err := code.Run(ctx, q.store, q.keys, args...)
+	if err != nil {
+		return response{}, err
+	}
+	wait, _ := strconv.Atoi(reply[1])
+	lost, _ := strconv.Atoi(reply[2])
+	return response{reply[0] == "0", time.Duration(wait) * time.Millisecond, reply[3 : 3+lost], reply[3+lost:]}, nil
 }
 
 // exchange stores the results, renews the leases if a heartbeat is due, and claims jobs for the free workers, all
@@ -70,20 +88,18 @@ func (p *pool[T]) exchange(now time.Time) {
 		p.backOff(err)
 		return
 	}
-	status, lost, claimed := reply[0], reply[1], reply[2]
-	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, false, status[0] == "0"
-	if len(status) > 1 {
-		wait, _ := strconv.Atoi(status[1])
-		p.scanAt = now.Add(min(time.Duration(wait)*time.Millisecond, pollInterval))
+	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, false, reply.drained
+	if reply.wait >= 0 {
+		p.scanAt = now.Add(min(reply.wait, pollInterval))
 	}
 	if slices.ContainsFunc(r.results, func(r result) bool { return r.action == actionRetry }) {
 		p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
 	}
 	p.results = slices.Delete(p.results, 0, batch)
 	if heartbeat {
-		p.renewed(now, lost)
+		p.renewed(now, reply.lost)
 	}
-	p.startAll(now, claimed)
+	p.startAll(now, reply.claimed)
 }
 
 // backOff reports the error of a call and delays the next call.
@@ -132,7 +148,7 @@ func (p *pool[T]) startAll(sent time.Time, claimed []string) {
 		ctx, l.cancel = context.WithCancelCause(p.workCtx)
 		p.running[l.name] = l
 		p.startTimer(l, sent)
-		go p.q.eng.Contained("queue worker", func() { p.work(ctx, l, job[1]) })()
+		p.dispatch(func() { p.work(ctx, l, job[1]) })
 	}
 }
 

@@ -123,5 +123,5 @@ func claim[T any](t *testing.T, q *Queue[T], prefix string) (record string) {
 	other.opts.Lease = time.Second
 	reply, err := other.send(t.Context(), request{wanted: 1, prefix: prefix, scan: true})
 	require.NoError(t, err)
-	return reply[2][1]
+	return reply.claimed[1]
 }

@@ -41,6 +41,7 @@ type pool[T any] struct {
 
 	wake     chan struct{} // signals that a job may have become the next to run
 	finished chan result   // has room for every worker
+	tasks    chan func()   // received by idle workers
 	alarm    alarm
 
 	stopCtx context.Context // done when the pool must stop claiming jobs
@@ -73,6 +74,7 @@ func newPool[T any](q *Queue[T], workers int, handler func(context.Context, Job[
 		q: q, clock: clock, workers: workers, handler: handler,
 		wake:     make(chan struct{}, 1),
 		finished: make(chan result, workers),
+		tasks:    make(chan func()),
 		alarm:    alarm{clock: clock, rang: make(chan struct{}, 1)},
 		running:  make(map[string]*lease),
 	}
@@ -86,6 +88,7 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 	p.workCtx, cancelWork = context.WithCancelCause(p.callCtx)
 	defer func() {
 		cancelCalls(err)
+		close(p.tasks)
 		p.alarm.stop()
 		for _, l := range p.running {
 			l.stopTimer()

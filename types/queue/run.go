@@ -104,6 +104,20 @@ func (p *pool[T]) listen(ctx context.Context) {
 	}
 }
 
+// dispatch runs task in an idle worker goroutine, or in a new one. Reusing goroutines avoids growing a stack per job.
+func (p *pool[T]) dispatch(task func()) {
+	select {
+	case p.tasks <- task:
+	default:
+		go p.q.eng.Contained("queue worker", func() {
+			task()
+			for next := range p.tasks {
+				next()
+			}
+		})()
+	}
+}
+
 // work runs one attempt of a job and passes its result to the pool.
 func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
 	job, payload, err := parseHeader[T](record)

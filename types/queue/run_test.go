@@ -86,7 +86,7 @@ func TestStaleActionsAreIgnored(t *testing.T) {
 		apply := func(name, action string) (lost []string) {
 			reply, err := q.send(t.Context(), request{results: []result{{&lease{name: name}, action, "0"}}})
 			require.NoError(t, err)
-			return reply[1]
+			return reply.lost
 		}
 		add(t, q, 7)
 		claim(t, q, "a")

@@ -93,17 +93,11 @@ const (
 )
 
 // exchangeScript does all the work of a pool: it applies actions to the pool's leases, and then claims jobs. The
-// type request describes its arguments.
+// type request describes its arguments, and the type response its result.
 //
 // The script is safe to repeat. A lease's name is never reused, so an action on a lease that has ended has no effect.
-//
-// The result has three lists. The first has 1 if more jobs may be ready, followed, after a scan, by the milliseconds
-// until the next job is due or the next lease expires. The second has the names of the leases that could not be
-// renewed. The third has the lease name and the record of each claimed job.
-var exchangeScript = script.New[[][]string](luaStart + luaSchedule + `
-local expiry, maxAttempts, wanted = now + ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3])
-local prefix, lostPrefix, scan, lastAck = ARGV[4], ARGV[5], ARGV[6] == '1', 7 + ARGV[7]
-local status, lost, claimed = {1}, {}, {}
+var exchangeScript = script.New[[]string](luaStart + luaRequest + luaSchedule + luaFirst + luaAck + `
+local maxAttempts, lostPrefix, scan = tonumber(ARGV[5]), ARGV[6], ARGV[7] == '1'
 
 -- finish ends a lease. After 'expire' the job is retried at once, unless it has no attempts left.
 local function finish(name, action, parameter)
@@ -130,47 +124,61 @@ local function renew(name)
 	return call('ZREM', leases, name) == 1 and call('ZADD', leases, expiry, name)
 end
 
-if lastAck > 7 then
-	call('ZREM', leases, unpack(ARGV, 8, lastAck))
-	call('HDEL', running, unpack(ARGV, 8, lastAck))
-end
 for i = lastAck + 1, #ARGV, 3 do
 	if ARGV[i + 1] ~= 'renew' then
 		finish(ARGV[i], ARGV[i + 1], ARGV[i + 2])
 	elseif not renew(ARGV[i]) then
-		lost[#lost + 1] = ARGV[i]
+		reply[3], reply[#reply + 1] = reply[3] + 1, ARGV[i]
 	end
 end
 
 -- Return the jobs that a failed call has claimed. Any that are not among the newest leases expire instead.
 -- A pool that wants no jobs is shutting down, and releases all of them.
+local found = 0
 if lostPrefix ~= '' then
 	for _, name in ipairs(call('ZREVRANGE', leases, '0', '9999')) do
-		if (#claimed < 2 * wanted or wanted == 0) and string.sub(name, 1, #lostPrefix) == lostPrefix then
+		if (found < wanted or wanted == 0) and string.sub(name, 1, #lostPrefix) == lostPrefix then
 			renew(name)
-			claimed[#claimed + 1] = name
-			claimed[#claimed + 1] = call('HGET', running, name) or ''
+			found, reply[#reply + 1], reply[#reply + 2] = found + 1, name, call('HGET', running, name) or ''
 		end
 	end
 end
-if #claimed > 0 or wanted == 0 then
-	return {status, lost, claimed}
+if found > 0 or wanted == 0 then
+	return reply
 end
-` + luaClaim + `
-return {status, lost, claimed}`)
 
-// luaClaim is the part of exchangeScript that claims jobs. It takes a scheduled job before the first job of the ready
-// list only if it became due first, so that neither kind of job can starve the other.
-const luaClaim = luaFirst + `
-local due = false
+-- A scheduled job precedes the ready list only if it became due first, so that neither can starve the other.
 if scan then
 	for _, name in ipairs(call('ZRANGEBYSCORE', leases, '-inf', now, 'LIMIT', '0', '256')) do
 		finish(name, 'expire', '"lease expired: the worker died or stalled"')
 	end
 	due = math.min(now, firstAdded())
 end
+` + luaClaim + `
+if scan then
+	reply[2] = math.ceil(math.max(0, math.min(firstScore(scheduled) - now, firstScore(leases) - now, 3600000)))
+end
+return reply`)
 
-local scores, score, size = {}, tostring(expiry), 0
+// ackAndClaimScript is the fast path of exchangeScript, for a request that only acknowledges and claims jobs. It claims
+// first, so that the keys of running jobs are not deleted and created again.
+var ackAndClaimScript = script.New[[]string](luaStart + luaRequest + luaClaim + luaAck + `return reply`)
+
+const luaRequest = `
+local expiry, wanted, prefix, lastAck = now + ARGV[1], ARGV[2] + 0, ARGV[3], 7 + ARGV[4]
+local reply, due = {1, -1, 0}, false
+`
+
+const luaAck = `
+if lastAck > 7 then
+	call('ZREM', leases, unpack(ARGV, 8, lastAck))
+	call('HDEL', running, unpack(ARGV, 8, lastAck))
+end
+`
+
+// luaClaim claims jobs and appends them to the reply. If due is set, it begins with the jobs scheduled up to that time.
+const luaClaim = `
+local before, scores, score, size = #reply, {}, expiry .. '', 0
 for i = 1, wanted do
 	local record = due and call('ZRANGEBYSCORE', scheduled, '-inf', due, 'LIMIT', '0', '1')[1]
 	if record then
@@ -179,20 +187,17 @@ for i = 1, wanted do
 		due, record = false, call('LPOP', ready)
 	end
 	if not record then
-		status[1] = 0
+		reply[1] = 0
 		break
 	end
 	local name = prefix .. i
-	claimed[2 * i - 1], claimed[2 * i], scores[2 * i - 1], scores[2 * i] = name, record, score, name
+	reply[before + 2 * i - 1], scores[2 * i - 1] = name, score
+	reply[before + 2 * i], scores[2 * i] = record, name
 	size = size + #record
 	if size >= maxBytes then break end
 end
-if #claimed > 0 then
-	call('HSET', running, unpack(claimed))
+if #reply > before then
+	call('HSET', running, unpack(reply, before + 1))
 	call('ZADD', leases, unpack(scores))
-end
-
-if scan then
-	status[2] = math.ceil(math.max(0, math.min(firstScore(scheduled) - now, firstScore(leases) - now, 3600000)))
 end
 `
