@@ -53,16 +53,19 @@ func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, delay time.Duratio
 		return "", q.wrap("add", ensureIs(err, types.ErrEncode))
 	}
 	id, ms := newID(q.eng.Clock().Now()), millis(delay)
-	if at := bridge.Target(db); at.Remote != nil && at.Tx == nil {
-		_, err = runRepeatable(ctx, q.store, addScript, q.keys[:1+min(ms, 1)], id, payload, ms)
-	} else {
+	switch at := bridge.Target(db); {
+	case at.Remote == nil || at.Tx != nil:
 		err = q.addDirectly(ctx, db, id, payload, ms)
+	case ms == 0:
+		_, err = runRepeatable(ctx, q.store, addScript, q.keys[:readyKey+1], id, payload)
+	default:
+		_, err = runRepeatable(ctx, q.store, addAfterScript, q.keys, id, payload, ms)
 	}
 	return id, q.wrap("add", err)
 }
 
-// addDirectly makes the same change as addScript, with handles. It is several times faster in the process, and in a
-// remote transaction a script would download the whole queue.
+// addDirectly makes the same change as addScript or addAfterScript, with handles. It is several times faster in the
+// process, and in a remote transaction a script would download the whole queue.
 func (q *Queue[T]) addDirectly(ctx context.Context, db store.DB, id string, payload []byte, delay int64) error {
 	at, ready := bridge.Target(db), types.NewList[[]byte](db, q.keys[readyKey])
 	if at.Remote != nil { // a remote transaction learns the server's time when it first reads a key

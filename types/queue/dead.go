@@ -39,8 +39,8 @@ type DeadLetter[T any] struct {
 	LastError string    // the message of the last attempt's error, truncated to 1 KiB
 }
 
-// Dead returns an iterator over the dead letters, in the order in which the jobs were added. It reads them in small
-// batches, and the loop may requeue or delete them.
+// Dead returns an iterator over the dead letters, in about the order in which the jobs were added. It reads them in
+// small batches, and the loop may requeue or delete them.
 //
 // If a value cannot be decoded, the iterator yields the dead letter without its value, together with an error that
 // matches types.ErrDecode, and continues. Any other error ends the iteration.

@@ -2,12 +2,14 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,6 +18,7 @@ import (
 )
 
 func TestFailedAttempts(t *testing.T) {
+	longError := errors.New(strings.Repeat("€", 1000))
 	for name, c := range map[string]struct {
 		fail              func() error
 		attempts, reports int
@@ -23,7 +26,7 @@ func TestFailedAttempts(t *testing.T) {
 	}{
 		"error":       {func() error { return errFailed }, 3, 0, "failed"},
 		"permanent":   {func() error { return fmt.Errorf("a: %w", Permanent(errFailed)) }, 1, 0, "a: failed"},
-		"long error":  {func() error { return fmt.Errorf("%s", strings.Repeat("€", 1000)) }, 3, 0, strings.Repeat("€", 341)},
+		"long error":  {func() error { return longError }, 3, 0, strings.Repeat("€", 341)},
 		"nil pointer": {func() error { return (*fs.PathError)(nil) }, 3, 3, "panic: runtime error"},
 		"panic":       {func() error { panic("bug") }, 3, 3, "panic: bug"},
 		"Goexit":      {func() error { runtime.Goexit(); return nil }, 3, 0, "the handler called runtime.Goexit"},
@@ -45,6 +48,7 @@ func TestFailedAttempts(t *testing.T) {
 				require.Equal(t, Job[int]{id, 7, c.attempts, times[0].Local()}, d.Job)
 				require.Equal(t, times[len(times)-1].UnixMilli(), d.Failed.UnixMilli())
 				require.True(t, strings.HasPrefix(d.LastError, c.text), d.LastError)
+				require.True(t, utf8.ValidString(d.LastError))
 				require.LessOrEqual(t, len(d.LastError), maxErrorText)
 				require.Len(t, errs.take(), c.reports)
 			})

@@ -32,7 +32,7 @@ var idCounter = func() *atomic.Uint64 {
 }()
 
 // newID returns a unique ID: 48 bits of time and a 64-bit counter, in hexadecimal. The IDs of one process sort in
-// the order of their creation, which keeps jobs with the same due time in that order.
+// the order of their creation, which orders the dead letters and the scheduled jobs with equal due times.
 func newID(now time.Time) string {
 	var id [16]byte
 	binary.BigEndian.PutUint64(id[:], uint64(now.UnixMilli()))

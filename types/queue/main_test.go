@@ -26,7 +26,9 @@ func bubble(t *testing.T, o store.Options, test func(t *testing.T, s *store.Stor
 }
 
 // start calls Run in a goroutine, and waits until the bubble is idle. stop cancels Run and returns its result.
-func start[T any](t *testing.T, q *Queue[T], workers int, handler func(context.Context, Job[T]) error) (stop func() error) {
+func start[T any](
+	t *testing.T, q *Queue[T], workers int, handler func(context.Context, Job[T]) error,
+) (stop func() error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- q.Run(ctx, workers, handler) }()

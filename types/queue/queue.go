@@ -57,7 +57,7 @@ type Queue[T any] struct {
 	store *store.Store
 	eng   *engine.Engine
 	name  string
-	keys  []string // the KEYS of every script
+	keys  []string // the KEYS of the scripts
 	codec types.Codec[T]
 	opts  Options
 }
@@ -101,7 +101,9 @@ func (q *Queue[T]) wrap(op string, err error) error {
 }
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
-func runRepeatable[R any](ctx context.Context, s *store.Store, code *script.Script[R], keys []string, args ...any) (R, error) {
+func runRepeatable[R any](
+	ctx context.Context, s *store.Store, code *script.Script[R], keys []string, args ...any,
+) (R, error) {
 	result, err := code.Run(ctx, s, keys, args...)
 	if errors.Is(err, command.ErrUnknown) {
 		if result, err := code.Run(ctx, s, keys, args...); err == nil {
@@ -128,5 +130,6 @@ func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
 	if err != nil {
 		return Stats{}, q.wrap("stats", err)
 	}
-	return Stats{Ready: n[0], Delayed: n[1], Running: n[2], Dead: n[3], OldestAge: time.Duration(n[4]) * time.Millisecond}, nil
+	age := time.Duration(n[4]) * time.Millisecond
+	return Stats{Ready: n[0], Delayed: n[1], Running: n[2], Dead: n[3], OldestAge: age}, nil
 }

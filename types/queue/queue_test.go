@@ -24,7 +24,8 @@ func TestJobsRunInOrder(t *testing.T) {
 		q := New[int](s, "q", Options{})
 		var want []Job[int]
 		for i := range 300 {
-			want = append(want, Job[int]{ID: add(t, q, i), Value: i, Attempt: 1, Added: time.UnixMilli(time.Now().UnixMilli())})
+			now := time.UnixMilli(time.Now().UnixMilli())
+			want = append(want, Job[int]{ID: add(t, q, i), Value: i, Attempt: 1, Added: now})
 			time.Sleep(100 * time.Microsecond)
 		}
 		requireStats(t, q, Stats{Ready: 300, OldestAge: 30 * time.Millisecond})
@@ -79,7 +80,9 @@ func TestStoreClock(t *testing.T) {
 }
 
 func TestDefaultBackoff(t *testing.T) {
-	for attempt, limit := range map[int]time.Duration{1: time.Second, 4: 8 * time.Second, 13: time.Hour, math.MaxInt: time.Hour} {
+	for attempt, limit := range map[int]time.Duration{
+		1: time.Second, 4: 8 * time.Second, 13: time.Hour, math.MaxInt: time.Hour,
+	} {
 		seen := map[time.Duration]bool{}
 		for range 100 {
 			d := defaultBackoff(attempt)
@@ -122,7 +125,9 @@ func TestStoredFormat(t *testing.T) {
 		_, err1 := types.NewList[string](s, p+"ready").PushBack(t.Context(), "a 0 2 v a")
 		_, err2 := types.NewHash[string, string](s, p+"running").Set(t.Context(), "lease", "c 1 3 c")
 		require.NoError(t, errors.Join(err1, err2))
-		for key, member := range map[string]string{"scheduled": "b 4 1 ", "leases": "lease", "dead": `d 7 4 9 "an\nerror"` + "\nd\n"} {
+		for key, member := range map[string]string{
+			"scheduled": "b 4 1 ", "leases": "lease", "dead": `d 7 4 9 "an\nerror"` + "\nd\n",
+		} {
 			_, err := types.NewZSet[string](s, p+key).Add(t.Context(), member, 0)
 			require.NoError(t, err)
 		}
@@ -130,8 +135,9 @@ func TestStoredFormat(t *testing.T) {
 		require.Equal(t, []Job[string]{
 			{"b", "", 5, time.UnixMilli(1)}, {"a", "v a", 1, time.UnixMilli(2)}, {"c", "c", 3, time.UnixMilli(3)},
 		}, got.take())
-		require.Equal(t, []DeadLetter[string]{{Job[string]{"d", "d\n", 7, time.UnixMilli(4)}, time.UnixMilli(9), "an\nerror"}},
-			deadLetters(t, q))
+		require.Equal(t, []DeadLetter[string]{
+			{Job[string]{"d", "d\n", 7, time.UnixMilli(4)}, time.UnixMilli(9), "an\nerror"},
+		}, deadLetters(t, q))
 	})
 }
 

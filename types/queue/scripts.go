@@ -4,11 +4,11 @@ import "github.com/residedb/reside/store/script"
 
 // This file holds the scripts that read and change a queue. The package comment describes the keys.
 //
-// Except in addScript, the first write is always a deletion, because a full store rejects a script only if its first
+// Unless a script adds a job, its first write is a deletion, because a full store rejects a script only if its first
 // write needs memory. Scripts read records one at a time and stop after 1 MiB, so that large values cannot exceed the
 // limit on a script's memory together.
 
-// luaStart begins every script.
+// luaStart names the keys and reads the time.
 const luaStart = `
 local ready, scheduled, running, leases, dead = KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5]
 local call, maxBytes = redis.call, 1048576
@@ -38,15 +38,19 @@ local function firstAdded()
 end
 `
 
-// addScript takes an ID, an encoded value and a delay. It needs only the first key if there is no delay, and the
-// first two otherwise.
-var addScript = script.New[int64](luaStart + `
-local record = ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2]
-if ARGV[3] ~= '0' then` + luaSchedule + `
-	schedule(record, now + ARGV[3])
-elseif call('RPUSH', ready, record) == 1 then
-	redis.pcall('PUBLISH', ready, '')
+// addScript takes an ID and an encoded value, and needs only the first key. It computes the time as a string, because
+// Redis is slow to format numbers.
+var addScript = script.New[int64](`
+local time = redis.call('TIME')
+local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
+if redis.call('RPUSH', KEYS[1], ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2]) == 1 then
+	redis.pcall('PUBLISH', KEYS[1], '')
 end
+return 0`)
+
+// addAfterScript takes an ID, an encoded value and a delay.
+var addAfterScript = script.New[int64](luaStart + luaSchedule + `
+schedule(ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2], now + ARGV[3])
 return 0`)
 
 // statsScript returns the fields of Stats.

@@ -113,8 +113,8 @@ func TestKilled(t *testing.T) {
 			server := process{args: worker.args, env: append(worker.env, dirEnv+"="+dir)}
 			if kind == "redis" {
 				server = process{args: []string{
-					oracle.LookPath(t, "redis-server"), "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", "",
-					"--appendonly", "yes", "--appendfsync", "always", "--logfile", "log",
+					oracle.LookPath(t, "redis-server"), "--bind", "127.0.0.1", "--port", port, "--dir", dir,
+					"--save", "", "--appendonly", "yes", "--appendfsync", "always", "--logfile", "log",
 					"--auto-aof-rewrite-percentage", "0", // a rewrite's child process would survive the kill
 				}}
 			}
@@ -148,7 +148,8 @@ func testKilled(t *testing.T, addr string, processes []process) {
 		var job, attempt int
 		_ = r.SetReadDeadline(time.Now().Add(hangTimeout))
 		if _, err := fmt.Fscanln(lines, &job, &attempt); err != nil {
-			t.Fatalf("%d jobs are lost, such as job %d: %v; %+v", jobs-count, slices.Index(done, false), err, depth(t, q))
+			t.Fatalf("%d jobs are lost, such as job %d: %v; %+v",
+				jobs-count, slices.Index(done, false), err, depth(t, q))
 		}
 		if attempt > 2 || attempt == 2 && job%10 != 0 {
 			interrupted++

@@ -28,7 +28,9 @@ func patient() queue.Options {
 }
 
 // start calls Run in a goroutine. stop cancels Run and returns its result.
-func start[T any](t testing.TB, q *queue.Queue[T], workers int, handler func(context.Context, queue.Job[T]) error) (stop func() error) {
+func start[T any](
+	t testing.TB, q *queue.Queue[T], workers int, handler func(context.Context, queue.Job[T]) error,
+) (stop func() error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- q.Run(ctx, workers, handler) }()
@@ -158,7 +160,8 @@ func testDeadLetters(t *testing.T, b backend.Backend) {
 	require.NoError(t, stop())
 	var listed []string
 	for d, err := range q.Dead(t.Context()) {
-		listed = append(listed, fmt.Sprint(d.ID, " ", d.Value, d.Attempt, d.LastError == "failed", errors.Is(err, types.ErrDecode)))
+		undecodable := errors.Is(err, types.ErrDecode)
+		listed = append(listed, fmt.Sprint(d.ID, " ", d.Value, d.Attempt, d.LastError == "failed", undecodable))
 	}
 	require.Equal(t, []string{ids[0] + " 0 1 false true", ids[1] + " 7 3 true false"}, listed)
 

@@ -29,7 +29,9 @@ func TestIdleWorkersWriteNothingToRedis(t *testing.T) {
 	before := dirty.FindString(node.Must("INFO persistence"))
 	require.NotEmpty(t, before)
 	stop := start(t, q, 4, sendTo(make(chan queue.Job[int], 1), nil))
-	node.Until("a pool has looked for jobs", func() bool { return strings.Contains(node.Must("INFO commandstats"), "cmdstat_lpop") })
+	node.Until("a pool has looked for jobs", func() bool {
+		return strings.Contains(node.Must("INFO commandstats"), "cmdstat_lpop")
+	})
 	require.NoError(t, stop())
 	require.Equal(t, before, dirty.FindString(node.Must("INFO persistence")))
 }
@@ -128,18 +130,19 @@ func TestAddRepeatsWithSameID(t *testing.T) {
 func TestMessagesWakeRemoteWorkers(t *testing.T) {
 	t.Parallel()
 	withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
-		fake.Clock().Advance(time.Hour) // the server's clock differs from the client's
+		fake.Clock().Advance(time.Hour + 7*time.Millisecond) // the server's clock differs from the client's
 		s := open()
 		q, jobs := queue.New[int](s, "q", patient()), make(chan queue.Job[int], 1)
 		start(t, q, 1, sendTo(jobs, nil))
 		for _, delay := range []time.Duration{0, 100 * time.Millisecond} {
 			for _, addJob := range []func(context.Context, int, time.Duration) (string, error){
 				q.AddAfter,
-				func(ctx context.Context, v int, d time.Duration) (id string, _ error) {
-					return id, s.Update(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
+				func(ctx context.Context, v int, d time.Duration) (id string, err error) {
+					err = s.Update(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
 						id, err = q.In(tx).AddAfter(ctx, v, d)
 						return err
 					})
+					return id, err
 				},
 			} {
 				time.Sleep(100 * time.Millisecond)
@@ -153,7 +156,7 @@ func TestMessagesWakeRemoteWorkers(t *testing.T) {
 	})
 }
 
-// TestLostReplies loses the reply to each call of a pool in turn. Every attempt of the job must still happen exactly once.
+// TestLostReplies loses the reply to each call of a pool in turn. Each attempt must still happen exactly once.
 func TestLostReplies(t *testing.T) {
 	t.Parallel()
 	for nth := 1; nth <= 8; nth++ {
