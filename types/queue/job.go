@@ -1,11 +1,11 @@
 package queue
 
 import (
+	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"reflect"
 	"strconv"
 	"strings"
@@ -24,10 +24,17 @@ type Job[T any] struct {
 	Added   time.Time // when the job was added, by the store's clock
 }
 
+// random returns a number that differs between processes, even if their stores have the same seed.
+func random() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return binary.BigEndian.Uint64(b[:])
+}
+
 // idCounter starts at a random value, so that processes create different IDs.
 var idCounter = func() *atomic.Uint64 {
 	n := new(atomic.Uint64)
-	n.Store(rand.Uint64() >> 1)
+	n.Store(random() >> 1)
 	return n
 }()
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"time"
 
@@ -49,7 +48,7 @@ func defaultBackoff(attempt int) time.Duration { return backoff(attempt, time.Se
 // backoff returns the delay after the nth consecutive failure. It starts at first, doubles up to limit, and has jitter.
 func backoff(n int, first, limit time.Duration) time.Duration {
 	d := min(first<<min(max(n-1, 0), 20), limit)
-	return d - rand.N(d/2)
+	return d - time.Duration(random()%uint64(d/2))
 }
 
 // A Queue is a handle for a queue of jobs with values of type T. It is safe for concurrent use.

@@ -25,6 +25,7 @@ import (
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
 )
 
@@ -65,8 +66,11 @@ func runChild(addr, dir string) (err error) {
 	} else {
 		go func() { log.Fatal(resp.NewServer(s, resp.Options{}).ListenAndServe(addr)) }()
 	}
-	return killQueue(s).Run(context.Background(), 16, func(_ context.Context, job queue.Job[int]) error {
-		time.Sleep(rand.N(5 * time.Millisecond)) // the work, during which the process may be killed
+	return killQueue(s).Run(context.Background(), 16, func(ctx context.Context, job queue.Job[int]) error {
+		// The process may be killed during this work.
+		if _, err := types.NewCounter(s, "work").Incr(ctx); err != nil {
+			return err
+		}
 		if job.Value%10 == 0 && job.Attempt == 1 {
 			return errFailed
 		}
