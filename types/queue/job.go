@@ -1,0 +1,114 @@
+package queue
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/types"
+)
+
+// A Job is a value that was added to a queue.
+type Job[T any] struct {
+	ID      string    // the result of Add, which is the same in every attempt
+	Value   T         // the argument of Add
+	Attempt int       // the number of the attempt, starting at 1
+	Added   time.Time // when the job was added, by the store's clock
+}
+
+// random returns a number that differs between processes, even if their stores have the same seed.
+func random() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return binary.BigEndian.Uint64(b[:])
+}
+
+// idCounter starts at a random value, so that processes create different IDs.
+var idCounter = func() *atomic.Uint64 {
+	n := new(atomic.Uint64)
+	n.Store(random() >> 1)
+	return n
+}()
+
+// newID returns a unique ID: 48 bits of time and a 64-bit counter, in hexadecimal. The IDs of one process sort in
+// the order of their creation, which orders the dead letters and the scheduled jobs with equal due times.
+func newID(now time.Time) string {
+	var id [16]byte
+	binary.BigEndian.PutUint64(id[:], uint64(now.UnixMilli()))
+	binary.BigEndian.PutUint64(id[8:], idCounter.Add(1))
+	var text [28]byte
+	hex.Encode(text[:], id[2:])
+	return string(text[:])
+}
+
+// parseHeader parses the first three fields of a record or a dead letter, and returns the rest. It sets Attempt to
+// the stored number of failed attempts.
+func parseHeader[T any](record string) (job Job[T], rest string, err error) {
+	id, rest, _ := strings.Cut(record, " ")
+	failures, rest, _ := strings.Cut(rest, " ")
+	added, rest, ok := strings.Cut(rest, " ")
+	n, err1 := strconv.Atoi(failures)
+	ms, err2 := strconv.ParseInt(added, 10, 64)
+	if !ok || err1 != nil || err2 != nil {
+		return Job[T]{ID: id}, "", errCorrupt
+	}
+	return Job[T]{ID: id, Attempt: n, Added: time.UnixMilli(ms)}, rest, nil
+}
+
+var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)
+
+// decode sets the job's value. Its errors match types.ErrDecode.
+func (q *Queue[T]) decode(job *Job[T], payload string) error {
+	v, err := q.codec.Decode([]byte(payload))
+	if err != nil {
+		return ensureIs(err, types.ErrDecode)
+	}
+	job.Value = v
+	return nil
+}
+
+// A codecError is an error of a custom codec. Its message omits the cause, which may quote the value.
+type codecError struct{ kind, cause error }
+
+func (e codecError) Error() string   { return e.kind.Error() }
+func (e codecError) Unwrap() []error { return []error{e.kind, e.cause} }
+
+// ensureIs returns an error that matches both err and kind.
+func ensureIs(err, kind error) error {
+	if errors.Is(err, kind) {
+		return err
+	}
+	return codecError{kind, err}
+}
+
+// defaultCodec encodes values as the handles of package types do.
+type defaultCodec[T any] struct{}
+
+func (defaultCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+	if reflect.TypeFor[T]().Kind() == reflect.Interface { // the encoding must not depend on the dynamic type
+		boxed := v
+		return codec.Append(dst, &boxed)
+	}
+	return codec.Append(dst, v)
+}
+
+func (defaultCodec[T]) Decode(b []byte) (v T, err error) {
+	err = codec.Decode(b, reflect.ValueOf(&v).Elem())
+	return v, err
+}
+
+// millis returns d in milliseconds, rounded up. It returns 0 if d is negative.
+func millis(d time.Duration) int64 {
+	if d <= 0 {
+		return 0
+	}
+	return int64((d-1)/time.Millisecond) + 1
+}
