@@ -24,7 +24,7 @@ import (
 const Databases = 256
 
 // A Backend holds the state of a fake that survives server restarts: keys, scripts, users and the clock. It has no
-// goroutines or timers and does not need to be closed. It is safe for concurrent use.
+// goroutines and does not need to be closed. It is safe for concurrent use.
 type Backend struct {
 	eng   *engine.Engine
 	clock *clock
@@ -78,6 +78,10 @@ func (b *Backend) Direct(f func(Do)) error {
 func (b *Backend) admit() {
 	b.gate.Lock()
 	defer b.gate.Unlock()
+	b.expireIfFollowing()
+}
+
+func (b *Backend) expireIfFollowing() {
 	if b.clock.following() {
 		b.eng.ExpireDue()
 	}
@@ -112,9 +116,14 @@ func (b *Backend) FastForward(d time.Duration) {
 // SetTime freezes the wall clock at t. The zero time restores the system clock.
 func (b *Backend) SetTime(t time.Time) {
 	b.clock.change(func(c *clock) { c.fixed = t })
+	b.expireIfFollowing()
 }
 
 // FollowTime sets whether TTLs decrease as the wall clock advances.
 func (b *Backend) FollowTime(on bool) {
-	b.clock.change(func(c *clock) { c.follows, c.seen = on, c.wall() })
+	b.clock.change(func(c *clock) {
+		c.catchUp()
+		c.follows, c.seen = on, c.wall()
+	})
+	b.eng.ExpireDue()
 }

@@ -1,6 +1,7 @@
 package standin
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ type clock struct {
 	fixed   time.Time // the wall clock; zero means the system time
 	follows bool      // now advances with the wall clock
 	seen    time.Time // the wall time at which now was last updated
+	timers  []*timer  // the pending timers of the TTL clock
 }
 
 // Now returns the time that determines when keys expire.
@@ -59,17 +61,65 @@ func (c *clock) change(f func(*clock)) {
 	defer c.mu.Unlock()
 	f(c)
 	c.catchUp()
+	for _, t := range c.timers {
+		t.schedule()
+	}
 }
 
-// AfterFunc returns a timer that never fires. A Backend deletes expired keys synchronously and has no background
-// work.
-func (*clock) AfterFunc(time.Duration, func()) engine.Timer { return never{} }
+// AfterFunc calls f after d on the TTL clock, but only while that clock advances in real time. A Backend deletes the
+// expired keys itself when a test moves the clock.
+func (c *clock) AfterFunc(d time.Duration, f func()) engine.Timer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.catchUp()
+	t := &timer{clock: c, at: c.now.Add(d), call: f}
+	c.timers = append(c.timers, t)
+	t.schedule()
+	return t
+}
 
 // AfterWait calls f after d on the system clock. It implements the timeouts of blocked clients.
 func (*clock) AfterWait(d time.Duration, f func()) engine.Timer {
 	return engine.SystemClock{}.AfterFunc(d, f)
 }
 
-type never struct{}
+// A timer is a call that is scheduled on the TTL clock.
+type timer struct {
+	clock  *clock
+	at     time.Time
+	call   func()
+	system engine.Timer // nil unless the TTL clock advances in real time
+}
 
-func (never) Stop() bool { return true }
+// schedule starts, restarts or stops the system timer to match the clock. The caller must hold t.clock.mu.
+func (t *timer) schedule() {
+	t.stopSystem()
+	if c := t.clock; c.follows && c.fixed.IsZero() {
+		t.system = engine.SystemClock{}.AfterFunc(t.at.Sub(c.now), func() {
+			if t.Stop() {
+				t.call()
+			}
+		})
+	}
+}
+
+func (t *timer) stopSystem() {
+	if t.system != nil {
+		t.system.Stop()
+		t.system = nil
+	}
+}
+
+// Stop cancels the timer. It returns false if the timer has already fired or been stopped.
+func (t *timer) Stop() bool {
+	c := t.clock
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.Index(c.timers, t)
+	if i < 0 {
+		return false
+	}
+	c.timers = slices.Delete(c.timers, i, i+1)
+	t.stopSystem()
+	return true
+}

@@ -108,6 +108,31 @@ func TestKeysWaitForFastForward(t *testing.T) {
 	})
 }
 
+func TestClockTTLPublishesExpiry(t *testing.T) {
+	for name, pass := range map[string]func(m fake){
+		"real time": func(m fake) { m.ClockTTL(true) },
+		"SetTime": func(m fake) {
+			m.SetTime(time.Now())
+			m.ClockTTL(true)
+			m.SetTime(time.Now().Add(time.Second))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := miniredis.NewMiniRedis()
+				defer m.Close()
+				c := dial(t, m)
+				c.do("CONFIG SET notify-keyspace-events Ex", ok)
+				c.do("SET session x PX 300", ok)
+				c.do("SUBSCRIBE __keyevent@0__:expired", proto.Array(proto.String("subscribe"), proto.String("__keyevent@0__:expired"), proto.Int(1)))
+				time.Sleep(time.Second)
+				pass(m)
+				c.expect(proto.Strings("message", "__keyevent@0__:expired", "session"))
+			})
+		})
+	}
+}
+
 func TestSetTimeIsIndependentOfTTLs(t *testing.T) {
 	onBoth(t, func(t *testing.T, m fake) {
 		c := dial(t, m)
