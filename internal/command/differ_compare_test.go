@@ -94,6 +94,9 @@ var timeFields = strings.Fields("seen-time active-time idle inactive")
 // withoutTimes returns an XINFO or XPENDING reply with its time fields removed.
 func withoutTimes(v oracle.Value) oracle.Value {
 	kids := v.Elems
+	if len(kids) > 11 && kids[10].Text == "entries-added" && kids[11].Text != kids[1].Text {
+		kids = withoutLag(v).Elems
+	}
 	v.Elems = nil
 	if len(kids) >= 3 && kids[0].Kind == '$' && kids[len(kids)-2].Kind == ':' && kids[len(kids)-1].Kind == ':' {
 		v.Elems = append(slices.Clone(kids[:len(kids)-2]), kids[len(kids)-1]) // a pending entry: drop the time, keep the delivery count
@@ -105,6 +108,21 @@ func withoutTimes(v oracle.Value) oracle.Value {
 			continue
 		}
 		v.Elems = append(v.Elems, withoutTimes(kids[i]))
+	}
+	return v
+}
+
+// withoutLag returns an XINFO STREAM FULL reply without the lag and the entries-read counter of its groups. Redis
+// miscounted these after a removal of entries until version 8.0; see stream_8.0.script.
+func withoutLag(v oracle.Value) oracle.Value {
+	kids := v.Elems
+	v.Elems = nil
+	for i := 0; i < len(kids); i++ {
+		if kids[i].Text == "entries-read" || kids[i].Text == "lag" {
+			i++
+			continue
+		}
+		v.Elems = append(v.Elems, withoutLag(kids[i]))
 	}
 	return v
 }

@@ -18,6 +18,41 @@ func (s *Stream) deletedSince(id ID) bool {
 	return !s.state.MaxDeleted.Before(first)
 }
 
+// mayHaveMissed reports whether entries have been removed and no entry up to id remains. A group at id may then have
+// missed entries, which its entries-read counter, read, does not include.
+func (s *Stream) mayHaveMissed(id ID, read int64) bool {
+	switch {
+	case s.state.Added <= uint64(s.length):
+		return false
+	case read == 0 && s.state.MaxDeleted != ID{}: // set with ENTRIESREAD, which Redis 7.2 also honors after XDEL
+		return false
+	case s.length == 0:
+		return !s.state.Last.Before(id)
+	case s.first().last.Before(id): // Fast path: no block is decoded.
+		return false
+	}
+	first, _ := s.First()
+	return id.Before(first)
+}
+
+// CountAfter returns the number of entries with IDs greater than id. O(blocks that hold them).
+func (s *Stream) CountAfter(id ID) (n int64) {
+	s.descend(Max, func(b *block) bool {
+		if id.Before(b.id) {
+			n += int64(b.live)
+			return true
+		}
+		b.each(id, func(e *entry) bool {
+			if e.ID != id {
+				n++
+			}
+			return true
+		})
+		return false
+	})
+	return n
+}
+
 // Distance returns the number of entries ever added to the stream with IDs up to and including id, or Unknown if
 // that cannot be determined. As in Redis, it can be determined if id is the stream's last ID, or if id is at or
 // before the first remaining entry and no entry after that one was deleted. For an empty stream, it can be
@@ -58,7 +93,7 @@ func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 	if added == 0 {
 		return 0, true
 	}
-	if read == Unknown || s.deletedSince(g.Last) {
+	if read == Unknown || s.deletedSince(g.Last) || s.mayHaveMissed(g.Last, read) {
 		if read = s.Distance(g.Last); read == Unknown {
 			return 0, false
 		}
@@ -69,7 +104,8 @@ func (s *Stream) Lag(g *Group) (n int64, ok bool) {
 // NextEntriesRead returns the value of a consumer group's entries-read counter after the entry id is delivered.
 // previous is the value before the delivery. The result may be Unknown.
 func (s *Stream) NextEntriesRead(previous int64, id ID) int64 {
-	if previous != Unknown && !s.deletedSince(id) {
+	before, _ := id.Previous()
+	if previous != Unknown && !s.deletedSince(id) && !s.mayHaveMissed(before, previous) {
 		return clampCount(uint64(previous) + 1)
 	}
 	return s.Distance(id)
