@@ -69,3 +69,9 @@ func (k keyspace) ExpireTime(ctx context.Context, key string) (t time.Time, ok b
 	}
 	return time.UnixMilli(ms), true, nil
 }
+
+// Now returns the store's current time: that of Options.Clock or, on a remote store, that of the server. On a cluster
+// it asks one primary, whose clock may differ from those of the others. O(1).
+//
+// Redis: TIME
+func (k keyspace) Now(ctx context.Context) (time.Time, error) { return command.Now(ctx, k.tgt) }

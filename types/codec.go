@@ -37,6 +37,7 @@ const (
 	formatCustom                // a custom Codec
 	formatBinary                // encoding.BinaryMarshaler
 	formatMsgpack               // MessagePack
+	formatText                  // that of Text; only for the fields of a stream entry
 
 	// The following formats run no user code, so they may be decoded under a lock.
 
@@ -109,6 +110,13 @@ func codecBitsOfType(t reflect.Type) uint64 {
 	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) && reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]()) {
 		return uint64(formatBinary)
 	}
+	return codecBitsOfKind(t)
+}
+
+// formatOfKind returns the format of t if its methods are ignored.
+func formatOfKind(t reflect.Type) format { return format(codecBitsOfKind(t) & (1<<widthShift - 1)) }
+
+func codecBitsOfKind(t reflect.Type) uint64 {
 	switch k := t.Kind(); {
 	case k == reflect.String:
 		return uint64(formatString)
@@ -132,6 +140,14 @@ func codecOf[T any](key string) (c codec[T]) {
 	codecAt(&h, 0, &c)
 	c.key = key
 	return c
+}
+
+// codecOr returns a codec that uses custom, or the built-in one if custom is nil. Its errors name no key.
+func codecOr[T any](custom Codec[T]) codec[T] {
+	if custom == nil {
+		return codecOf[T]("")
+	}
+	return codec[T]{user: custom, format: formatCustom}
 }
 
 // A customTarget is the target of a handle with custom codecs. The handle points to the embedded Target, so that

@@ -31,8 +31,6 @@ var wireOnly = map[string]string{
 	"xinfo":                 "see its subcommands",
 	"xinfo|help":            "this table",
 	"xinfo|stream":          "in part: Stream.Len",
-	"xinfo|groups":          "in part: Group.Pending",
-	"xinfo|consumers":       "in part: Group.Pending",
 	"xgroup":                "see its subcommands",
 	"xgroup|help":           "this table",
 	"xgroup|createconsumer": "no method: a consumer is created with its first message",
@@ -104,7 +102,7 @@ func documented(t *testing.T, dir string) map[string]string {
 var embedded = map[string]string{"keyspace": "store.Store.", "handle": "any handle's "}
 
 // connectionCommands lists the connection-level commands that have a Go equivalent.
-var connectionCommands = strings.Fields("multi exec discard watch unwatch select info config subscribe psubscribe")
+var connectionCommands = strings.Fields("multi exec discard watch unwatch select info config time subscribe psubscribe")
 
 func nameOf(pkg string, fn *ast.FuncDecl) string {
 	prefix := ""

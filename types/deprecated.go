@@ -57,11 +57,14 @@ func DecodeAny(b []byte, v reflect.Value) error {
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func DecodeFields(pairs [][]byte, v reflect.Value) error {
-	f := newFieldCodecOfType("", v.Type())
-	if f.mapValue == nil && (len(f.list) == 0 || f.list[0].index < 0) {
+	l := layoutOf(v.Type(), false)
+	switch {
+	case l.element == 0 && (!l.isStruct() || len(l.fields) == 0):
 		return ErrDecode
-	}
-	if f.decode(pairs, v.Addr().Interface()) != nil {
+	case l.element == 0 && len(pairs) == 0: // the reply of HGETALL for a missing key
+		return nil
+	case l.decode(pairs, v) != nil:
+		v.SetZero()
 		return ErrDecode
 	}
 	return nil

@@ -31,9 +31,15 @@
 // Redis client would store them. Types that implement [encoding.BinaryMarshaler] use it. All other types are stored
 // as MessagePack, honoring msgpack struct tags. The constructors whose names end in Codec take a custom [Codec].
 //
-// A value that would not survive a round trip is rejected with [ErrEncode], and nothing is stored. That applies to
-// a cyclic value, to a pointer to a nil pointer, slice or map, and to a struct without exported fields. The
-// unexported fields of other structs are not stored. Some values are normalized:
+// The default encoding does not store the unexported fields of a struct, and reports no error for them. It ignores
+// json tags, so it does store a field with the tag json:"-"; use msgpack:"-" to omit a field. The codec [Strict] stores
+// the same bytes, but rejects such values.
+//
+// MessagePack is binary, and text from other Redis clients can be mistaken for it: "5" is decoded as 53 into an any or
+// a *int. For data that other clients share, use the codec [Text] or [JSON].
+//
+// A cyclic value, a pointer to a nil pointer, slice or map, and a struct without exported fields are rejected with
+// [ErrEncode], and nothing is stored. Some values are normalized:
 //
 //	time.Time        is returned in UTC
 //	a nil []byte     is returned empty, if it is the whole value
@@ -43,6 +49,7 @@
 // Stored bytes that cannot be decoded as the handle's type, including a number that does not fit, cause
 // [ErrDecode]. A call that returns several elements returns the decodable ones together with the error, because it
 // may have removed them all. An iterator yields the elements before the first undecodable one, and then the error.
+// The iterators of a [Stream] and a [Group] yield the error with the entry's ID, and continue.
 //
 // Members, fields and list elements are compared by their encodings. Equal values, including maps, always have
 // equal encodings.
@@ -159,9 +166,9 @@
 //	LTRIM                List.Trim
 //	MEMORY               (see its subcommands)
 //	MEMORY USAGE         store.Store.MemoryUsage
-//	MGET                 GetMany
+//	MGET                 GetMany, GetManyWith
 //	MOVE                 store.Store.Move
-//	MSET                 SetMany
+//	MSET                 SetMany, SetManyWith
 //	MSETNX               SetManyIfAbsent
 //	MULTI                store.Store.Update, store.Watch.Update
 //	OBJECT               (see its subcommands)
@@ -179,7 +186,7 @@
 //	PFDEBUG              (no method: internal to Redis's tests)
 //	PFMERGE              HyperLogLog.Merge
 //	PFSELFTEST           (no method: internal to Redis's tests)
-//	PSETEX               String.SetWith
+//	PSETEX               String.SetFor, String.SetWith
 //	PSUBSCRIBE           Topics.Subscribe, store.Store.Events
 //	PTTL                 any handle's TTL, store.Store.TTL
 //	PUBLISH              Topic.Publish
@@ -204,9 +211,9 @@
 //	SDIFF                Set.Diff
 //	SDIFFSTORE           Set.StoreDiff
 //	SELECT               store.Store.Select, store.Tx.Select
-//	SET                  String.Set, String.SetWith, String.SwapWith
+//	SET                  SetManyWith, String.Set, String.SetFor, String.SetWith, String.SwapWith
 //	SETBIT               Bitmap.SetBit, String.SetBit
-//	SETEX                String.SetWith
+//	SETEX                String.SetFor, String.SetWith
 //	SETNX                String.SetWith
 //	SETRANGE             String.WriteBytes
 //	SINTER               Set.Inter
@@ -229,6 +236,7 @@
 //	SUNION               Set.Union
 //	SUNIONSTORE          Set.StoreUnion
 //	SWAPDB               store.Store.SwapDB
+//	TIME                 store.Store.Now
 //	TOUCH                store.Store.Touch
 //	TTL                  store.Store.TTL
 //	TYPE                 store.Store.Type
@@ -238,7 +246,7 @@
 //	XACK                 Group.Ack, Message.Ack
 //	XADD                 Stream.Add, Stream.AddAs, Stream.AddCapped
 //	XAUTOCLAIM           Group.Messages
-//	XCLAIM               Message.Keep
+//	XCLAIM               Message.Keep, Message.Release
 //	XDEL                 Stream.Remove
 //	XGROUP               (see its subcommands)
 //	XGROUP CREATE        Group.Create
@@ -248,8 +256,8 @@
 //	XGROUP HELP          (this table)
 //	XGROUP SETID         Group.Rewind
 //	XINFO                (see its subcommands)
-//	XINFO CONSUMERS      (in part: Group.Pending)
-//	XINFO GROUPS         (in part: Group.Pending)
+//	XINFO CONSUMERS      Group.Consumers
+//	XINFO GROUPS         Group.Lag
 //	XINFO HELP           (this table)
 //	XINFO STREAM         (in part: Stream.Len)
 //	XLEN                 Stream.Len
@@ -259,7 +267,7 @@
 //	XREADGROUP           Group.Messages
 //	XREVRANGE            Stream.Backward
 //	XSETID               (no method: used for replication)
-//	XTRIM                Stream.Trim, Stream.TrimBefore
+//	XTRIM                Stream.Trim, Stream.TrimAcknowledged, Stream.TrimBefore
 //	ZADD                 ZSet.Add, ZSet.AddMany, ZSet.AddWith, ZSet.IncrWith
 //	ZCARD                ZSet.Len
 //	ZCOUNT               ZSet.Count

@@ -13,8 +13,7 @@ import (
 var (
 	// ErrDecode is returned when the stored bytes cannot be decoded as the handle's type.
 	ErrDecode = errors.New("reside: cannot decode the stored value as the handle's type")
-	// ErrEncode is returned when a value cannot be encoded, or would not survive a round trip. Nothing has been
-	// changed.
+	// ErrEncode is returned when a value cannot be encoded. Nothing has been changed.
 	ErrEncode = errors.New("reside: cannot encode the value")
 )
 
@@ -24,7 +23,8 @@ type valueError struct {
 	key   string
 	t     reflect.Type
 	cause error
-	topic bool // key is the name of a topic
+	topic bool    // key is the name of a topic
+	entry EntryID // the stream entry that cannot be decoded, or zero
 }
 
 // maxShownKey is the number of bytes of a key that errors and formatted handles show.
@@ -46,6 +46,8 @@ func (e *valueError) Error() string {
 		text = fmt.Sprintf("reside: topic %q: cannot encode the %s message", key, e.t)
 	case e.kind == ErrEncode:
 		text = fmt.Sprintf("reside: key %q: cannot encode the %s value", key, e.t)
+	case e.entry != EntryID{}:
+		text = fmt.Sprintf("reside: key %q: cannot decode entry %s as %s", key, e.entry, e.t)
 	case e.topic:
 		text = fmt.Sprintf("reside: topic %q: cannot decode the message as %s", key, e.t)
 	}

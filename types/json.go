@@ -20,23 +20,34 @@ import (
 type JSON[T any] struct{}
 
 // Append appends the JSON encoding of v to dst.
-func (JSON[T]) Append(dst []byte, v T) ([]byte, error) {
+func (JSON[T]) Append(dst []byte, v T) ([]byte, error) { return appendJSON(dst, &v) }
+
+// Decode decodes a value from the JSON in b.
+func (JSON[T]) Decode(b []byte) (v T, err error) {
+	if err := decodeJSON(b, &v); err != nil {
+		var zero T
+		return zero, err
+	}
+	return v, nil
+}
+
+// appendJSON appends the JSON encoding of the value that p points to. It takes a pointer so that methods with a
+// pointer receiver apply, as they do in decodeJSON.
+func appendJSON(dst []byte, p any) ([]byte, error) {
 	out := bytes.NewBuffer(dst)
 	e := json.NewEncoder(out)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(&v); err != nil { // a pointer, so that methods of *T apply, as they do in Decode
+	if err := e.Encode(p); err != nil {
 		return dst, explainJSON(err)
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
 
-// Decode decodes a value from the JSON in b.
-func (JSON[T]) Decode(b []byte) (v T, err error) {
-	if err := json.Unmarshal(b, &v); err != nil {
-		var zero T
-		return zero, explainJSON(err)
+func decodeJSON(b []byte, p any) error {
+	if err := json.Unmarshal(b, p); err != nil {
+		return explainJSON(err)
 	}
-	return v, nil
+	return nil
 }
 
 // explainJSON wraps err, an error of encoding/json, in an error whose text describes the cause without quoting any

@@ -18,12 +18,27 @@ import (
 //   - A map with string keys has one field per element.
 //   - Any other type has a single field, "value".
 //
-// Field values are encoded as in other handles. Decoding ignores fields that T does not have, and leaves zero the
-// struct fields that the entry does not have. The key is not deleted when its last entry is removed.
+// An embedded struct of an exported type is one field, named after the type. The exported fields of another embedded
+// struct are fields of the entry, unless their names clash with others. Decoding accepts both forms.
+//
+// Decoding ignores fields that T does not have, and leaves zero the struct fields that the entry does not have. An
+// entry that has none of T's fields causes ErrDecode.
+//
+// Field values are encoded as in other handles, so pointers, interfaces, slices and nested structs are MessagePack.
+// Text from other clients can be mistaken for that: after XADD s * n 5, a *int or an any field n is 53, because the
+// byte '5' is the MessagePack for 53. For a stream that other clients share, use [NewStreamCodec] with [Text].
+//
+// The key is not deleted when its last entry is removed.
 type Stream[T any] struct{ handle }
 
 // NewStream returns a handle for the given key in db, which is a store or a transaction.
 func NewStream[T any](db store.DB, key string) Stream[T] { return Stream[T]{open(db, key, 0)} }
+
+// NewStreamCodec is like NewStream, but uses a custom codec. With [Text] and [Strict], an entry has the fields that
+// [Stream] describes. Any other codec stores the whole value in the single field "value".
+func NewStreamCodec[T any](db store.DB, key string, c Codec[T]) Stream[T] {
+	return Stream[T]{openCodec(db, key, c)}
+}
 
 // In returns a copy of the handle that operates inside the transaction tx.
 func (s Stream[T]) In(tx store.DB) Stream[T] { return Stream[T]{s.in(tx)} }
@@ -80,8 +95,8 @@ func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID
 	if err := a.Prepare(); err != nil {
 		return id, err
 	}
-	f := newFieldCodec[T](s.Key())
-	err = f.encode(&v, func(pairs [][]byte) error {
+	c := s.codec()
+	err = c.encode(&v, func(pairs [][]byte) error {
 		a.Pairs = pairs
 		r, err := command.Value(ctx, s.tgt, command.XAdd, s.key(), a)
 		id = EntryID(r.ID)
@@ -104,9 +119,25 @@ func (s Stream[T]) Len(ctx context.Context) (int64, error) {
 // The IDs need not exist: EntryID{} is before every entry, and LastID is after every entry. O(log n), plus O(1) per
 // entry returned.
 //
+// If some entries cannot be decoded, Range returns the others together with ErrDecode. [Stream.After] yields the ID of
+// each such entry.
+//
 // Redis: XRANGE
 func (s Stream[T]) Range(ctx context.Context, first, last EntryID, n int64) ([]Entry[T], error) {
-	return s.read(ctx, command.XRange, first, last, n)
+	r, err := s.read(ctx, command.XRange, first, last, n)
+	if err != nil {
+		return nil, err
+	}
+	var all []Entry[T]
+	s.decodeEach(&r, func(e Entry[T], bad error) bool {
+		if bad == nil {
+			all = append(all, e)
+		} else if err == nil {
+			err = bad
+		}
+		return true
+	})
+	return all, err
 }
 
 // entries holds copies of stream entries that have not been decoded yet.
@@ -130,39 +161,36 @@ func (r *entries) take(all command.Entries) {
 	}
 }
 
-// decodeEntries decodes the entries in r. It returns the decodable ones, with the first decoding error.
-func decodeEntries[T any](f *fieldCodec, r *entries) (all []Entry[T], err error) {
-	from := 0
+// decodeEach decodes the entries in r, and passes each to yield with its decoding error. It returns false as soon as
+// yield does.
+func (s Stream[T]) decodeEach(r *entries, yield func(Entry[T], error) bool) bool {
+	c, from := s.codec(), 0
 	for i, end := range r.ends {
 		e := Entry[T]{ID: r.ids[i]}
-		if bad := f.decode(r.parts[from:end], &e.V); bad == nil {
-			all = append(all, e)
-		} else if err == nil {
-			err = bad
+		if err := c.decode(r.parts[from:end], &e); !yield(e, err) {
+			return false
 		}
 		from = end
 	}
-	return all, err
+	return true
 }
 
-func (s Stream[T]) read(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], first, last EntryID, n int64) ([]Entry[T], error) {
+func (s Stream[T]) read(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], first, last EntryID, n int64) (r entries, err error) {
 	a := command.XRangeArgs{Key: s.key()}
 	a.SetRange(command.EntryID(first), command.EntryID(last), n)
-	var r entries
-	err := command.Do(ctx, s.tgt, row, s.key(), a, func(all command.Entries) error {
+	err = command.Do(ctx, s.tgt, row, s.key(), a, func(all command.Entries) error {
 		r.take(all)
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	f := newFieldCodec[T](s.Key())
-	return decodeEntries[T](&f, &r)
+	return r, err
 }
 
 // After returns an iterator over the entries with IDs greater than id. It ends at the end of the stream, including
 // entries that are added during the iteration. It reads in batches and holds no lock while the loop body runs, so
-// the body may modify the stream. An error ends the iteration. O(log n) per batch, plus O(1) per entry.
+// the body may modify the stream. O(log n) per batch, plus O(1) per entry.
+//
+// An entry that cannot be decoded is yielded with its ID and ErrDecode, and the iteration continues. Any other error
+// ends it.
 //
 // Redis: XRANGE
 func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
@@ -183,7 +211,6 @@ func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], e
 		if id == LastID {
 			after = []byte("$")
 		}
-		f := newFieldCodec[T](s.Key())
 		for {
 			a := command.XReadArgs{Keys: []engine.Key{s.key()}, IDs: [][]byte{after}, Count: batch, HasBlock: true}
 			var r entries
@@ -191,20 +218,14 @@ func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], e
 				r.take(all[0].Entries)
 				return nil
 			})
-			var all []Entry[T]
-			if err == nil {
-				all, err = decodeEntries[T](&f, &r)
-			}
-			for _, e := range all {
-				if !yield(e, nil) {
-					return
-				}
-			}
 			if err != nil {
 				yield(Entry[T]{}, err)
 				return
 			}
-			after = []byte(all[len(all)-1].ID.String())
+			if !s.decodeEach(&r, yield) {
+				return
+			}
+			after = []byte(r.ids[len(r.ids)-1].String())
 		}
 	}
 }
@@ -221,28 +242,23 @@ func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
 
 // each returns an iterator that reads stream entries in batches. The parameter row is the command to use, XRANGE or
 // XREVRANGE. The first callback, begin, returns the ID range for the first batch. The second callback receives the
-// ID of the last entry read and returns the range for the next batch. The iteration ends after a short batch or an
-// error, or if a callback returns false for ok.
+// ID of the last entry read and returns the range for the next batch. The iteration ends after a short batch or a
+// failed read, or if a callback returns false for ok.
 func (s Stream[T]) each(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
 	from func(EntryID) (first, last EntryID, ok bool),
 ) iter.Seq2[Entry[T], error] {
 	return func(yield func(Entry[T], error) bool) {
 		var at EntryID
 		for first, last, ok := begin(); ok; first, last, ok = from(at) {
-			all, err := s.read(ctx, row, first, last, batch)
-			for _, e := range all {
-				if !yield(e, nil) {
-					return
-				}
-				at = e.ID
-			}
+			r, err := s.read(ctx, row, first, last, batch)
 			if err != nil {
 				yield(Entry[T]{}, err)
 				return
 			}
-			if len(all) < batch {
+			if !s.decodeEach(&r, yield) || len(r.ids) < batch {
 				return
 			}
+			at = r.ids[len(r.ids)-1]
 		}
 	}
 }
@@ -276,5 +292,17 @@ func (s Stream[T]) Trim(ctx context.Context, maxLen int64) (removed int64, err e
 func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, err error) {
 	a := command.XTrimArgs{Key: s.key()}
 	a.SetMinID(command.EntryID(id))
+	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
+}
+
+// TrimAcknowledged atomically deletes the oldest entries that all consumer groups have received and acknowledged, and
+// returns the number deleted. It stops at the first entry that some group still needs, including a message that has
+// reached its delivery limit. It deletes nothing if the stream has no group. O(n) in the number deleted, plus O(1) per
+// group.
+//
+// Redis: XTRIM with MINID
+func (s Stream[T]) TrimAcknowledged(ctx context.Context) (removed int64, err error) {
+	a := command.XTrimArgs{Key: s.key()}
+	a.Acknowledged = true
 	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
 }

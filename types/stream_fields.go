@@ -1,7 +1,6 @@
 package types
 
 import (
-	"cmp"
 	"errors"
 	"reflect"
 	"slices"
@@ -14,54 +13,181 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// valueField is the name of the only field of an entry whose Go type is neither a struct nor a map.
-const valueField = "value"
-
-// A fieldCodec converts between values of one Go type and the fields of a stream entry.
-type fieldCodec struct {
-	key      string // for error messages
-	t        reflect.Type
-	list     []structField // the fields of a struct, or the single field of another type
-	mapValue reflect.Type  // the element type, if the type is a map
+// An entryCodec converts between values of type T and the fields of a stream entry.
+type entryCodec[T any] struct {
+	key    string // for error messages
+	layout *layout
+	strict bool
+	user   Codec[T] // encodes the whole value as one field; set instead of layout
 }
 
-// A structField maps a field of an entry to a field of a struct.
-type structField struct {
-	name      string
-	index     int // the index in the struct, or -1 for the whole value
-	omitEmpty bool
-	form      format
-}
-
-func newFieldCodec[T any](key string) fieldCodec {
-	return newFieldCodecOfType(key, reflect.TypeFor[T]())
-}
-
-func newFieldCodecOfType(key string, t reflect.Type) fieldCodec {
-	f := fieldCodec{key: key, t: t}
-	switch form := format(codecBitsOfType(f.t) & (1<<widthShift - 1)); {
-	case f.t == reflect.TypeFor[time.Time]():
-		f.list = []structField{{valueField, -1, false, formatTime}}
-	case form == formatMsgpack && f.t.Kind() == reflect.Map && f.t.Key().Kind() == reflect.String:
-		f.mapValue = f.t.Elem()
-	case form == formatMsgpack && f.t.Kind() == reflect.Struct:
-		f.list = structFields(f.t)
-	default:
-		f.list = []structField{{valueField, -1, false, form}}
+func (s *Stream[T]) codec() entryCodec[T] {
+	c := entryCodec[T]{key: s.Key()}
+	if own := s.customCodecs(); own != nil {
+		c.user = own[0].(Codec[T])
 	}
-	return f
+	text := false
+	switch c.user.(type) {
+	case nil:
+	case Strict[T], *Strict[T]:
+		c.strict = true
+	case Text[T], *Text[T]:
+		text = true
+	default:
+		return c
+	}
+	c.user, c.layout = nil, layoutOf(reflect.TypeFor[T](), text)
+	return c
 }
 
-// structFields returns the exported fields of the struct type t, named according to their msgpack tags.
-func structFields(t reflect.Type) (list []structField) {
-	for i := range t.NumField() {
-		m := t.Field(i)
-		name, options, _ := strings.Cut(m.Tag.Get("msgpack"), ",")
-		if m.IsExported() && name != "-" {
-			list = append(list, structField{cmp.Or(name, m.Name), i, strings.Contains(options, "omitempty"), formatOfField(m.Type)})
+// encode calls fn with the alternating field names and values of the entry for *v. They are valid only during the
+// call.
+func (c *entryCodec[T]) encode(v *T, fn func(pairs [][]byte) error) (err error) {
+	s := newScratch()
+	defer s.free()
+	if c.user != nil {
+		s.parts = append(s.parts, []byte(valueField))
+		if err := add(s, &codec[T]{user: c.user, key: c.key, format: formatCustom}, *v); err != nil {
+			return err
+		}
+		return fn(s.parts)
+	}
+	value := reflect.ValueOf(v).Elem()
+	if err = c.layout.encode(s, value); err == nil && c.strict {
+		err = c.layout.checkLossless(s.parts, value)
+	}
+	switch {
+	case err == nil:
+		return fn(s.parts)
+	case errors.Is(err, msgpack.ErrTooLong), err == store.ErrTooLong:
+		return store.ErrTooLong
+	}
+	return &valueError{kind: ErrEncode, key: c.key, t: c.layout.t, cause: err}
+}
+
+// decode sets e.V from alternating field names and values. After an error e.V is zero.
+func (c *entryCodec[T]) decode(pairs [][]byte, e *Entry[T]) (err error) {
+	if c.user == nil {
+		err = c.layout.decode(pairs, reflect.ValueOf(&e.V).Elem())
+	} else {
+		err = errNoKnownField
+		for i := 0; i < len(pairs); i += 2 {
+			if string(pairs[i]) == valueField {
+				e.V, err = (&codec[T]{user: c.user}).decodeCustom(pairs[i+1])
+			}
 		}
 	}
-	return list
+	if err != nil {
+		*e = Entry[T]{ID: e.ID}
+		return &valueError{kind: ErrDecode, key: c.key, t: reflect.TypeFor[T](), cause: err, entry: e.ID}
+	}
+	return nil
+}
+
+var (
+	errNoField      = msgpack.Explain("a stream entry must have at least one field", nil)
+	errNoKnownField = msgpack.Explain("the entry has none of the type's fields", nil)
+)
+
+// encode appends the alternating field names and values of the addressable value v to s.parts.
+func (l *layout) encode(s *scratch, v reflect.Value) error {
+	if l.element != 0 {
+		keys := v.MapKeys()
+		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+		for _, k := range keys {
+			if err := addField(s, k.String(), v.MapIndex(k), l.element); err != nil {
+				return err
+			}
+		}
+	}
+	for _, f := range l.fields[:l.written] {
+		field, ok := msgpack.Field(v, f.path, false)
+		if !ok || (f.omitEmpty || l.text && f.path != nil && isIndirect(field)) && field.IsZero() {
+			continue
+		}
+		if err := addField(s, f.name, field, f.form); err != nil {
+			return err
+		}
+	}
+	if len(s.parts) == 0 {
+		return errNoField
+	}
+	return nil
+}
+
+func addField(s *scratch, name string, v reflect.Value, form format) error {
+	at := len(s.buf)
+	b, err := appendField(s.buf, v, form)
+	if err != nil {
+		return err
+	}
+	s.buf = b
+	s.parts = append(s.parts, unsafe.Slice(unsafe.StringData(name), len(name)), b[at:len(b):len(b)])
+	return tooLong(b[at:], nil)
+}
+
+// checkLossless returns an error unless pairs, the encoding of v, decodes to an equal value.
+func (l *layout) checkLossless(pairs [][]byte, v reflect.Value) error {
+	got := reflect.New(l.t).Elem()
+	if err := l.decode(pairs, got); err != nil {
+		return err
+	}
+	if l.isStruct() {
+		return msgpack.CheckFields(v, got)
+	}
+	return msgpack.CheckLossless(v, got)
+}
+
+// decode decodes alternating field names and values into v, which must be zero. It ignores fields that the type does
+// not have, but returns an error if there are no others. The error does not reveal the stored bytes.
+func (l *layout) decode(pairs [][]byte, v reflect.Value) error {
+	if l.element != 0 {
+		return l.decodeMap(pairs, v)
+	}
+	var few [32]bool
+	decoded := append(few[:0], make([]bool, len(l.fields))...)
+	for i := 0; i < len(pairs); i += 2 {
+		at := l.find(pairs[i], decoded)
+		if at < 0 {
+			continue
+		}
+		f := &l.fields[at]
+		field, _ := msgpack.Field(v, f.path, true)
+		if field.SetZero(); decodeField(pairs[i+1], field, f.form) != nil {
+			return msgpack.Explain("field "+f.name+" is not a valid "+field.Type().String(), nil)
+		}
+		decoded[at] = true
+	}
+	if !slices.Contains(decoded, true) {
+		return errNoKnownField
+	}
+	return nil
+}
+
+// find returns the index of the first field with the given name that has not been decoded, or else of the last one
+// with that name, or else -1.
+func (l *layout) find(name []byte, decoded []bool) int {
+	at := -1
+	for i := range l.fields {
+		if l.fields[i].name == string(name) {
+			if at = i; !decoded[i] {
+				break
+			}
+		}
+	}
+	return at
+}
+
+func (l *layout) decodeMap(pairs [][]byte, v reflect.Value) error {
+	v.Set(reflect.MakeMapWithSize(l.t, len(pairs)/2))
+	for i := 0; i < len(pairs); i += 2 {
+		element := reflect.New(l.t.Elem()).Elem()
+		if decodeField(pairs[i+1], element, l.element) != nil {
+			return msgpack.Explain("a field is not a valid "+l.t.Elem().String(), nil)
+		}
+		v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(l.t.Key()), element)
+	}
+	return nil
 }
 
 func formatOfField(t reflect.Type) format {
@@ -69,85 +195,6 @@ func formatOfField(t reflect.Type) format {
 		return formatTime
 	}
 	return format(codecBitsOfType(t) & (1<<widthShift - 1))
-}
-
-// encode calls fn with the alternating field names and values of the entry that p points to. They are valid only
-// during the call.
-func (f *fieldCodec) encode(p any, fn func(pairs [][]byte) error) error {
-	v, s := reflect.ValueOf(p).Elem(), newScratch()
-	defer s.free()
-	add := func(name string, v reflect.Value, form format) error {
-		at := len(s.buf)
-		b, err := appendField(s.buf, v, form)
-		if err != nil {
-			return f.fail(ErrEncode, err)
-		}
-		s.buf = b
-		s.parts = append(s.parts, unsafe.Slice(unsafe.StringData(name), len(name)), b[at:len(b):len(b)])
-		return tooLong(b[at:], nil)
-	}
-	if f.mapValue != nil {
-		form, keys := formatOfField(f.mapValue), v.MapKeys()
-		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
-		for _, k := range keys {
-			if err := add(k.String(), v.MapIndex(k), form); err != nil {
-				return err
-			}
-		}
-	}
-	for _, m := range f.list {
-		field := v
-		if m.index >= 0 {
-			field = v.Field(m.index)
-		}
-		if m.omitEmpty && field.IsZero() {
-			continue
-		}
-		if err := add(m.name, field, m.form); err != nil {
-			return err
-		}
-	}
-	if len(s.parts) == 0 {
-		return f.fail(ErrEncode, errNoField)
-	}
-	return fn(s.parts)
-}
-
-var errNoField = errors.New("a stream entry must have at least one field")
-
-func (f *fieldCodec) fail(kind, cause error) error {
-	if errors.Is(cause, msgpack.ErrTooLong) {
-		return store.ErrTooLong
-	}
-	return &valueError{kind: kind, key: f.key, t: f.t, cause: cause}
-}
-
-// decode decodes alternating field names and values into the value that p points to. It ignores fields that the
-// type does not have, and leaves the type's other fields zero.
-func (f *fieldCodec) decode(pairs [][]byte, p any) error {
-	v := reflect.ValueOf(p).Elem()
-	if f.mapValue != nil {
-		v.Set(reflect.MakeMapWithSize(f.t, len(pairs)/2))
-	}
-	for i := 0; i < len(pairs); i += 2 {
-		var err error
-		if f.mapValue != nil {
-			field := reflect.New(f.mapValue).Elem()
-			err = decodeField(pairs[i+1], field, formatOfField(f.mapValue))
-			v.SetMapIndex(reflect.ValueOf(string(pairs[i])).Convert(f.t.Key()), field)
-		} else if at := slices.IndexFunc(f.list, func(m structField) bool { return m.name == string(pairs[i]) }); at >= 0 {
-			field := v
-			if f.list[at].index >= 0 {
-				field = v.Field(f.list[at].index)
-			}
-			err = decodeField(pairs[i+1], field, f.list[at].form)
-		}
-		if err != nil {
-			v.SetZero()
-			return f.fail(ErrDecode, nil) // the cause would reveal the stored bytes
-		}
-	}
-	return nil
 }
 
 // appendField appends the encoding of v to dst. It is like codec.append for a type that is known only at run time.
@@ -168,6 +215,8 @@ func appendField(dst []byte, v reflect.Value, form format) ([]byte, error) {
 		return strconv.AppendUint(dst, v.Uint(), 10), nil
 	case formatFloat:
 		return strconv.AppendFloat(dst, v.Float(), 'g', -1, v.Type().Bits()), nil
+	case formatText:
+		return appendText(dst, v)
 	}
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
@@ -202,6 +251,8 @@ func decodeField(b []byte, v reflect.Value, form format) (err error) {
 		v.SetFloat(x)
 	case formatMsgpack:
 		err = msgpack.Decode(b, v.Addr().Interface())
+	case formatText:
+		err = decodeText(b, v)
 	case formatTime:
 		var t time.Time
 		err = t.UnmarshalBinary(b)

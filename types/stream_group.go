@@ -56,12 +56,16 @@ func (g Group[T]) Create(ctx context.Context, after EntryID) (created bool, err 
 }
 
 // Rewind makes the group receive the entries after the given ID, which has the same meaning as in Create. Pending
-// messages stay pending. O(1).
+// messages stay pending. Waiting iterations of Messages wake up, on a remote store within half of its Timeout. O(1).
 //
 // Redis: XGROUP SETID
 func (g Group[T]) Rewind(ctx context.Context, after EntryID) error {
 	_, err := command.Value(ctx, g.stream.tgt, command.XGroupSetID, g.stream.key(), g.startArgs(after))
 	return err
+}
+
+func (g Group[T]) args() command.GroupArgs {
+	return command.GroupArgs{Key: g.stream.key(), Group: []byte(g.name)}
 }
 
 func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
@@ -77,7 +81,7 @@ func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
 //
 // Redis: XGROUP DESTROY
 func (g Group[T]) Delete(ctx context.Context) (bool, error) {
-	was, err := command.Value(ctx, g.stream.tgt, command.XGroupDestroy, g.stream.key(), command.GroupArgs{Key: g.stream.key(), Group: []byte(g.name)})
+	was, err := command.Value(ctx, g.stream.tgt, command.XGroupDestroy, g.stream.key(), g.args())
 	if errors.Is(err, store.ErrNoGroup) { // the stream does not exist either
 		return false, nil
 	}
@@ -97,17 +101,16 @@ func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending 
 // that were pending. O(log p) per message, for p pending messages.
 //
 // Redis: XACK
-func (g Group[T]) Ack(ctx context.Context, ids ...EntryID) (int64, error) { return g.ack(ctx, "", ids) }
+func (g Group[T]) Ack(ctx context.Context, ids ...EntryID) (int64, error) {
+	return g.ack(ctx, nil, ids)
+}
 
-// ack is like Ack, but acknowledges only messages that are pending for consumer, unless consumer is "".
-func (g Group[T]) ack(ctx context.Context, consumer string, ids []EntryID) (int64, error) {
+// ack is like Ack, but acknowledges only messages that are pending for consumer, unless consumer is nil.
+func (g Group[T]) ack(ctx context.Context, consumer []byte, ids []EntryID) (int64, error) {
 	if len(ids) == 0 {
 		return 0, ctx.Err()
 	}
-	a := command.XAckArgs{Key: g.stream.key(), Group: []byte(g.name), IDs: idArgs(ids)}
-	if consumer != "" {
-		a.Consumer = []byte(consumer)
-	}
+	a := command.XAckArgs{Key: g.stream.key(), Group: []byte(g.name), IDs: idArgs(ids), Consumer: consumer}
 	return command.Value(ctx, g.stream.tgt, command.XAck, g.stream.key(), a)
 }
 
@@ -122,8 +125,8 @@ func idArgs(ids []EntryID) [][]byte {
 // A Pending describes a message that has been delivered but not acknowledged.
 type Pending struct {
 	ID       EntryID       // the ID of the entry, which may have been deleted since
-	Consumer string        // the consumer that received it last
-	Idle     time.Duration // the time since the last delivery
+	Consumer string        // the consumer that received it last, or "reside:released" after Message.Release
+	Idle     time.Duration // the time since the last delivery, Keep or Release
 	Tries    int64         // the number of deliveries
 }
 
@@ -146,4 +149,41 @@ func (g Group[T]) Pending(ctx context.Context, first, last EntryID, n int64) (al
 		return nil
 	})
 	return all, err
+}
+
+// A Consumer describes a member of a consumer group.
+type Consumer struct {
+	Name    string        // the name that was passed to Group.Messages
+	Pending int64         // the number of messages that it has received but not acknowledged
+	Idle    time.Duration // the time since it last asked for or received a message; it may be blocked, waiting for one
+}
+
+// Consumers returns the group's consumers, sorted by name. A consumer is a member from its first call of Messages until
+// DeleteConsumer. O(n log n) for n consumers.
+//
+// Redis: XINFO CONSUMERS
+func (g Group[T]) Consumers(ctx context.Context) (all []Consumer, err error) {
+	err = command.Do(ctx, g.stream.tgt, command.XInfoConsumers, g.stream.key(), g.args(), func(list []command.ConsumerInfo) error {
+		for _, c := range list {
+			if c.Name != command.ReleasedConsumer {
+				all = append(all, Consumer{c.Name, c.Pending, command.DurationOf(c.Idle)})
+			}
+		}
+		return nil
+	})
+	if errors.Is(err, store.ErrNoSuchKey) {
+		err = command.WithKeys(store.ErrNoGroup, g.stream.key())
+	}
+	return all, err
+}
+
+// Lag returns the number of entries that the group has not received yet. Pending messages do not count. O(n) in the
+// result, at about one step per hundred entries.
+//
+// On a remote store a lag above 1,000 is an estimate: the server's own figure or, if it has none, the length of the
+// stream.
+//
+// Redis: XINFO GROUPS
+func (g Group[T]) Lag(ctx context.Context) (int64, error) {
+	return command.Value(ctx, g.stream.tgt, command.GroupLag, g.stream.key(), command.LagArgs{GroupArgs: g.args()})
 }

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -73,6 +74,14 @@ func (s String[T]) Set(ctx context.Context, v T) error {
 		}
 	}
 	_, err := s.SetWith(ctx, v, SetOptions{})
+	return err
+}
+
+// SetFor stores v as Set does, with a TTL of d. It returns ErrExpiry unless d is positive. O(1).
+//
+// Redis: SET with PX; SETEX, PSETEX
+func (s String[T]) SetFor(ctx context.Context, v T, d time.Duration) error {
+	_, err := s.SetWith(ctx, v, SetOptions{Expiry: After(d)})
 	return err
 }
 

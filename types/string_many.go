@@ -22,6 +22,13 @@ type Pair[K, V any] struct {
 //
 // Redis: MGET
 func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T], error) {
+	return GetManyWith[T](ctx, db, nil, keys...)
+}
+
+// GetManyWith is like GetMany, but uses a custom codec. A nil codec means the default encoding. O(n).
+//
+// Redis: MGET
+func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys ...string) ([]Maybe[T], error) {
 	if len(keys) == 0 {
 		return nil, ctx.Err()
 	}
@@ -34,7 +41,7 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 	for i, k := range keys {
 		list[i] = engine.StringKey(k).In(at.DB)
 	}
-	c := codecOf[T]("")
+	c := codecOr(custom)
 	if at.Tx == nil {
 		if values, handled, err := getManyFast(ctx, at.Engine, &c, m); handled {
 			return values, err
@@ -51,7 +58,18 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 //
 // Redis: MSET
 func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) error {
-	return setMany(db, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) error {
+	return SetManyWith(ctx, db, nil, Expiry{}, pairs...)
+}
+
+// SetManyWith is like SetMany, but uses a custom codec and gives each key the expiration e, in the same atomic write. A
+// nil codec means the default encoding. O(n).
+//
+//	err := types.SetManyWith(ctx, s, types.JSON[User]{}, types.After(time.Hour), pairs...)
+//
+// Redis: MSET, SET
+func SetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], e Expiry, pairs ...Pair[string, T]) error {
+	return setMany(db, custom, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) error {
+		a.TTL = e.ttl
 		_, err := command.ValueKeys(ctx, at, command.MSet, keys, a)
 		return err
 	})
@@ -61,19 +79,19 @@ func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) 
 //
 // Redis: MSETNX
 func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) (written bool, err error) {
-	err = setMany(db, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) (err error) {
+	err = setMany(db, nil, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) (err error) {
 		written, err = command.ValueKeys(ctx, at, command.MSetNX, keys, a)
 		return err
 	})
 	return written || err == nil && len(pairs) == 0, err
 }
 
-func setMany[T any](db store.DB, pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
+func setMany[T any](db store.DB, custom Codec[T], pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
 	at := bridge.Target(db)
 	if len(pairs) == 0 && at.Remote != nil { // a server would reject the empty command
 		return nil
 	}
-	c := codecOf[T]("")
+	c := codecOr(custom)
 	keys := make([]engine.Key, len(pairs))
 	a := command.MSetArgs{Pairs: make([]arg.Pair, len(pairs))}
 	s := newScratch()

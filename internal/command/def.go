@@ -68,6 +68,8 @@ type Wait struct {
 	Null         func(out *wire.Writer) // writes the reply when the command is not allowed to block
 	Before       func(tx *engine.Tx)    // if not nil, called when the wait begins
 	WakeOnDelete bool                   // rerun the op when a key is deleted or changes type, so that it can return an error
+
+	WakeOnRedelivery bool // see engine.Waiter
 }
 
 // A Def is the definition of a command with arguments A and result R.

@@ -80,8 +80,10 @@ type Request struct {
 	Commands   [][][]byte
 	Script     *Lua        // the script that EVALSHA refers to, or nil
 	Blocking   bool        // the command blocks until it has a non-null reply
-	ReturnsOld bool        // the reply is the value that the command overwrites
+	ReturnsOld bool        // the reply is a value that the command overwrites or takes over
 	Scan       *RemoteScan // nil unless the command has a cursor
+
+	ReturnsOnTimeout bool // a blocking command is not sent again after a timeout, and the reply is null
 }
 
 // A RemoteScan is the state that a scan on a remote server keeps between pages.

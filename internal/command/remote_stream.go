@@ -1,6 +1,8 @@
 package command
 
 import (
+	"cmp"
+
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
 )
@@ -29,6 +31,9 @@ func (a *XRangeArgs) remote(c *remoteCall) (Entries, error) {
 }
 
 func (a *XPendingArgs) remote(c *remoteCall) (i PendingInfo, err error) {
+	if string(a.Consumer) == ReleasedConsumer { // a replica may list messages that have been claimed
+		c.Info = &pendingOnPrimary
+	}
 	a.Start, a.End = a.first.Append(nil), a.last.Append(nil)
 	v, err := c.addSelf(a).do()
 	i.List = reply.Each(func(v reply.Value) PendingEntry {
@@ -51,22 +56,52 @@ func (a *XReadArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	return singleStreamReply(c.addSelf(a).do())
 }
 
+// getDeliveries returns the delivery count that a script has appended to the first of the entries v, or 0.
+func getDeliveries(v reply.Value) int64 { return v.At(0).At(2).N }
+
 func (a *XReadGroupArgs) remote(c *remoteCall) ([]StreamRead, error) {
 	a.HasGroup, a.HasCount = true, a.Count > 0
-	if c.Blocking = string(a.IDs[0]) == ">"; !c.Blocking && a.MaxDeliveries > 0 {
-		return singleStreamReply(c.eval(readPendingScript, a.Group, a.Consumer, a.IDs[0], formatInt(a.MaxDeliveries)))
+	c.Blocking, c.ReturnsOnTimeout = string(a.IDs[0]) == ">", a.Redeliver
+	var v reply.Value
+	var err error
+	if !c.Blocking && a.MaxDeliveries > 0 {
+		v, err = c.eval(readPendingScript, a.Group, a.Consumer, a.IDs[0], formatInt(a.MaxDeliveries))
+	} else {
+		v, err = c.addSelf(a).do()
 	}
-	return singleStreamReply(c.addSelf(a).do())
+	all, err := singleStreamReply(v, err)
+	switch r := &all[0]; {
+	case c.Blocking:
+		r.Deliveries = 1
+	case len(r.Entries) > 0:
+		if r.Deliveries = getDeliveries(v.At(0).At(1)); r.Deliveries == 0 {
+			r.Deliveries = a.askDeliveries(c, r.Entries[0].ID)
+		}
+	}
+	return all, err
+}
+
+// pendingOnPrimary describes an XPENDING that must not be sent to a replica.
+var pendingOnPrimary = Info{Name: "xpending", Group: "stream"}
+
+// askDeliveries returns the delivery count of the entry id, which the call c has just delivered again. The entry must
+// reach the caller even if XPENDING fails, so the result is then the lowest possible count.
+func (a *XReadGroupArgs) askDeliveries(c *remoteCall, id stream.ID) int64 {
+	c.Info, c.Commands, c.Script = &pendingOnPrimary, c.Commands[:0], nil
+	v, _ := c.add("xpending", a.Keys[0].B, a.Group, id.Append(nil), id.Append(nil), formatInt(1)).do()
+	return cmp.Or(v.At(0).At(3).N, 2)
 }
 
 // readPendingScript reads the consumer's next pending entry that has been delivered fewer than ARGV[4] times.
-var readPendingScript = NewLua(`local key, group, consumer, behind = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+var readPendingScript = NewLua(`local key, group, consumer, after, p = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 while true do
- local p = redis.pcall('XPENDING', key, group, '(' .. behind, '+', 1, consumer)[1]
+ p = redis.pcall('XPENDING', key, group, '(' .. after, '+', 1, consumer)[1]
  if not p or p[4] < tonumber(ARGV[4]) then break end
- behind = p[1]
+ after = p[1]
 end
-return redis.call('XREADGROUP', 'GROUP', group, consumer, 'COUNT', 1, 'STREAMS', key, behind)`)
+local read = redis.call('XREADGROUP', 'GROUP', group, consumer, 'COUNT', 1, 'STREAMS', key, after)
+if p then read[1][2][1][3] = p[4] + 1 end
+return read`)
 
 func (a *XAckArgs) remote(c *remoteCall) (int64, error) {
 	if a.Consumer == nil {
@@ -82,25 +117,79 @@ var ackOwnedScript = NewLua(`local p = redis.pcall('XPENDING', KEYS[1], ARGV[1],
 if p[1] or p.err then return redis.call('XACK', KEYS[1], ARGV[1], ARGV[3]) end
 return 0`)
 
-// remote emulates XCLAIM on a remote server with a script that claims an entry only if it is already pending for
-// a.Consumer. The caller must have set a.OwnedOnly and exactly one entry ID; other forms are not supported.
+// remote emulates XCLAIM on a remote server with a script that claims an entry only if it is pending for a.Owner.
+// The caller must have set a.Owner and exactly one entry ID. The only supported option is JUSTID.
 func (a *XClaimArgs) remote(c *remoteCall) (Claimed, error) {
-	v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil))
-	return Claimed{Entries: reply.Each(func(v reply.Value) stream.Entry { return stream.Entry{ID: getID(v)} })(v)}, err
+	if a.JustID {
+		v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil), a.Owner, bytesOf("JUSTID"))
+		return Claimed{Entries: reply.Each(func(v reply.Value) stream.Entry { return stream.Entry{ID: getID(v)} })(v)}, err
+	}
+	c.ReturnsOld = true
+	v, err := c.eval(claimOwnedScript, a.Group, a.Consumer, a.ids[0].Append(nil), a.Owner)
+	return Claimed{Entries: getEntries(v), Deliveries: getDeliveries(v)}, err
 }
 
-var claimOwnedScript = NewLua(`if not redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[2])[1] then return {} end
-return redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], 0, ARGV[3], 'JUSTID')`)
+var claimOwnedScript = NewLua(`local p = redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], ARGV[3], 1, ARGV[4])[1]
+if not p then return {} end
+local got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], 0, ARGV[3], unpack(ARGV, 5))
+if type(got[1]) == 'table' then got[1][3] = p[4] + 1 end
+return got`)
 
 // remote emulates XAUTOCLAIM on a remote server with a script that claims at most one entry.
 func (a *XAutoClaimArgs) remote(c *remoteCall) (Claimed, error) {
 	v, err := c.eval(autoClaimScript, a.Group, a.Consumer, a.start.Append(nil), formatInt(a.MaxScanned), formatInt(a.MinIdle), formatInt(a.MaxDeliveries))
-	return Claimed{Next: getID(v.At(0)), Entries: getEntries(v.At(1))}, err
+	return Claimed{Next: getID(v.At(0)), Entries: getEntries(v.At(1)), Deliveries: getDeliveries(v.At(1))}, err
 }
 
 var autoClaimScript = NewLua(`local looks, idle, tries, got = tonumber(ARGV[4]), tonumber(ARGV[5]), tonumber(ARGV[6]), {}
 for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], '+', looks + 1)) do
  if got[1] or i > looks then return {p[1], got} end
- if p[3] >= idle and (tries <= 0 or p[4] < tries) then got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], ARGV[5], p[1]) end
+ if p[3] >= idle and (tries <= 0 or p[4] < tries) then
+  got = redis.call('XCLAIM', KEYS[1], ARGV[1], ARGV[2], ARGV[5], p[1])
+  if got[1] then got[1][3] = p[4] + 1 end
+ end
 end
 return {'0-0', got}`)
+
+func (a *LagArgs) remote(c *remoteCall) (int64, error) {
+	v, err := c.eval(lagScript, a.Group)
+	return v.N, err
+}
+
+// lagScript counts the entries after a group's position. It reads at most 1,001 of them, so that it does not block
+// the server, and beyond that relies on the lag that XINFO GROUPS reports. XPENDING fails if there is no such group.
+var lagScript = NewLua(`redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 0)
+for _, g in ipairs(redis.call('XINFO', 'GROUPS', KEYS[1])) do
+ if g[2] == ARGV[1] then
+  if g[8] == '` + stream.Max.String() + `' then return 0 end
+  local n, length = #redis.call('XRANGE', KEYS[1], '(' .. g[8], '+', 'COUNT', 1001), redis.call('XLEN', KEYS[1])
+  if n <= 1000 then return n end
+  return math.max(n, math.min(g[12] or length, length))
+ end
+end`)
+
+func (a *XTrimArgs) remote(c *remoteCall) (int64, error) {
+	if a.Acknowledged {
+		v, err := c.eval(trimAcknowledgedScript)
+		return v.N, err
+	}
+	v, err := c.addSelf(a).do()
+	return v.N, err
+}
+
+// trimAcknowledgedScript is the remote form of stream.Stream.Acknowledged. It compares IDs as padded text, because
+// Lua's numbers have only 53 bits.
+var trimAcknowledgedScript = NewLua(`local key, needed = KEYS[1]
+if redis.call('XLEN', key) == 0 then return 0 end
+local function padded(id) return (id:gsub('%d+', function(n) return string.rep('0', 20 - #n) .. n end)) end
+local function need(entry)
+ if entry and (not needed or padded(entry[1]) < padded(needed)) then needed = entry[1] end
+end
+local groups = redis.call('XINFO', 'GROUPS', key)
+if #groups == 0 then return 0 end
+for _, g in ipairs(groups) do
+ need(redis.call('XPENDING', key, g[2], '-', '+', 1)[1])
+ if g[8] ~= '` + stream.Max.String() + `' then need(redis.call('XRANGE', key, '(' .. g[8], '+', 'COUNT', 1)[1]) end
+end
+if needed then return redis.call('XTRIM', key, 'MINID', needed) end
+return redis.call('XTRIM', key, 'MAXLEN', 0)`)

@@ -20,6 +20,28 @@ func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
 	return SetResult{Written: a.Cond == Always || v.NotNull() == (a.Cond == ifPresent), Old: v.Text}, err
 }
 
+// remote runs MSET on a remote server. MSET has no TTL option, so with a TTL it sends a transaction with one SET for
+// each key.
+func (a *MSetArgs) remote(c *remoteCall) (r reply.None, err error) {
+	var option [][]byte
+	switch {
+	case a.TTL.Unit == NoTTL:
+		_, err = c.addSelf(a).do()
+		return r, err
+	case a.TTL.Unit == Keep:
+		option = [][]byte{bytesOf("KEEPTTL")}
+	case a.TTL.Value <= 0:
+		return r, badExpiry("set")
+	default:
+		option = [][]byte{bytesOf(ttlTokens[a.TTL.Unit-1]), formatInt(a.TTL.Value)}
+	}
+	for _, p := range a.Pairs {
+		c.add("set", append([][]byte{p.Key.B, p.Value}, option...)...)
+	}
+	_, err = c.do()
+	return r, err
+}
+
 // remote runs EXPIRE or a variant on a remote server, and reports whether it changed the key's expiration. The
 // typed API allows combinations of conditions that Redis rejects, so remote handles those itself. NX with XX, NX
 // with GT, and GT with LT can never hold, so it returns false without contacting the server. NX with LT is

@@ -25,6 +25,8 @@ type Claimed struct {
 	Entries Entries     // without fields for JUSTID
 	Deleted []stream.ID // pending IDs whose entries have been deleted from the stream
 
+	Deliveries int64 // the delivery count of the last of Entries
+
 	delivered []stream.Pending
 	justID    bool
 }
@@ -38,7 +40,7 @@ func (a *ClaimArgs) claim(r *Claimed, s *stream.Stream, p stream.Pending) {
 	} else {
 		p.Count++
 	}
-	r.Entries = append(r.Entries, e)
+	r.Entries, r.Deliveries = append(r.Entries, e), p.Count
 	r.delivered = append(r.delivered, p)
 }
 
@@ -49,13 +51,20 @@ func (a *ClaimArgs) apply(tx *engine.Tx, g *stream.Group, r *Claimed) error {
 		return err
 	}
 	tx.ForEdit()
-	if err := touchConsumer(tx, a.Key, a.Group, g, a.Consumer, len(r.delivered) > 0); err != nil {
+	var err error
+	if len(r.delivered) > 0 {
+		err = touchConsumer(tx, a.Key, a.Group, g, a.Consumer, true)
+	} else {
+		err = pollConsumer(tx, a.Key, a.Group, g, a.Consumer)
+	}
+	if err == nil && len(r.Deleted) > 0 {
+		_, err = tx.StreamAcknowledge(a.Key, a.Group, r.Deleted...)
+	}
+	if err != nil || len(r.delivered) == 0 {
 		return err
 	}
-	if len(r.Deleted) > 0 {
-		if _, err := tx.StreamAcknowledge(a.Key, a.Group, r.Deleted...); err != nil {
-			return err
-		}
+	if string(a.Consumer) == ReleasedConsumer {
+		tx.WakeConsumers(a.Key)
 	}
 	return tx.StreamDeliver(a.Key, a.Group, a.Consumer, r.delivered...)
 }
@@ -85,7 +94,7 @@ type XClaimArgs struct {
 	HasLast  bool
 	Last     []byte // LASTID: the group's new last delivered ID
 
-	OwnedOnly bool // claim only entries that the consumer already owns; typed API only
+	Owner []byte // if not nil, claim only entries that this consumer owns; typed API only
 
 	ids    []stream.ID
 	last   stream.ID
@@ -220,7 +229,7 @@ func (a *XClaimArgs) canClaim(tx *engine.Tx, g *stream.Group, p stream.Pending, 
 	if !pending {
 		return a.Force
 	}
-	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (!a.OwnedOnly || g.Owner(p).Name == string(a.Consumer))
+	return (a.MinIdle <= 0 || tx.Wall()-p.Time >= a.MinIdle) && (a.Owner == nil || g.Owner(p).Name == string(a.Owner))
 }
 
 // XAutoClaimArgs are the arguments of XAUTOCLAIM.

@@ -186,7 +186,7 @@ func (i *StreamInfo) putGroup(w *wire.Writer, g *stream.Group) {
 		w.Map(5)
 		w.BulkString("name")
 		w.BulkString(c.Name)
-		putNumber(w, "seen-time", c.Seen)
+		putNumber(w, "seen-time", c.LastSeen())
 		putNumber(w, "active-time", c.Active)
 		putNumber(w, "pel-count", int64(c.Pending()))
 		i.putPending(w, func(fn func(stream.Pending) bool) { g.EachOf(c, stream.ID{}, fn) }, func(p stream.Pending) {
@@ -279,7 +279,7 @@ var XInfoConsumers = define(Info{Name: "xinfo|consumers", Group: "stream", Since
 		}
 		all := []ConsumerInfo{}
 		for _, c := range g.Consumers() {
-			i := ConsumerInfo{c.Name, int64(c.Pending()), max(tx.Wall()-c.Seen, 0), -1}
+			i := ConsumerInfo{c.Name, int64(c.Pending()), max(tx.Wall()-c.LastSeen(), 0), -1}
 			if c.Active != -1 {
 				i.Inactive = max(tx.Wall()-c.Active, 0)
 			}
@@ -296,7 +296,23 @@ var XInfoConsumers = define(Info{Name: "xinfo|consumers", Group: "stream", Since
 			putNumber(w, "idle", c.Idle)
 			putNumber(w, "inactive", c.Inactive)
 		}
-	}})
+	}, Get: reply.Each(func(v reply.Value) ConsumerInfo { // Redis 7.0 does not report Inactive
+		return ConsumerInfo{Name: string(v.At(1).Text), Pending: v.At(3).N, Idle: v.At(5).N}
+	})})
+
+// LagArgs are the arguments of GroupLag.
+type LagArgs struct{ GroupArgs }
+
+// GroupLag counts the entries that a group has not received. It exists only in the typed API. Unlike the lag in the
+// reply of XINFO GROUPS, the count is also known after entries were deleted or the group was moved.
+var GroupLag = define(Info{Name: "xinfo|groups", Group: "stream", Flags: ReadOnly},
+	(*LagArgs).read, func(tx *engine.Tx, a LagArgs) (int64, error) {
+		s, g, err := findReadGroup(tx, a.Key, a.Group, "")
+		if err != nil {
+			return 0, err
+		}
+		return s.CountAfter(g.Last), nil
+	}, &reply.Int)
 
 // XInfoHelp defines XINFO HELP.
 var XInfoHelp = define(Info{Name: "xinfo|help", Group: "stream", Since: "5.0.0", Flags: Loading | Stale,

@@ -97,6 +97,8 @@ type StreamRead struct {
 	Key      []byte
 	KeyIndex int // the index of Key among the requested keys
 	Entries  Entries
+
+	Deliveries int64 // for XREADGROUP with Redeliver, the delivery count of the first entry
 }
 
 // XRead defines XREAD.
@@ -124,7 +126,7 @@ func xread(tx *engine.Tx, a XReadArgs) (all []StreamRead, err error) {
 			continue
 		}
 		if found := entriesFrom(s, first, a.limit()); len(found) > 0 {
-			all = append(all, StreamRead{k.B, i, found})
+			all = append(all, StreamRead{Key: k.B, KeyIndex: i, Entries: found})
 		}
 	}
 	if len(all) == 0 && a.HasBlock {

@@ -16,8 +16,15 @@ type XReadGroupArgs struct {
 	Group, Consumer []byte
 	NoAck           bool // do not add delivered entries to the pending list
 
-	MaxDeliveries int64 // skip entries delivered at least this many times; 0 means no limit; typed API only
+	// These fields are set only by the typed API.
+	MaxDeliveries int64 // skip entries delivered at least this many times; 0 means no limit
+	// Redeliver makes a read of new entries wake when the group is rewound, and return no entries if the caller should
+	// look for entries of ReleasedConsumer first. A remote server cannot tell, so there it returns after each timeout.
+	Redeliver bool
 }
+
+// ReleasedConsumer is the consumer that holds a group's released messages until another consumer claims them.
+const ReleasedConsumer = "reside:released"
 
 var (
 	errGroupMissing = arg.Errf("Missing GROUP option for XREADGROUP")
@@ -66,7 +73,8 @@ func (a *XReadGroupArgs) streams(w *arg.Walker) {
 }
 
 func (a *XReadGroupArgs) waitFor() *Wait {
-	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, WakeOnDelete: true, Null: (*wire.Writer).NullArray}
+	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, WakeOnDelete: true,
+		WakeOnRedelivery: a.Redeliver, Null: (*wire.Writer).NullArray}
 }
 
 // XReadGroup defines XREADGROUP.
@@ -100,13 +108,22 @@ func xreadgroup(tx *engine.Tx, a XReadGroupArgs) (all []StreamRead, err error) {
 			return nil, err
 		}
 		if found != nil {
-			all = append(all, StreamRead{k.B, i, found})
+			all = append(all, StreamRead{k.B, i, found, a.deliveries(s, found)})
 		}
 	}
 	if len(all) == 0 && a.HasBlock {
 		return nil, engine.ErrEmpty
 	}
 	return all, nil
+}
+
+// deliveries returns the delivery count of the first of the entries found, or 0 if it is not pending.
+func (a *XReadGroupArgs) deliveries(s *stream.Stream, found Entries) int64 {
+	if !a.Redeliver || len(found) == 0 {
+		return 0
+	}
+	p, _ := s.Group(a.Group).Find(found[0].ID)
+	return p.Count
 }
 
 // startAfter checks that the consumer group exists, and returns the ID after which to read the stream a.Keys[i]. It
@@ -132,12 +149,20 @@ func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err err
 // nil if there are none.
 func (a *XReadGroupArgs) readNew(tx *engine.Tx, k engine.Key, s *stream.Stream, _ stream.ID) (found Entries, err error) {
 	g := s.Group(a.Group)
+	if a.Redeliver {
+		if c := g.Consumer([]byte(ReleasedConsumer)); c != nil && c.Pending() > 0 {
+			return Entries{}, nil
+		}
+	}
 	last, read := g.Last, g.Read
 	if first, ok := last.Next(); ok {
 		found = entriesFrom(s, first, a.limit())
 	}
-	if len(found) == 0 || g.Consumer(a.Consumer) == nil {
-		if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil || len(found) == 0 {
+	if len(found) == 0 {
+		return nil, pollConsumer(tx, k, a.Group, g, a.Consumer)
+	}
+	if g.Consumer(a.Consumer) == nil {
+		if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil {
 			return nil, err
 		}
 	}
@@ -173,6 +198,9 @@ func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stre
 			return int64(len(found)) != a.limit()
 		})
 	}
+	if len(given) == 0 {
+		return found, pollConsumer(tx, k, a.Group, g, a.Consumer)
+	}
 	if err := touchConsumer(tx, k, a.Group, g, a.Consumer, false); err != nil {
 		return nil, err
 	}
@@ -188,6 +216,15 @@ func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 		return engine.ErrNoMemory
 	}
 	return nil
+}
+
+// pollConsumer is touchConsumer for a command that has delivered nothing. It changes the stream only if it has to
+// create the consumer, so idle consumers cause no writes.
+func pollConsumer(tx *engine.Tx, k engine.Key, group []byte, g *stream.Group, consumer []byte) error {
+	if g.Consumer(consumer) == nil {
+		return touchConsumer(tx, k, group, g, consumer, false)
+	}
+	return tx.StreamPoll(k, group, consumer)
 }
 
 // touchConsumer updates the consumer's seen time and, if delivered is true, its active time. It creates the

@@ -18,6 +18,8 @@ type TrimArgs struct {
 	HasLimit bool
 	Limit    int64 // the maximum number of entries to remove; requires "~"
 
+	Acknowledged bool // instead, remove the entries that all groups have acknowledged; typed API only
+
 	id stream.ID
 }
 
@@ -106,6 +108,8 @@ func (t *TrimArgs) check(w *arg.Walker, required bool) {
 func (t *TrimArgs) run(tx *engine.Tx, k engine.Key, s *stream.Stream) (int64, error) {
 	how := stream.Trimming{By: stream.ByLength, Length: uint64(t.MaxLen), ID: t.id, Blocks: t.Operator == 2, Limit: t.Limit}
 	switch {
+	case t.Acknowledged:
+		how = s.Acknowledged()
 	case t.ByID:
 		how.By = stream.ByID
 	case !t.ByLen:

@@ -29,7 +29,11 @@ func mget(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
 }
 
 // MSetArgs are the arguments of MSET and MSETNX.
-type MSetArgs struct{ Pairs []arg.Pair }
+type MSetArgs struct {
+	Pairs []arg.Pair
+
+	TTL TTL // as for SET; only for MSET in the typed API
+}
 
 func (a *MSetArgs) update(w *arg.Walker) { w.KeyValues("mset", &a.Pairs, arg.OW|arg.Update) }
 func (a *MSetArgs) insert(w *arg.Walker) { w.KeyValues("msetnx", &a.Pairs, arg.OW|arg.Insert) }
@@ -53,7 +57,12 @@ func msetFast(ctx context.Context, e *engine.Engine, a *MSetArgs, accessTime uin
 
 func mset(tx *engine.Tx, a MSetArgs) (r reply.None, err error) {
 	for _, p := range a.Pairs {
-		if err := tx.PutString(p.Key, p.Value, 0); err != nil {
+		if a.TTL.Unit == NoTTL {
+			err = tx.PutString(p.Key, p.Value, 0)
+		} else {
+			_, err = setString(tx, SetArgs{Key: p.Key, Value: p.Value, TTL: a.TTL})
+		}
+		if err != nil {
 			return r, err
 		}
 	}

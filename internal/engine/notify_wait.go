@@ -13,6 +13,10 @@ type Waiter struct {
 	Kind         Kind  // the data type that can serve the waiter
 	WakeOnDelete bool  // also call Try when a key is deleted or changes type; Try must then change no other key
 
+	// WakeOnRedelivery also calls Try when a consumer group can deliver old entries again. Redis does not wake its
+	// clients for that.
+	WakeOnRedelivery bool
+
 	// Try attempts the command as a separate transaction, and stores the result for the blocked caller. ErrEmpty
 	// leaves the waiter parked; any other outcome ends the wait. Try runs in the goroutine that modified the key.
 	Try func(tx *Tx) error
@@ -139,6 +143,7 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 		case e == nil && q.wakeOnDelete == 0:
 			return
 		case w.finished, !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind): // Cancel leaves the queues one at a time
+		case t.redelivery && !w.WakeOnRedelivery:
 		case w.WakeOnDelete && !tx.holdsKeys(w.Keys):
 			e := tx.eng
 			go e.Contained("blocking command", func() { e.serveAsync(w) })()

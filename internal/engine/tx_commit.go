@@ -17,6 +17,7 @@ type touch struct {
 	broadcast   bool      // the key matches a broadcast prefix
 	expired     bool      // the key was missing, and its new entry has already expired
 	waitersOnly bool      // notify waiters but not watchers
+	redelivery  bool      // notify only waiters with WakeOnRedelivery
 }
 
 // recordChange completes a change to k; every mutator calls it last. It updates the memory accounting, buffers the

@@ -17,8 +17,11 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 		tx.undoGroup(s, e, group)
 	}
 	blobs := [][]byte{group, nil}
-	if e.Stream().Group(group) != nil {
+	if g := e.Stream().Group(group); g != nil {
 		blobs = blobs[:1]
+		if last.Before(g.Last) {
+			tx.WakeConsumers(k)
+		}
 	}
 	e.Stream().SetGroup(group, last, read)
 	if ints := append(encodeIDs(last), read); isNew {
@@ -27,6 +30,14 @@ func (tx *Tx) StreamGroup(k Key, group []byte, last stream.ID, read int64) error
 		tx.recordMetaChange(s, k, e, effect.StreamGroup, ints, blobs...)
 	}
 	return nil
+}
+
+// WakeConsumers retries, at commit, the waiters on the stream at k that have set WakeOnRedelivery. The transaction
+// must have prepared k for a change.
+func (tx *Tx) WakeConsumers(k Key) {
+	if s := tx.eng.stripe(k.Hash); s.interest.hasWaiters() {
+		tx.modified = append(tx.modified, touch{s: s, hash: k.Hash, id: idOf(k), waitersOnly: true, redelivery: true})
+	}
 }
 
 // recordMetaChange logs a change to a stream's metadata or consumer groups. Unlike recordChange, and as in Redis,
@@ -79,12 +90,22 @@ func (tx *Tx) StreamConsumer(k Key, group, consumer []byte, seen, active int64) 
 		tx.undoConsumer(s, e, g, consumer)
 	}
 	if c := g.Consumer(consumer); c != nil {
-		c.Seen, c.Active = seen, active
+		c.Seen, c.Active, c.Polled = seen, active, 0
 	} else {
 		e.Stream().AddConsumer(g, consumer, seen, active)
 	}
 	tx.recordMetaChange(s, k, e, effect.StreamConsumer, []int64{seen, active}, group, consumer)
 	return nil
+}
+
+// StreamPoll notes that an existing consumer has asked for entries and received none. As in Redis, that is not a
+// change: it has no effect to log or replicate, and a rollback does not undo it. (XREADGROUP, XCLAIM)
+func (tx *Tx) StreamPoll(k Key, group, consumer []byte) error {
+	_, _, g, err := tx.editGroup(k, group)
+	if g != nil {
+		g.Consumer(consumer).Polled = tx.Wall()
+	}
+	return err
 }
 
 // StreamConsumerDrop deletes a consumer and its pending entries. (XGROUP DELCONSUMER)
@@ -145,7 +166,7 @@ func (tx *Tx) StreamDeliverNew(k Key, group, consumer []byte, delivery Delivery)
 		tx.undoConsumer(s, e, g, consumer)
 		tx.undoPending(s, e, g, len(delivery.Entries), func(i int) stream.ID { return delivery.Entries[i] })
 	}
-	g.Last, g.Read, c.Seen = delivery.Last, delivery.Read, delivery.Time
+	g.Last, g.Read, c.Seen, c.Polled = delivery.Last, delivery.Read, delivery.Time, 0
 	if len(delivery.Entries) > 0 {
 		c.Active = delivery.Time
 	}

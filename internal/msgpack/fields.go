@@ -32,6 +32,15 @@ func (f *field) in(v reflect.Value, alloc bool) (_ reflect.Value, ok bool) {
 	return v, true
 }
 
+// Field returns the field of the addressable struct v at the given index path, even if it passes through unexported
+// embedded structs. It allocates nil embedded pointers if alloc is true, and otherwise returns ok == false for them.
+func Field(v reflect.Value, path []int, alloc bool) (_ reflect.Value, ok bool) {
+	return (&field{path: path}).in(v, alloc)
+}
+
+// Alias returns the name in the option "alias" of f's tag, under which the field is decoded too, or "".
+func Alias(f reflect.StructField) string { return tagOf(f).words["alias"] }
+
 // exported returns v without the read-only flag that reflect sets on an embedded field of an unexported type, so
 // that its promoted fields are accessible.
 func exported(v reflect.Value) reflect.Value {

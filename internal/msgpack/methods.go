@@ -43,15 +43,25 @@ func (k *state) byData(t reflect.Type) coder {
 	case binary && has[encoding.BinaryUnmarshaler](p):
 		return byBinary(t)
 	case has[encoding.TextMarshaler](p) && has[encoding.TextUnmarshaler](p):
-		return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true, hasPointers(t)} })
+		return byText(t)
 	case binary || has[encoding.TextMarshaler](p):
 		return &marshalOnlyCoder{marshaler{t: t, text: !binary}, k.byKind(t)}
 	}
 	return nil
 }
 
+func byText(t reflect.Type) coder {
+	return checkPromoted(t, has[encoding.TextMarshaler], func(t reflect.Type) coder { return &marshaler{t, true, hasPointers(t)} })
+}
+
 func byBinary(t reflect.Type) coder {
 	return checkPromoted(t, has[encoding.BinaryMarshaler], func(t reflect.Type) coder { return &marshaler{t, false, hasPointers(t)} })
+}
+
+// HasMethods reports whether t has a marshal method that takes precedence over its kind.
+func HasMethods(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return writesItself(p) || has[encoding.BinaryMarshaler](p) || has[encoding.TextMarshaler](p)
 }
 
 func has[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }

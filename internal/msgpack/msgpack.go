@@ -61,6 +61,18 @@ func AppendBinary(dst []byte, p any) (b []byte, err error) {
 	return append(dst, b...), err
 }
 
+// Text returns the result of MarshalText for p, which must be a pointer. Like Append, it returns an error if the method
+// is promoted from an embedded field and would drop other fields.
+func Text(p encoding.TextMarshaler) (b []byte, err error) {
+	k, v := getState(p)
+	defer k.release(&err)
+	if err := byText(v.Type()).encode(&k.w, v); err != nil {
+		return nil, err
+	}
+	k.r.b = k.w.b
+	return k.r.octets(v.Type())
+}
+
 // DecodeBinary calls p.UnmarshalBinary(b) and converts a panic into an error. The value may retain parts of b.
 func DecodeBinary(b []byte, p any) (err error) {
 	defer Recover(&err)

@@ -13,7 +13,8 @@ import (
 
 // incomparable lists the commands whose replies may differ between two servers with the same data.
 var incomparable = strings.Fields("exec publish pubsub|numsub scan sscan hscan zscan randomkey srandmember hrandfield zrandmember " +
-	"pttl pexpiretime hpttl hpexpiretime xpending dump memory|usage object|encoding object|idletime object|freq")
+	"pttl pexpiretime hpttl hpexpiretime xpending xinfo|consumers xinfo|groups time " +
+	"dump memory|usage object|encoding object|idletime object|freq")
 
 // unordered maps each command whose reply has no defined order to the number of array elements per item.
 var unordered = map[string]int{"keys": 1, "smembers": 1, "sinter": 1, "sunion": 1, "sdiff": 1, "hkeys": 1, "hvals": 1, "hgetall": 2}

@@ -43,7 +43,7 @@ func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value
 	}
 	for {
 		v, err := s.call(ctx, q)
-		if err != nil || v.NotNull() || !q.Blocking {
+		if err != nil || v.NotNull() || !q.Blocking || q.ReturnsOnTimeout {
 			return v, err
 		}
 	}

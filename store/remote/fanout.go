@@ -14,9 +14,9 @@ import (
 )
 
 // needsFanOut reports whether q cannot go to a single cluster slot, because it has no keys or keys in several
-// slots.
+// slots. Any node can answer TIME.
 func needsFanOut(q *command.Request) bool {
-	return len(q.Keys) == 0 && q.Script == nil || len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
+	return len(q.Keys) == 0 && q.Script == nil && q.Info.Name != "time" || len(q.Keys) > 1 && inOneSlot(q.Keys) != nil
 }
 
 func (s *servers) fanOut(ctx context.Context, q *command.Request) (reply.Value, error) {
@@ -60,17 +60,13 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 // parallel, and merges the replies. If any request of an MSET fails, the error matches ErrUnknown, because the
 // other requests may have been applied.
 func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Value, error) {
-	args, indexes := q.Commands[0], map[int][]int{}
+	indexes := map[int][]int{}
 	for i, k := range q.Keys {
 		indexes[cluster.KeySlot(k.B)] = append(indexes[cluster.KeySlot(k.B)], i)
 	}
-	all, each := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}, (len(args)-1)/len(q.Keys)
+	all := reply.Value{Kind: reply.Array, Elems: make([]reply.Value, len(q.Keys))}
 	err := inParallel(slices.Collect(maps.Values(indexes)), func(at []int) error {
-		part := command.Request{Info: q.Info, Commands: [][][]byte{{args[0]}}}
-		for _, i := range at {
-			part.Keys, part.Commands[0] = append(part.Keys, q.Keys[i]), append(part.Commands[0], args[1+i*each:][:each]...)
-		}
-		v, err := s.call(ctx, &part)
+		v, err := s.call(ctx, partOf(q, at))
 		for j, i := range at {
 			all.Elems[i] = v.At(j)
 		}
@@ -83,6 +79,24 @@ func (s *servers) slotBySlot(ctx context.Context, q *command.Request) (reply.Val
 		return reply.Value{}, unknown(err)
 	}
 	return reply.Value{Kind: reply.String, Text: []byte("OK")}, nil
+}
+
+// partOf returns the part of q that concerns the keys with the given indexes. q holds either one command for each key,
+// or one command with the same number of arguments for each key.
+func partOf(q *command.Request, indexes []int) *command.Request {
+	part, args := &command.Request{Info: q.Info}, q.Commands[0]
+	if len(q.Commands) == 1 {
+		part.Commands = [][][]byte{{args[0]}}
+	}
+	for _, i := range indexes {
+		part.Keys = append(part.Keys, q.Keys[i])
+		if each := (len(args) - 1) / len(q.Keys); len(q.Commands) == 1 {
+			part.Commands[0] = append(part.Commands[0], args[1+i*each:][:each]...)
+		} else {
+			part.Commands = append(part.Commands, q.Commands[i])
+		}
+	}
+	return part
 }
 
 // inParallel calls f for each element of all on up to 64 goroutines, so that their commands are pipelined. It

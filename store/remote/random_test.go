@@ -74,6 +74,7 @@ var functions = []struct {
 	f    any
 }{
 	{"GetMany", types.GetMany[string]}, {"SetMany", types.SetMany[string]}, {"SetManyIfAbsent", types.SetManyIfAbsent[string]}, {"LCS", types.LCS[string]},
+	{"GetManyWith", types.GetManyWith[string]}, {"SetManyWith", types.SetManyWith[string]},
 	{"PopFirst", types.PopFirst[string]}, {"WaitPopFirst", types.WaitPopFirst[string]},
 	{"PopFirstScored", types.PopFirstScored[string]}, {"WaitPopFirstScored", types.WaitPopFirstScored[string]},
 }
@@ -166,6 +167,8 @@ func (d *generator) named(name string, keys bool) any {
 		return oneOf(d, later, later, later, time.Unix(1, 0))
 	case "Expiry":
 		return oneOf(d, types.Expiry{}, types.KeepTTL(), types.After(time.Hour), types.At(later), types.After(-1))
+	case "Codec":
+		return oneOf[any](d, types.JSON[string]{}, types.Text[string]{})
 	case "Point":
 		return types.Point{Lon: 13 + d.Float64(), Lat: 52 + d.Float64()}
 	case "Area":

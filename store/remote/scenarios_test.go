@@ -48,6 +48,31 @@ func firstOf[T any](all iter.Seq2[T, error]) (v T, err error) {
 	return v, err
 }
 
+// noteReleases passes a message between consumers in every way that counts a delivery.
+func noteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
+	next := func(g types.Group[int], consumer string) types.Message[int] {
+		m := must(firstOf(g.Messages(ctx, consumer)))
+		note(m.Entry, m.Tries)
+		return m
+	}
+	m := next(g, "ada")
+	note(must(m.Release(ctx)), must(m.Release(ctx)), must(m.Keep(ctx)), must(m.Ack(ctx)))
+	next(g, "bob")
+	next(g, "bob")
+	m = next(g.Retry(time.Hour, 4), "bob")
+	note(must(m.Release(ctx)), must(m.Ack(ctx)))
+	for m, err := range g.Messages(ctx, "bob") {
+		if note(m.Entry, m.Tries, err); m.Tries > 1 {
+			break
+		}
+		note(m.Release(ctx))
+	}
+	note(g.Lag(ctx))
+	for _, c := range must(g.Consumers(ctx)) {
+		note(c.Name, c.Pending)
+	}
+}
+
 var scenarios = map[string]scenario{
 	"long loops": func(ctx context.Context, s *store.Store, note func(...any)) {
 		z, h, l := types.NewZSet[string](s, "z"), types.NewHash[string, int](s, "h"), types.NewList[int](s, "l")
@@ -110,9 +135,45 @@ var scenarios = map[string]scenario{
 		<-time.After(5 * time.Millisecond)
 		taken := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob")))
 		next := must(firstOf(g.Retry(time.Millisecond, 2).Messages(ctx, "bob"))) // the first message has reached its delivery limit
-		note(left.Entry, taken.Entry, next.Entry, must(left.Keep(ctx)), must(left.Ack(ctx)), must(next.Ack(ctx)))
+		note(left.Tries, taken.Tries, left.Entry, taken.Entry, next.Entry, must(left.Keep(ctx)), must(left.Ack(ctx)), must(next.Ack(ctx)))
 		for _, p := range must(g.Pending(ctx, types.EntryID{}, types.LastID, 0)) {
 			note(p.ID, p.Consumer, p.Tries)
+		}
+	},
+	"released messages": func(ctx context.Context, s *store.Store, note func(...any)) {
+		st := types.NewStream[int](s, "s")
+		g := st.Group("g")
+		note(g.Create(ctx, types.EntryID{}))
+		for i := range 12 {
+			note(st.AddAs(ctx, types.EntryID{Ms: uint64(i + 1)}, i))
+		}
+		noteReleases(ctx, g, note)
+		note(st.TrimAcknowledged(ctx))
+		note(st.Group("late").Create(ctx, types.EntryID{Ms: 9}))
+		note(g.Rewind(ctx, types.LastID))
+		note(g.DeleteConsumer(ctx, "bob"))
+		note(st.TrimAcknowledged(ctx))
+		note(st.Group("late").Lag(ctx))
+	},
+	"a long lag": func(ctx context.Context, s *store.Store, note func(...any)) {
+		st := types.NewStream[int](s, "s")
+		note(st.Group("g").Create(ctx, types.EntryID{}))
+		note(script.New[int]("for i = 1, 1500 do redis.call('XADD', KEYS[1], i, 'value', i) end").Run(ctx, s, script.Keys(st)))
+		note(must(firstOf(st.Group("g").Messages(ctx, "ada"))).Entry)
+		note(st.Group("g").Lag(ctx))
+	},
+	"many keys with a TTL": func(ctx context.Context, s *store.Store, note func(...any)) {
+		keys := []string{"{a}1", "b", "{a}2", "c"}
+		var pairs []types.Pair[string, []int]
+		for i, key := range keys {
+			pairs = append(pairs, types.Pair[string, []int]{Key: key, Value: []int{i}})
+		}
+		for _, e := range []types.Expiry{types.After(0), types.At(later), types.KeepTTL(), {}} {
+			note(types.SetManyWith(ctx, s, types.JSON[[]int]{}, e, pairs...))
+			note(types.GetManyWith(ctx, s, types.JSON[[]int]{}, keys...))
+			for _, key := range keys {
+				note(s.ExpireTime(ctx, key))
+			}
 		}
 	},
 	"messages": func(ctx context.Context, s *store.Store, note func(...any)) {

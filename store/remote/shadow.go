@@ -106,7 +106,7 @@ func (p *mirror) Do(ctx context.Context, q *command.Request) (v reply.Value, err
 // locks, so the two stores could apply calls in different orders.
 func (p *mirror) poll(ctx context.Context, q command.Request) (reply.Value, error) {
 	q.Blocking, q.Commands = false, [][][]byte{q.Commands[0], {[]byte("EXISTS"), q.Keys[0].B}} // two commands run in MULTI, where nothing blocks
-	for ctx.Err() == nil {
+	for began := time.Now(); ctx.Err() == nil && (!q.ReturnsOnTimeout || time.Since(began) < p.o.Timeout/2); {
 		if v, err := p.Do(context.WithoutCancel(ctx), &q); err != nil || v.At(0).NotNull() {
 			return v.At(0), err
 		}

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sort"
@@ -27,6 +28,9 @@ type Consumer struct {
 	Name   string
 	Seen   int64 // time of the last attempted interaction, in Unix milliseconds
 	Active int64 // time of the last successful read or claim, or -1 if there was none
+	// Polled, unless it is 0, is the time of a later attempt than Seen that changed nothing. Like the access time of
+	// a key, it is neither logged nor serialized.
+	Polled int64
 
 	at      int32       // index in Group.consumers
 	pending int         // number of pending entries
@@ -50,6 +54,9 @@ const (
 )
 
 func nameSize(name string) int64 { return int64(len(name)+7) &^ 7 }
+
+// LastSeen returns the time of the consumer's last attempt to read or claim, in Unix milliseconds.
+func (c *Consumer) LastSeen() int64 { return cmp.Or(c.Polled, c.Seen) }
 
 func (c *Consumer) bytes() int64 { return consumerSize + nameSize(c.Name) + c.runs.bytes }
 

@@ -79,3 +79,22 @@ func (s *Stream) trimBlock(b *block, last ID, u *Undo) {
 		s.remove(b)
 	}
 }
+
+// Acknowledged returns the trimming that removes the entries before the first one that some group has not received
+// or not acknowledged. It removes nothing from a stream without groups.
+func (s *Stream) Acknowledged() Trimming {
+	if len(s.groups) == 0 {
+		return Trimming{By: ByID}
+	}
+	t := Trimming{By: ByLength}
+	for _, g := range s.groups {
+		needed, ok := g.Last.Next()
+		if first, _ := g.PendingRange(); g.Pending() > 0 && (!ok || first.Before(needed)) {
+			needed, ok = first, true
+		}
+		if ok && (t.By == ByLength || needed.Before(t.ID)) {
+			t = Trimming{By: ByID, ID: needed}
+		}
+	}
+	return t
+}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/residedb/reside/internal/command"
@@ -8,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// This file serves the calls of Group.Messages and Message.Keep on a stream that has no copy. Each delivers at most
-// one entry. The stream is watched, because the entry must still be there at the commit.
+// This file serves the calls of Group.Messages, Message.Keep and Message.Release on a stream that has no copy. Each
+// delivers at most one entry. The stream is watched, because the entry must still exist at the commit.
 
 // doDelivery computes the reply to an XREADGROUP, XAUTOCLAIM or XCLAIM request without downloading the stream k. It
 // supports only the forms of these commands that the typed API sends.
@@ -36,7 +37,7 @@ func (t *Tx) doDelivery(ctx context.Context, q *command.Request, k *key) (reply.
 	case "xautoclaim":
 		return d.claim(ctx, args[0], parseInt(args[1]), parseInt(args[2]), parseInt(args[3]))
 	}
-	return d.extend(ctx, args[0])
+	return d.claimOwned(ctx, args[0], args[1], args[2:])
 }
 
 // delivery is a call for one consumer.
@@ -83,6 +84,11 @@ func (d delivery) readNew(ctx context.Context) (reply.Value, error) {
 	return d.read([]byte(">"), e), nil
 }
 
+// counted returns the entry e with its delivery count appended, as the scripts of the typed API return it.
+func counted(e reply.Value, deliveries int64) reply.Value {
+	return array(e.At(0), e.At(1), integer(max(deliveries, 1)))
+}
+
 // lastID is the greatest ID, after which no range can begin.
 const lastID = "18446744073709551615-18446744073709551615"
 
@@ -112,10 +118,10 @@ func (d delivery) readPending(ctx context.Context, after []byte, tries int64) (r
 			return e, err
 		}
 		if !e.NotNull() { // it was deleted
-			return d.read(after, array(bulk(id), reply.Value{})), nil
+			return d.read(after, counted(array(bulk(id), reply.Value{}), count)), nil
 		}
 		d.g.reads[string(id)]++
-		return d.read(after, e), nil
+		return d.read(after, counted(e, count+d.g.reads[string(id)])), nil
 	}
 }
 
@@ -143,22 +149,31 @@ func (d delivery) claim(ctx context.Context, start []byte, maxScanned, minIdle, 
 		}
 		if e.NotNull() {
 			d.g.assign(id, d.consumer)
-			claimed = array(e)
+			claimed = array(counted(e, p.At(3).N+1))
 		}
 	}
 	return array(bulk([]byte("0-0")), claimed), nil
 }
 
-// extend resets the idle time of entry id if it is pending for the consumer. It returns an array with the ID if so,
-// and an empty array otherwise.
-func (d delivery) extend(ctx context.Context, id []byte) (reply.Value, error) {
+// claimOwned claims the entry id if it is pending for owner. It returns an array with the entry, or with its ID if
+// options holds JUSTID. The array is empty if the entry was not claimed.
+func (d delivery) claimOwned(ctx context.Context, id, owner []byte, options Args) (reply.Value, error) {
+	if len(options) == 0 && d.g.touched(id) { // the server's delivery count may be out of date
+		return reply.Value{}, errNeedsCopy
+	}
 	found, err := d.t.observe(ctx, d.k, Args{d.name, id, id, formatInt(1)})
-	if err != nil || !d.g.pendingFor(id, d.consumer, found[0]) {
+	if err != nil || !d.g.pendingFor(id, owner, found[0]) {
 		return array(), err
 	}
-	e, err := d.enqueueClaim(ctx, id, []byte("JUSTID"))
+	e, err := d.enqueueClaim(ctx, id, options...)
 	if !e.NotNull() {
 		return array(), err
+	}
+	if !bytes.Equal(owner, d.consumer) {
+		d.g.assign(id, d.consumer)
+	}
+	if len(options) == 0 {
+		return array(counted(e, found[0][0].At(3).N+1)), nil
 	}
 	d.g.extended[string(id)] = true
 	return array(bulk(id)), nil

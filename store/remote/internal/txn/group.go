@@ -29,6 +29,16 @@ func (g *group) assign(id, consumer []byte) {
 // reply to XPENDING does not reflect the transaction's state.
 func (g *group) delivered() bool { return len(g.owners)+len(g.reads) > 0 }
 
+// assigned reports whether the transaction has made consumer the owner of an entry.
+func (g *group) assigned(consumer []byte) bool {
+	for _, owner := range g.owners {
+		if bytes.Equal(owner, consumer) {
+			return true
+		}
+	}
+	return false
+}
+
 // touched reports whether the transaction has delivered, claimed or acknowledged the stream entry id, or reset its
 // idle time.
 func (g *group) touched(id []byte) bool {
@@ -75,7 +85,7 @@ func (t *Tx) doPending(ctx context.Context, q *command.Request) (reply.Value, er
 	case q.Info.Name == "xack":
 		return t.ack(ctx, k, w[2], nil, w[3:])
 	default:
-		return t.pending(ctx, k, w[2], w[3], w[4], parseInt(w[5]))
+		return t.pending(ctx, k, w[2], w[3], w[4], parseInt(w[5]), w[6:])
 	}
 }
 
@@ -103,17 +113,22 @@ func (t *Tx) ack(ctx context.Context, k *key, name, consumer []byte, ids Args) (
 }
 
 // pending computes the reply to the extended form of XPENDING: up to count pending entries of the named group, with
-// IDs from first to last. The reply reflects the transaction's changes.
-func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64) (reply.Value, error) {
+// IDs from first to last. consumer is empty, or holds the name of their owner. The reply reflects the transaction's
+// changes.
+func (t *Tx) pending(ctx context.Context, k *key, name, first, last []byte, count int64, consumer Args) (reply.Value, error) {
 	g := k.group(name)
-	if g.delivered() {
+	if len(consumer) == 0 && g.delivered() || len(consumer) > 0 && g.assigned(consumer[0]) {
 		return reply.Value{}, errNeedsCopy
 	}
-	found, err := t.observe(ctx, k, Args{name, first, last, formatInt(min(count, math.MaxInt32) + int64(len(g.acked)))})
+	limit := formatInt(min(count, math.MaxInt32) + int64(len(g.acked)+len(g.owners)))
+	found, err := t.observe(ctx, k, append(Args{name, first, last, limit}, consumer...))
 	if err != nil {
 		return reply.Value{}, err
 	}
-	entries := slices.DeleteFunc(found[0], func(e reply.Value) bool { return g.acked[string(e.At(0).Text)] })
+	entries := slices.DeleteFunc(found[0], func(e reply.Value) bool {
+		_, moved := g.owners[string(e.At(0).Text)]
+		return moved || g.acked[string(e.At(0).Text)]
+	})
 	for _, e := range entries {
 		if g.extended[string(e.At(0).Text)] && len(e.Elems) > 2 {
 			e.Elems[2] = integer(0) // the idle time

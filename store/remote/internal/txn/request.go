@@ -11,8 +11,8 @@ import (
 // transaction need not watch such keys.
 func overwrites(q *command.Request) bool {
 	switch q.Info.Name {
-	case "mset":
-		return true
+	case "mset": // with a TTL it is sent as SETs
+		return nameOf(q.Commands[0]) == "mset" || index(q.Commands[0][3:], "KEEPTTL") < 0
 	case "set":
 		return !slices.ContainsFunc([]string{"NX", "XX", "GET", "KEEPTTL"}, func(option string) bool {
 			return index(q.Commands[0][3:], option) >= 0
@@ -45,8 +45,10 @@ func sourcesOf(q *command.Request, keys []*key) []*key {
 // readsGroups reports whether a request may depend on the consumer groups of a stream.
 func readsGroups(q *command.Request) bool {
 	switch q.Info.Name {
-	case "xack", "xclaim", "xautoclaim", "xpending", "xreadgroup", "copy", "dump":
+	case "xack", "xclaim", "xautoclaim", "xpending", "xreadgroup", "xinfo|groups", "xinfo|consumers", "copy", "dump":
 		return true
+	case "xtrim": // the script trims to the acknowledged entries
+		return q.Script != nil
 	}
 	return strings.HasPrefix(q.Info.Name, "xgroup|")
 }

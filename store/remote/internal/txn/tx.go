@@ -92,7 +92,7 @@ func (t *Tx) Do(ctx context.Context, q *command.Request) (reply.Value, error) {
 		return reply.Value{}, t.err
 	case q.Info.Name == "publish":
 		return t.publish(ctx, q)
-	case q.Info.Group == "pubsub":
+	case q.Info.Group == "pubsub", q.Info.Name == "time":
 		return t.Remote.Do(ctx, q)
 	case len(q.Keys) == 0:
 		return reply.Value{}, fmt.Errorf("%w: %s in a transaction", command.ErrRemoteUnsupported, strings.ToUpper(q.Info.Name))

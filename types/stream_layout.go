@@ -1,0 +1,149 @@
+package types
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/residedb/reside/internal/msgpack"
+)
+
+// valueField is the name of the only field of an entry whose Go type is neither a struct nor a map.
+const valueField = "value"
+
+// A layout maps the values of one Go type to the fields of a stream entry. It is immutable.
+type layout struct {
+	t       reflect.Type
+	text    bool         // the fields are encoded by Text
+	fields  []entryField // those of a struct, or the single field of another type; nil for a map
+	written int          // the number of fields that are encoded; the others are only accepted when decoding
+	element format       // the format of the elements if the type is a map, and otherwise 0
+}
+
+// An entryField maps a field of an entry to a field of a struct.
+type entryField struct {
+	name      string
+	path      []int // the index sequence of the struct field, or nil for the whole value
+	omitEmpty bool
+	form      format
+}
+
+type layoutKey struct {
+	t    reflect.Type
+	text bool
+}
+
+var layouts sync.Map // from layoutKey to *layout
+
+// layoutOf returns the layout of t in the default encoding, or in that of Text.
+func layoutOf(t reflect.Type, text bool) *layout {
+	l, ok := layouts.Load(layoutKey{t, text})
+	if !ok {
+		l, _ = layouts.LoadOrStore(layoutKey{t, text}, newLayout(t, text))
+	}
+	return l.(*layout)
+}
+
+func newLayout(t reflect.Type, text bool) *layout {
+	l := &layout{t: t, text: text}
+	composite := !text && formatOfField(t) == formatMsgpack || text && !marshalsText(t)
+	switch {
+	case composite && t.Kind() == reflect.Map && t.Key().Kind() == reflect.String:
+		l.element = l.formatOf(t.Elem())
+	case composite && t.Kind() == reflect.Struct:
+		written, accepted := l.structFields(t, nil, nil)
+		l.fields, l.written = written, len(written)
+		for _, f := range accepted {
+			if !hasName(l.fields, f.name) {
+				l.fields = append(l.fields, f)
+			}
+		}
+	default:
+		l.fields, l.written = []entryField{{name: valueField, form: l.formatOf(t)}}, 1
+	}
+	return l
+}
+
+func (l *layout) formatOf(t reflect.Type) format {
+	if l.text {
+		return formatText
+	}
+	return formatOfField(t)
+}
+
+// isStruct reports whether the fields of an entry are those of a struct.
+func (l *layout) isStruct() bool {
+	return l.element == 0 && (len(l.fields) == 0 || l.fields[0].path != nil)
+}
+
+func hasName(fields []entryField, name string) bool {
+	return slices.ContainsFunc(fields, func(f entryField) bool { return f.name == name })
+}
+
+// structFields returns the fields that encode the struct t, and further names that decoding accepts. path leads from
+// the entry's type to t, through the embedding structs in outer.
+//
+// An embedded struct has two forms: one field that is named after its type, or its own fields inlined. Both are
+// decoded. It is written inlined unless a name would clash or, in the default encoding, its type is exported.
+func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) (written, accepted []entryField) {
+	outer = append(slices.Clip(outer), t)
+	own := l.directFields(t, path)
+	for _, f := range own {
+		m := t.Field(f.path[len(path)])
+		if alias := msgpack.Alias(m); alias != "" {
+			accepted = append(accepted, entryField{alias, f.path, false, f.form})
+		}
+		inner := inlinable(m)
+		if inner == nil || slices.Contains(outer, inner) {
+			written = append(written, f)
+			continue
+		}
+		inlined, more := l.structFields(inner, f.path, outer)
+		clashes := slices.ContainsFunc(inlined, func(in entryField) bool { return hasName(own, in.name) || hasName(written, in.name) })
+		if clashes || m.IsExported() && !l.text {
+			written, accepted = append(written, f), slices.Concat(accepted, inlined, more)
+		} else {
+			written, accepted = append(written, inlined...), append(append(accepted, f), more...)
+		}
+	}
+	return written, accepted
+}
+
+// directFields returns one entryField for each stored field of the struct t, which path leads to.
+func (l *layout) directFields(t reflect.Type, path []int) (all []entryField) {
+	for i := range t.NumField() {
+		m := t.Field(i)
+		name, options, _ := strings.Cut(m.Tag.Get("msgpack"), ",")
+		if name != "-" && (m.IsExported() || m.Anonymous && holdsData(m.Type)) {
+			f := entryField{cmp.Or(name, m.Name), append(slices.Clip(path), i), strings.Contains(options, "omitempty"), l.formatOf(m.Type)}
+			all = append(all, f)
+		}
+	}
+	for i, f := range all { // fields that share a name are decoded by their order, so none may be omitted
+		if hasName(all[:i], f.name) || hasName(all[i+1:], f.name) {
+			all[i].omitEmpty = false
+		}
+	}
+	return all
+}
+
+// holdsData reports whether an embedded field of the unexported type t can be stored.
+func holdsData(t reflect.Type) bool {
+	k := t.Kind()
+	return k != reflect.Interface && k != reflect.Func && k != reflect.Chan
+}
+
+// inlinable returns the struct type that m embeds, or nil if m must be encoded as a single field.
+func inlinable(m reflect.StructField) reflect.Type {
+	t := m.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	name, options, _ := strings.Cut(m.Tag.Get("msgpack"), ",")
+	if !m.Anonymous || t.Kind() != reflect.Struct || name != "" || strings.Contains(options, "noinline") || msgpack.HasMethods(t) {
+		return nil
+	}
+	return t
+}

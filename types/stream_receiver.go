@@ -1,0 +1,177 @@
+package types
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// A receiver holds the state of one Group.Messages iteration.
+type receiver[T any] struct {
+	group  Group[T]
+	codec  entryCodec[T]
+	claims command.ClaimArgs // the key, the group and the consumer; immutable
+
+	last        EntryID // the highest ID that was yielded
+	backlogDone bool    // no message after last is pending for the consumer
+
+	claimCursor command.EntryID // where the search for abandoned messages continues
+	nextClaim   int64           // when the next search starts, in Unix milliseconds
+
+	released     atomic.Bool // the group may have released messages
+	nextReleased int64       // when a remote store is next asked for them, in Unix milliseconds
+}
+
+const (
+	// claimScanLimit is the number of pending messages that one XAUTOCLAIM examines.
+	claimScanLimit = 1000
+	// releasedInterval is the number of milliseconds after which a busy consumer asks a remote store for released
+	// messages again.
+	releasedInterval = 1000
+)
+
+// A delivery holds at most one message that has not been decoded yet.
+type delivery struct {
+	entries
+	tries int64
+}
+
+func (d *delivery) takeClaimed(c command.Claimed) error {
+	d.take(c.Entries)
+	d.tries = c.Deliveries
+	return nil
+}
+
+func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
+	for {
+		var got delivery
+		err = r.step(ctx, &got)
+		if failed(err) && errors.Is(err, command.ErrUnknown) { // the lost reply may have held a message, which is pending now
+			r.backlogDone = false
+			continue
+		}
+		if failed(err) {
+			return Message[T]{}, err
+		}
+		if len(got.ids) == 0 {
+			continue
+		}
+		m = Message[T]{Entry[T]{ID: got.ids[0]}, got.tries, r, r.group}
+		if command.EntryID(r.last).Before(command.EntryID(m.ID)) {
+			r.last = m.ID
+		}
+		if len(got.parts) > 0 {
+			bad := r.codec.decode(got.parts, &m.Entry)
+			return m, joinErrors(err, bad)
+		}
+		if _, err := m.Ack(ctx); err != nil && !errors.Is(err, command.ErrUnknown) { // the entry was deleted
+			return Message[T]{}, err
+		}
+	}
+}
+
+// step makes one attempt to get a message, from the first source that is due.
+func (r *receiver[T]) step(ctx context.Context, got *delivery) (err error) {
+	switch t := r.group.stream.tgt; {
+	case !r.backlogDone:
+		err = r.read(ctx, r.last.String(), got)
+		r.backlogDone = len(got.ids) == 0
+		return err
+	case r.released.Swap(false), t.Remote != nil && t.Engine.Now() >= r.nextReleased:
+		return r.claimReleased(ctx, got)
+	case r.group.retryAfter > 0 && t.Engine.Now() >= r.nextClaim:
+		return r.claim(ctx, got)
+	}
+	return r.wait(ctx, got)
+}
+
+// claimReleased claims the first of the group's released messages, if there is one.
+func (r *receiver[T]) claimReleased(ctx context.Context, got *delivery) error {
+	t := r.group.stream.tgt
+	id, ok, err := r.firstReleased(ctx)
+	if t.Remote != nil {
+		r.nextReleased = t.Engine.Now() + releasedInterval
+		if t.Tx == nil { // an ACL may deny XPENDING; the next read reports or outlasts any other failure
+			err = nil
+		}
+	}
+	if !ok {
+		return err
+	}
+	r.released.Store(true)
+	a := command.XClaimArgs{ClaimArgs: r.claims, Owner: []byte(command.ReleasedConsumer)}
+	a.SetIDs(id)
+	err = command.Do(ctx, t, command.XClaim, a.Key, a, got.takeClaimed)
+	if failed(err) && errors.Is(err, command.ErrUnknown) && !command.EntryID(r.last).Before(id) {
+		previous, _ := id.Previous() // so that the backlog includes the message
+		r.last = EntryID(previous)
+	}
+	return err
+}
+
+func (r *receiver[T]) firstReleased(ctx context.Context) (id command.EntryID, ok bool, err error) {
+	a := command.XPendingArgs{Group: r.claims.Group, HasConsumer: true, Consumer: []byte(command.ReleasedConsumer)}
+	a.Key = r.claims.Key
+	a.SetRange(command.EntryID{}, command.EntryID(LastID), 1)
+	err = command.Do(ctx, r.group.stream.tgt, command.XPending, a.Key, a, func(i command.PendingInfo) error {
+		if ok = len(i.List) > 0; ok {
+			id = i.List[0].ID
+		}
+		return nil
+	})
+	return id, ok, err
+}
+
+// read reads at most one message for the consumer with XREADGROUP, and appends it to got. If the parameter after is
+// an entry ID, read takes the consumer's first pending message with a greater ID. If it is ">", read waits for a
+// new message, or until there may be a released one.
+func (r *receiver[T]) read(ctx context.Context, after string, got *delivery) error {
+	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, MaxDeliveries: r.group.tries, Redeliver: true}
+	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true
+	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
+		got.take(all[0].Entries)
+		if got.tries = all[0].Deliveries; after == ">" && len(got.ids) == 0 {
+			r.released.Store(true)
+		}
+		return nil
+	})
+}
+
+// wait waits for a new message. If Group.Retry is in effect, it returns without a message when it is time to search
+// for messages that other consumers have abandoned.
+func (r *receiver[T]) wait(ctx context.Context, got *delivery) error {
+	if r.group.retryAfter == 0 {
+		return r.read(ctx, ">", got)
+	}
+	e := r.group.stream.tgt.Engine
+	short, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer e.Clock().AfterFunc(command.DurationOf(r.nextClaim-e.Now()), cancel).Stop()
+	err := r.read(short, ">", got)
+	switch {
+	case short.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, command.ErrUnknown):
+		return err
+	case len(got.ids) > 0: // a message arrived before the timeout, and its delivery must still become durable
+		return e.AwaitCommit(ctx, e.Latest())
+	}
+	return ctx.Err()
+}
+
+// claim continues the search of the group's pending list for a message that another consumer has abandoned, and
+// claims at most one. On reaching the end of the list, it schedules the next search.
+func (r *receiver[T]) claim(ctx context.Context, got *delivery) error {
+	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, MaxScanned: claimScanLimit, MaxDeliveries: r.group.tries}
+	a.MinIdle = r.group.retryAfter.Milliseconds()
+	a.SetStart(r.claimCursor)
+	err := command.Do(ctx, r.group.stream.tgt, command.XAutoClaim, a.Key, a, func(c command.Claimed) error {
+		r.claimCursor = c.Next
+		return got.takeClaimed(c)
+	})
+	if r.claimCursor == (command.EntryID{}) {
+		r.nextClaim = r.group.stream.tgt.Engine.Now() + a.MinIdle
+	}
+	return err
+}
