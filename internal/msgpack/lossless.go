@@ -18,7 +18,7 @@ func CheckLossless(v, got reflect.Value) error {
 	if definesEncoding(v.Type()) {
 		return nil
 	}
-	same := true
+	var same bool
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if same = v.IsNil() == got.IsNil(); same && !v.IsNil() {
