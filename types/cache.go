@@ -29,7 +29,7 @@ type Cache[K comparable, V any] struct {
 
 // NewCache returns an empty cache. Unlike a handle, a Cache holds its own entries, so create it once and reuse it.
 // Invalid options cause [store.ErrOptions]. With an InvalidationTopic, NewCache returns once it has subscribed, or
-// with the reason why it could not.
+// with the reason why it could not; a remote store tries for remote.Options.Patience.
 func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache[K, V], error) {
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
@@ -137,7 +137,13 @@ func (c *Cache[K, V]) Resize(maxEntries int, maxWeight int64) error {
 // Close closes the cache and releases its memory, which the store otherwise retains until it is closed. It calls
 // [CacheOptions].OnRemove for the remaining values before it returns, whereas closing the store does so in the
 // background. Later calls fail with [store.ErrClosed]. Close may be called more than once.
-func (c *Cache[K, V]) Close() error {
+//
+// If invalidations have not been published yet, Close waits for up to two seconds, and then drops them and returns
+// [ErrInvalidation].
+func (c *Cache[K, V]) Close() (err error) {
+	if c.peers != nil {
+		err = c.peers.flush()
+	}
 	c.c.Close()
-	return nil
+	return err
 }

@@ -71,9 +71,11 @@ type CacheOptions[K comparable, V any] struct {
 	// with each further failure, up to 64 times its value. The default is one second.
 	RefreshBackoff time.Duration
 	// OnRemove is called exactly once for each value that the cache has accepted from a write or received from a
-	// loader, when the cache no longer holds it. That includes Close, and loaded values that are never cached. Callers
-	// that have read the value may still be using it. The reason is CacheReplaced, CacheDeleted, CacheExpired or
-	// CacheEvicted.
+	// loader, when the cache no longer holds it. That includes Close, and loaded values that are never cached. The
+	// reason is CacheReplaced, CacheDeleted, CacheExpired or CacheEvicted.
+	//
+	// The cache does not compare values or count references. Storing the cached value again replaces it, and so calls
+	// OnRemove. A reader may still be using a removed value, and may even receive it after the call.
 	//
 	// OnRemove runs in the goroutine that removed the value, without any lock, and may be called concurrently. It may
 	// use the cache, but must not call Close. A panic in it is logged by the store. The default is no callback.
@@ -82,9 +84,9 @@ type CacheOptions[K comparable, V any] struct {
 	// its key then remove the affected keys from all other caches with the same topic, which on a remote store may be
 	// in other processes. Loads and SetIfAbsent do not. A cache that may have missed a message clears itself.
 	//
-	// Each of these calls publishes a message after it has changed its own cache. If that fails or the context is
-	// done, the call returns an error, and the cache keeps trying in the background until it is closed. Keys must
-	// consist of strings, numbers, booleans, arrays and structs, or have MarshalBinary and UnmarshalBinary methods.
+	// Each of these calls publishes a message after it has changed its own cache. If that fails or takes more
+	// than a second, the call returns [ErrInvalidation], and the cache keeps trying in the background. Keys must consist
+	// of strings, numbers, booleans, arrays and structs, or have MarshalBinary and UnmarshalBinary methods.
 	// The default is no invalidation between caches.
 	InvalidationTopic string
 }

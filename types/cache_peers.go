@@ -29,9 +29,9 @@ type cachePeers[K comparable] struct {
 	keys  cache.KeyCodec[K]
 	id    [16]byte
 
-	mu       sync.Mutex
-	unsent   [][]byte // messages to retry
-	retrying bool
+	mu      sync.Mutex
+	unsent  [][]byte      // messages to retry
+	retried chan struct{} // closed when they have been published; nil if there are none
 }
 
 // localCache is the part of a cache.Cache that does not depend on the type of its values.
@@ -45,6 +45,7 @@ const (
 	keyTag            = 'k'
 	maxUnsent         = 1024 // more messages are replaced by one that invalidates all keys
 	invalidationRetry = time.Second
+	invalidationWait  = time.Second // the longest time for which a write waits for the store
 )
 
 // joinPeers subscribes to the topic, and applies its messages to local until that cache is closed.
@@ -95,22 +96,55 @@ func (p *cachePeers[K]) invalidate(ctx context.Context, key K) error {
 // clear removes all keys from the other caches.
 func (p *cachePeers[K]) clear(ctx context.Context) error { return p.publish(ctx, p.id[:]) }
 
-// publish sends a message, or else leaves it to be retried in the background.
+// publish sends a message, even if ctx is already done, or else leaves it to be retried in the background. While
+// earlier messages are being retried it does not try, so that an outage of the store does not slow down every write.
 func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
-	_, err := p.topic.Publish(p.eng.WithoutTx(ctx), message)
-	if err == nil {
-		return nil
+	err := errRetrying
+	if p.pending() == nil {
+		if ctx.Err() != nil {
+			ctx = context.WithoutCancel(ctx)
+		}
+		ctx, cancel := context.WithTimeout(p.eng.WithoutTx(ctx), invalidationWait)
+		defer cancel()
+		if _, err = p.topic.Publish(ctx, message); err == nil {
+			return nil
+		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.unsent = append(p.unsent, message); len(p.unsent) > maxUnsent {
 		p.unsent = [][]byte{p.id[:]}
 	}
-	if !p.retrying {
-		p.retrying = true
+	if p.retried == nil {
+		p.retried = make(chan struct{})
 		go p.eng.Contained("cache invalidation", p.retry)()
 	}
 	return fmt.Errorf("%w: %w", ErrInvalidation, err)
+}
+
+var errRetrying = errors.New("earlier messages are still being retried")
+
+// pending returns a channel that is closed when the unsent messages have been published, or nil if there are none.
+func (p *cachePeers[K]) pending() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.retried
+}
+
+// flush waits briefly for the unsent messages, and returns ErrInvalidation if some remain.
+func (p *cachePeers[K]) flush() error {
+	retried := p.pending()
+	if retried == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(p.local.Context(), invalidationRetry+invalidationWait)
+	defer cancel()
+	select {
+	case <-retried:
+		return nil
+	case <-ctx.Done():
+		return ErrInvalidation
+	}
 }
 
 // retry publishes the unsent messages until there are none left or the cache is closed.
@@ -122,9 +156,9 @@ func (p *cachePeers[K]) retry() {
 				batch = batch[1:]
 				continue
 			}
-			select {
-			case <-time.After(invalidationRetry):
-			case <-ctx.Done():
+			pause, cancel := context.WithTimeout(ctx, invalidationRetry) // an outage lasts in real time
+			<-pause.Done()
+			if cancel(); ctx.Err() != nil {
 				return
 			}
 		}
@@ -134,7 +168,9 @@ func (p *cachePeers[K]) retry() {
 func (p *cachePeers[K]) takeUnsent() (batch [][]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	batch, p.unsent = p.unsent, nil
-	p.retrying = len(batch) > 0
+	if batch, p.unsent = p.unsent, nil; len(batch) == 0 {
+		close(p.retried)
+		p.retried = nil
+	}
 	return batch
 }

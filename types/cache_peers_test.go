@@ -30,7 +30,7 @@ func TestCacheInvalidatesPeers(t *testing.T) {
 		"SetIfAbsent": {func(ctx context.Context, _ *store.Store, c *intCache) { _, _, _ = c.SetIfAbsent(ctx, 1, 1, 0) }, both},
 		"canceled": {func(_ context.Context, _ *store.Store, c *intCache) {
 			_, err := c.Delete(canceledContext(), 1)
-			require.ErrorIs(t, err, types.ErrInvalidation)
+			require.NoError(t, err)
 		}, other},
 		"in a transaction": {func(ctx context.Context, s *store.Store, c *intCache) {
 			require.NoError(t, s.Update(ctx, func(ctx context.Context, _ *store.Tx) error { return c.Set(ctx, 1, 1, 0) }))

@@ -62,7 +62,8 @@ const (
 )
 
 // Compute changes a key atomically. It calls f exactly once with the cached value, fresh or stale, and applies the
-// operation that f returns; ttl is as for Set. It returns the resulting value. Compute does not load the key. O(1).
+// operation that f returns. It returns the resulting value. ttl is as for Set, except that with 0 a key that has a
+// value keeps its expiration time. Compute does not load the key. O(1).
 //
 // Calls of Compute and SetIfAbsent for one key run one at a time, so f must not make such a call for its own key.
 // Nothing else waits for f: readers get the old value, and a Set, Delete or Clear counts as having happened after

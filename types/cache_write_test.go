@@ -92,6 +92,17 @@ func TestCacheCompute(t *testing.T) {
 	})
 }
 
+func TestCacheComputeKeepsTTL(t *testing.T) {
+	withCache(t, intOptions{TTL: time.Hour}, func(t *testing.T, c *intCache) {
+		for _, step := range [][2]time.Duration{{0, time.Hour}, {time.Minute, time.Minute}, {0, 59 * time.Second}} {
+			_, _, _ = c.Compute(t.Context(), 0, step[0], increment)
+			left, _, _ := c.TTL(t.Context(), 0)
+			require.Equal(t, step[1], left)
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 func TestCacheIdleTTL(t *testing.T) {
 	withCache(t, intOptions{IdleTTL: time.Minute, TTL: time.Hour}, func(t *testing.T, c *intCache) {
 		for k := range 2 {

@@ -95,7 +95,11 @@ func (l *layout) encode(s *scratch, v reflect.Value) error {
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 		for _, k := range keys {
-			if err := addField(s, k.String(), v.MapIndex(k), l.element); err != nil {
+			element := v.MapIndex(k)
+			if l.text && isIndirect(element) && element.IsNil() {
+				continue
+			}
+			if err := addField(s, k.String(), element, l.element); err != nil {
 				return err
 			}
 		}

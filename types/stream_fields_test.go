@@ -180,6 +180,23 @@ func TestTextStream(t *testing.T) {
 	require.Equal(t, fields{"value": `{"Tenant":"north"}`}, storedFields(t, types.JSON[Envelope]{}, Envelope{"north"}))
 }
 
+func TestTextStreamFollowsJSONTags(t *testing.T) {
+	type login struct {
+		User     string `json:"user_id" msgpack:"u"`
+		Password string `json:"-"`
+	}
+	require.Equal(t, fields{"user_id": "ada"}, storedFields(t, types.Text[login]{}, login{User: "ada"}))
+	require.Equal(t, fields{"u": "ada", "Password": ""}, storedFields(t, nil, login{User: "ada"}))
+}
+
+func TestTextStreamOmitsNilMapElements(t *testing.T) {
+	x := types.NewStreamCodec(newStore(t), "x", types.Text[map[string]any]{})
+	require.NoError(t, errorOf(x.Add(t.Context(), map[string]any{"a": 1, "b": nil})))
+	all, err := x.Range(t.Context(), types.EntryID{}, types.LastID, 0)
+	require.NoError(t, err)
+	require.Equal(t, map[string]any{"a": "1"}, all[0].V)
+}
+
 func TestTextValues(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	h := types.NewHashCodec[string](s, "h", nil, types.Text[any]{})

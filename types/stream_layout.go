@@ -95,7 +95,7 @@ func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 		if alias := msgpack.Alias(m); alias != "" {
 			accepted = append(accepted, entryField{alias, f.path, false, f.form})
 		}
-		inner := inlinable(m)
+		inner := l.inlinable(m)
 		if inner == nil || slices.Contains(outer, inner) {
 			written = append(written, f)
 			continue
@@ -115,7 +115,7 @@ func (l *layout) structFields(t reflect.Type, path []int, outer []reflect.Type) 
 func (l *layout) directFields(t reflect.Type, path []int) (all []entryField) {
 	for i := range t.NumField() {
 		m := t.Field(i)
-		name, options, _ := strings.Cut(m.Tag.Get("msgpack"), ",")
+		name, options := l.tag(m)
 		if name != "-" && (m.IsExported() || m.Anonymous && holdsData(m.Type)) {
 			f := entryField{cmp.Or(name, m.Name), append(slices.Clip(path), i), strings.Contains(options, "omitempty"), l.formatOf(m.Type)}
 			all = append(all, f)
@@ -129,6 +129,16 @@ func (l *layout) directFields(t reflect.Type, path []int) (all []entryField) {
 	return all
 }
 
+// tag returns the name and the options in the tag of m. Text stores nested structs as JSON, so it prefers a json tag.
+func (l *layout) tag(m reflect.StructField) (name, options string) {
+	tag, ok := m.Tag.Lookup("json")
+	if !ok || !l.text {
+		tag = m.Tag.Get("msgpack")
+	}
+	name, options, _ = strings.Cut(tag, ",")
+	return name, options
+}
+
 // holdsData reports whether an embedded field of the unexported type t can be stored.
 func holdsData(t reflect.Type) bool {
 	k := t.Kind()
@@ -136,12 +146,12 @@ func holdsData(t reflect.Type) bool {
 }
 
 // inlinable returns the struct type that m embeds, or nil if m must be encoded as a single field.
-func inlinable(m reflect.StructField) reflect.Type {
+func (l *layout) inlinable(m reflect.StructField) reflect.Type {
 	t := m.Type
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	name, options, _ := strings.Cut(m.Tag.Get("msgpack"), ",")
+	name, options := l.tag(m)
 	if !m.Anonymous || t.Kind() != reflect.Struct || name != "" || strings.Contains(options, "noinline") || msgpack.HasMethods(t) {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 type Message[T any] struct {
 	Entry[T]
 	// Tries is the number of times that the message has been delivered, including this time. It starts again at 1 if
-	// the message is delivered after Group.Rewind.
+	// the message is delivered after Group.Rewind, and can decrease when a Redis server restarts.
 	Tries int64
 
 	receiver *receiver[T] // nil in the zero Message

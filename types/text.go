@@ -19,7 +19,8 @@ import (
 // cannot be encoded, except in a struct field.
 //
 // In a [Stream], each field of an entry is encoded in this way. Nil pointers and interfaces are omitted, and the
-// fields of embedded structs are fields of the entry.
+// fields of embedded structs are fields of the entry. A json tag renames or omits a field; without one, a msgpack tag
+// does.
 type Text[T any] struct{}
 
 // Append appends the text of v to dst.

@@ -152,6 +152,12 @@ func (c *Cache[K, V]) shardFor(hash uint64) *shard[K, V] {
 	return &c.shards[int(hash>>58)&(len(c.shards)-1)]
 }
 
+// prefetch starts loading the table group of hash into the CPU cache.
+func (c *Cache[K, V]) prefetch(hash uint64) {
+	t := c.shardFor(hash).table.Load()
+	t.groups[int(hash)&(len(t.groups)-1)].tags.Load()
+}
+
 // Origin is the outcome of a lookup: a miss, a fresh hit or a stale hit.
 type Origin uint8
 

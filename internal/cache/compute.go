@@ -25,7 +25,7 @@ type compute struct {
 
 // Compute calls f once, without a lock, with the entry that holds the value of key, or nil. It then applies the
 // action that f returned, and returns the resulting entry, or nil. A Set, Delete or Clear during the call is ordered
-// after it, so that the action has no lasting effect.
+// after it, so that the action has no lasting effect. If ttl is 0, a new entry expires when the old one would have.
 func (c *Cache[K, V]) Compute(
 	ctx context.Context, key K, ttl time.Duration, f func(old *Entry[K, V]) (V, Action),
 ) (e *Entry[K, V], err error) {
@@ -45,7 +45,10 @@ func (c *Cache[K, V]) Compute(
 	}
 	switch v, chosen := f(e); chosen {
 	case Store:
-		e, action = c.newEntry(hash, key, v, ttl), Store
+		old := e
+		if e, action = c.newEntry(hash, key, v, ttl), Store; old != nil && ttl == 0 {
+			e.freshUntil = old.freshUntil
+		}
 	case Remove:
 		e, action = nil, Remove
 	}

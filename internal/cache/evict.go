@@ -2,6 +2,7 @@ package cache
 
 import (
 	"math"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 
@@ -55,8 +56,11 @@ func (c *Cache[K, V]) admit(w *write[K, V]) {
 	p := c.shardFor(e.hash).policy
 	p.Lock()
 	defer p.Unlock()
+	if hash, ok := p.window.oldest(); ok {
+		c.prefetch(hash) // the miss overlaps with that of the ghost set
+	}
 	if p.size == 0 || c.overLimit(w) {
-		p.resize(max(int(c.entries.Load()+w.entries)/len(c.policies), 1))
+		p.resize(max(int(c.entries.Load()+w.entries)>>bits.TrailingZeros(uint(len(c.policies))), 1))
 		if !c.filled.Load() {
 			c.filled.Store(true)
 		}
@@ -118,7 +122,6 @@ func (c *Cache[K, V]) recordInsertion(p *policy, e *Entry[K, V]) {
 	if before := p.freq.TakeGhost(e.hash); before > 0 {
 		e.access.Store(p.freq.Stamp(min(before+1, maxFrequency)))
 	}
-	p.windowTicks = tinylfu.Ticks(p.window.length, p.size)
 }
 
 func (c *Cache[K, V]) byHash(hash, spared uint64) (e *Entry[K, V]) {

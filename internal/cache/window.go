@@ -1,5 +1,7 @@
 package cache
 
+import "github.com/residedb/reside/internal/ds/tinylfu"
+
 // window is the admission window: a FIFO queue of the newest keys. Its length adapts as in ARC. It grows on a miss
 // for a key that a longer window would have retained, and shrinks on a miss for any other key that was evicted
 // recently. The cache thus behaves like LFU where that gives more hits, and like LRU otherwise.
@@ -37,6 +39,14 @@ func (w *window) push(hash uint64, weight int64) {
 
 // exceeds reports whether the window weighs more than limit, and has more than the newest key.
 func (w *window) exceeds(limit int64) bool { return w.weight > limit && len(w.keys)-w.head > 1 }
+
+// oldest returns the hash that pop would return.
+func (w *window) oldest() (hash uint64, ok bool) {
+	if w.head == len(w.keys) {
+		return 0, false
+	}
+	return w.keys[w.head].hash, true
+}
 
 // pop removes the oldest key and returns its hash.
 func (w *window) pop() uint64 {
@@ -84,12 +94,19 @@ func (p *policy) resize(entries int) {
 		return
 	}
 	w := &p.window
-	p.size, w.length = entries, max(min(w.length, entries), entries/minWindowShare+1)
+	p.size = entries
+	p.setWindow(w.length)
 	sampling := min(parts(entries, minSampledKeys), maxSampling)
 	if want := entries/sampling/ghostShare + 1; len(w.rejected) <= want/4 || len(w.rejected) > want*4 {
 		w.rejected, w.displaced = make(ghostSet, want), make(ghostSet, want)
 		p.sampling.Store(uint32(sampling))
 	}
+}
+
+// setWindow sets the target length of the window, within its bounds.
+func (p *policy) setWindow(length int) {
+	p.window.length = max(min(length, p.size), p.size/minWindowShare+1)
+	p.windowTicks = tinylfu.Ticks(p.window.length, p.size)
 }
 
 // recordMiss adapts the window of p to a miss for a sampled key. It does nothing if p is busy, so that a read never
@@ -109,7 +126,7 @@ func (c *Cache[K, V]) recordMiss(p *policy, hash uint64) {
 	case displaced || !c.holdsOlder(p, hash, access):
 		step = -step
 	}
-	w.length = max(min(w.length+step, p.size), p.size/minWindowShare+1)
+	p.setWindow(w.length + step)
 }
 
 // holdsOlder reports whether a sample of the entries of p has one that was last used before the given access. If

@@ -43,8 +43,9 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 		return errNaN
 	}
 	var w write[K, V]
-	e := c.newEntry(maphash.Comparable(c.seed, key), key, v, ttl)
-	p := c.shardFor(e.hash)
+	hash := maphash.Comparable(c.seed, key)
+	c.prefetch(hash) // the miss overlaps with the allocation
+	e, p := c.newEntry(hash, key, v, ttl), c.shardFor(hash)
 	p.Lock()
 	p.supersede(key)
 	err := c.put(&w, p, e)

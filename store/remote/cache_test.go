@@ -22,21 +22,23 @@ func TestCacheInvalidation(t *testing.T) {
 	}
 	awaitEntries := func(n int64) { until(t, func() bool { return peer.Stats().Entries == n }) }
 
-	require.NoError(t, sender.Set(ctx, "a", 2, 0))
-	awaitEntries(3)
-
 	canceled, cancel := context.WithCancel(ctx)
 	cancel()
-	_, err := sender.Delete(canceled, "b")
-	require.ErrorIs(t, err, types.ErrInvalidation)
-	awaitEntries(2)
+	_ = sender.Set(canceled, "a", 2, 0) // fails, but is retried, if the machine stalls for a second
+	awaitEntries(3)
 
 	server.Must("ACL SETUSER default -publish")
-	_, err = sender.Delete(ctx, "c")
-	require.ErrorIs(t, err, types.ErrInvalidation)
+	for _, key := range []string{"b", "c"} {
+		_, err := sender.Delete(ctx, key)
+		require.ErrorIs(t, err, types.ErrInvalidation)
+	}
 	server.Must("ACL SETUSER default +publish")
 	awaitEntries(1)
 
 	server.Must("CLIENT KILL TYPE pubsub")
 	awaitEntries(0)
+
+	server.Must("ACL SETUSER default -publish")
+	require.ErrorIs(t, sender.Clear(ctx), types.ErrInvalidation)
+	require.ErrorIs(t, sender.Close(), types.ErrInvalidation)
 }

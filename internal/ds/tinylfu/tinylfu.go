@@ -21,7 +21,10 @@
 //	ghost  | fingerprint 12 | tick 12 | count 8 |
 package tinylfu
 
-import "unsafe"
+import (
+	"math"
+	"unsafe"
+)
 
 const (
 	turnover    = 32 // ticks per turnover
@@ -125,9 +128,9 @@ func (u *Frequency) bucket(hash uint64) (b *bucket, mark uint32) {
 func (u *Frequency) ghostTick() uint32 { return u.tick() >> ghostTicks & ghostMask }
 
 // ghostCount returns the access count in g, the record of an evicted key, after applying the periodic halvings
-// since g was written.
-func (u *Frequency) ghostCount(g uint32) uint32 {
-	return halved(g&255, u.ghostTick()>>ghostEra-g>>8&ghostMask>>ghostEra, ghostMask>>ghostEra)
+// from when g was written until the ghostTick now.
+func ghostCount(g, now uint32) uint32 {
+	return halved(g&255, now>>ghostEra-g>>8&ghostMask>>ghostEra, ghostMask>>ghostEra)
 }
 
 // TakeGhost looks up hash in the ghost set, which remembers recently evicted keys, and removes it. It returns the
@@ -140,7 +143,7 @@ func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	for i, g := range b {
 		if g != 0 && g&^(1<<20-1) == mark {
 			b[i] = 0
-			return u.ghostCount(g)
+			return ghostCount(g, u.ghostTick())
 		}
 	}
 	return 0
@@ -156,25 +159,25 @@ func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	}
 	u.resizeGhosts(keys)
 	b, mark := u.bucket(hash)
-	worst, least := 0, u.ghostPriority(b[0])
+	now, worst, least := u.ghostTick(), 0, uint32(math.MaxUint32)
 	for i, g := range b {
-		if w := u.ghostPriority(g); w < least {
+		if g == 0 {
+			worst, least = i, 0
+			break
+		}
+		if w := ghostPriority(g, now); w < least {
 			worst, least = i, w
 		}
 	}
 	if least>>12 <= count {
-		b[worst] = mark | u.ghostTick()<<8 | count
+		b[worst] = mark | now<<8 | count
 	}
 }
 
-// ghostPriority ranks g, the record of an evicted key, by access count and then by recency. The record with the
-// lowest priority is replaced first. An empty slot has priority 0.
-func (u *Frequency) ghostPriority(g uint32) uint32 {
-	if g == 0 {
-		return 0
-	}
-	age := (u.ghostTick() - g>>8) & ghostMask
-	return u.ghostCount(g)<<12 | ghostMask - age
+// ghostPriority ranks g, the record of an evicted key, by access count and then by recency, at the ghostTick now. The
+// record with the lowest priority is replaced first.
+func ghostPriority(g, now uint32) uint32 {
+	return ghostCount(g, now)<<12 | ghostMask - (now-g>>8)&ghostMask
 }
 
 // resizeGhosts reallocates the ghost set (the records of evicted keys) if its size is far from what the given
