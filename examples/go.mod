@@ -6,6 +6,7 @@ require (
 	github.com/klauspost/compress v1.20.2
 	github.com/redis/go-redis/v9 v9.22.0
 	github.com/residedb/reside v0.0.0
+	github.com/residedb/reside/store/remote v0.0.0
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/goleak v1.3.0
 	golang.org/x/text v0.41.0
@@ -14,6 +15,7 @@ require (
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/google/btree v1.1.3 // indirect
+	github.com/redis/rueidis v1.0.79 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
 	go.uber.org/atomic v1.12.0 // indirect
@@ -22,3 +24,5 @@ require (
 )
 
 replace github.com/residedb/reside => ../
+
+replace github.com/residedb/reside/store/remote => ../store/remote

@@ -100,7 +100,8 @@ func layers() []row {
 		{"store/cmd/reside", []string{"internal/cli/...", "internal/wire/client", "github.com/urfave/cli/v3"}},
 		{"examples/backup", []string{"internal/cli/...", "store"}},
 		{"examples/dump", []string{"internal/cli/...", "store"}},
-		{"examples/...", []string{"types", "store", "store/resp", "store/redistest", "persist/...", "replicate/...", "*"}},
+		{"examples/...", []string{"types", "types/limiter", "types/queue", "store", "store/resp", "store/redistest",
+			"store/remote", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
 		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
