@@ -115,16 +115,22 @@ func TestRenamedCollectionsAreAccountedFor(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	for kind, k := range bigKinds {
 		t.Run(k.name, func(t *testing.T) {
-			e := newEngine(t, Options{})
-			was := heapNow()
-			for i := range 20_000 {
-				k := key("name:%08d", i)
-				fill(t, e, kind, k, 3)
-				require.NoError(t, e.rename(k, key("temp:%08d", i)))
+			measure := func() float64 {
+				e := newEngine(t, Options{})
+				defer runtime.KeepAlive(e)
+				was := heapNow()
+				for i := range 20_000 {
+					k := key("name:%08d", i)
+					fill(t, e, kind, k, 3)
+					require.NoError(t, e.rename(k, key("temp:%08d", i)))
+				}
+				return float64(e.Memory()) / float64(heapNow()-was)
 			}
-			ratio := float64(e.Memory()) / float64(heapNow()-was)
+			ratio := measure()
+			if ratio < 0 || ratio > 1.25 { // memory of an earlier test may have been freed during the measurement
+				ratio = measure()
+			}
 			require.InDelta(t, 1, ratio, 0.25)
-			runtime.KeepAlive(e)
 		})
 	}
 }
