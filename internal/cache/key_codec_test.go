@@ -15,7 +15,9 @@ func FuzzKeyCodec(f *testing.F) {
 		addr netip.Addr
 		flag bool
 	}
-	f.Add([]byte("\x01a\x01\x02\x04\x7f\x00\x00\x01\x01"))
+	seed, ok := KeyCodec[key]{}.Append(nil, key{name: "a", ids: [2]int16{1, 2}, addr: netip.IPv6Loopback(), flag: true})
+	require.True(f, ok)
+	f.Add(seed)
 	f.Add([]byte("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var c KeyCodec[key]
