@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 )
 
@@ -22,9 +23,9 @@ type policy struct {
 	endless bool // the call is a step of a consumer loop, and Patience does not limit it
 }
 
-// retry calls the function attempt until it succeeds or fails permanently, Options.Patience has elapsed, or ctx is
-// done. Each call receives the previous call's failure, or nil the first time. An error that is not a *failure is
-// permanent.
+// retry calls the function attempt until it succeeds or fails permanently, Options.Patience or the retry limit of ctx
+// has elapsed, or ctx is done. Each call receives the previous call's failure, or nil the first time. An error that is
+// not a *failure is permanent.
 func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failure) error) error {
 	var b backoff
 	var prev *failure
@@ -49,7 +50,7 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 		if err := s.stopReason(ctx); err != nil {
 			return joinCause(err, prev.err)
 		}
-		if s.o.Patience < 0 || b.elapsed() > s.o.Patience && !p.endless {
+		if s.o.Patience < 0 || b.elapsed() > s.o.Patience && !p.endless || command.RetryLimitExceeded(ctx, b.elapsed()) {
 			return prev.err
 		}
 		s.count.retries.Add(1)
