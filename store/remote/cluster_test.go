@@ -101,6 +101,8 @@ func TestOnACluster(t *testing.T) {
 		var e *remote.SlotsError
 		require.ErrorAs(t, s.Rename(ctx, "{user:1}:cart", "old"), &e)
 		require.Equal(t, &remote.SlotsError{Keys: []string{"{user:1}:cart", "old"}, Tag: "{user:1}"}, e)
+		require.ErrorAs(t, s.Rename(ctx, "old", "{user:1}:cart"), &e)
+		require.Equal(t, "{user:1}", e.Tag)
 		_, err := s.Watch(ctx, "a", "b")
 		require.ErrorContains(t, err, `["a" "b"] are in different slots`)
 		_, err = s.Select(1).Len(ctx)

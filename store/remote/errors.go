@@ -39,11 +39,18 @@ func inOneSlot(keys []engine.Key) error {
 	if others == nil {
 		return nil
 	}
-	first := string(keys[0].B)
-	_, rest, _ := strings.Cut(first, "{")
-	tag, _, closed := strings.Cut(rest, "}")
-	if !closed || tag == "" {
-		tag = first
+	names := append([]string{string(keys[0].B)}, others...)
+	return &SlotsError{names, "{" + suggestTag(names) + "}"}
+}
+
+// suggestTag returns the first hash tag in names, because a key that has one may not be renamable, as with the keys
+// of a queue. If there is none, it returns the first name.
+func suggestTag(names []string) string {
+	for _, name := range names {
+		_, rest, _ := strings.Cut(name, "{")
+		if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
+			return tag
+		}
 	}
-	return &SlotsError{append([]string{first}, others...), "{" + tag + "}"}
+	return names[0]
 }
