@@ -16,7 +16,7 @@ import (
 //
 //   - A struct has one field per exported struct field, named by its msgpack tag if it has one.
 //   - A map with string keys has one field per element.
-//   - Any other type has a single field, "value".
+//   - Any other type, including a pointer to a struct, has a single field, "value".
 //
 // An embedded struct of an exported type is one field, named after the type. The exported fields of another embedded
 // struct are fields of the entry, unless their names clash with others. Decoding accepts both forms.

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 
 	"github.com/residedb/reside/internal/command"
@@ -95,7 +96,7 @@ func (g Group[T]) claimArgs(consumer []byte) command.ClaimArgs {
 // while the loop body runs.
 //
 // An entry that cannot be decoded is yielded with ErrDecode and can be acknowledged; the iteration continues. Any
-// other error ends it: the context's error, ErrClosed or ErrNoGroup.
+// other error ends it: the context's error, ErrClosed, ErrNoGroup, or ErrOptions for the name "reside:released".
 //
 // On a remote store the iteration survives lost connections, restarts and failovers. If too few replicas confirm a
 // message's delivery, the message is yielded with remote.ErrUnknown, and the iteration continues.
@@ -103,6 +104,10 @@ func (g Group[T]) claimArgs(consumer []byte) command.ClaimArgs {
 // Redis: XREADGROUP, XAUTOCLAIM
 func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Message[T], error] {
 	return func(yield func(Message[T], error) bool) {
+		if consumer == command.ReleasedConsumer {
+			yield(Message[T]{}, fmt.Errorf("%w: the consumer name %q is reserved", store.ErrOptions, consumer))
+			return
+		}
 		r := &receiver[T]{group: g, codec: g.stream.codec(), claims: g.claimArgs([]byte(consumer))}
 		r.released.Store(true)
 		for {

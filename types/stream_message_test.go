@@ -170,6 +170,16 @@ func TestMessageCountsEveryDelivery(t *testing.T) {
 	require.EqualValues(t, 3, nextMessage(t, g.Retry(time.Minute, 0), "b").Tries)
 }
 
+func TestReservedConsumerName(t *testing.T) {
+	_, g := groupOf(t, newStore(t), 1)
+	var errs []error
+	for _, err := range g.Messages(t.Context(), "reside:released") {
+		errs = append(errs, err)
+		require.ErrorIs(t, err, store.ErrOptions)
+	}
+	require.Len(t, errs, 1)
+}
+
 func TestGroupInfoOfMissingGroup(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
 	x, _ := groupOf(t, s, 1)

@@ -151,22 +151,39 @@ for i, p in ipairs(redis.call('XPENDING', KEYS[1], ARGV[1], ARGV[3], '+', looks 
 end
 return {'0-0', got}`)
 
-func (a *LagArgs) remote(c *remoteCall) (int64, error) {
+func (a *LagArgs) remote(c *remoteCall) (lag int64, err error) {
 	v, err := c.eval(lagScript, a.Group)
-	return v.N, err
+	for lag = v.At(0).N; err == nil && len(v.Elems) == 3; lag += v.At(0).N {
+		c.Commands = nil
+		v, err = c.eval(countPageScript, v.At(1).Text, v.At(2).Text)
+	}
+	return lag, err
 }
 
-// lagScript counts the entries after a group's position. It reads at most 1,001 of them, so that it does not block
-// the server, and beyond that relies on the lag that XINFO GROUPS reports. XPENDING fails if there is no such group.
-var lagScript = NewLua(`redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 0)
+// luaCountPage defines a function that counts the entries after one ID and up to another. It reads at most 1,000, so
+// that it does not block the server. It returns the count and, if there may be more, its next two arguments.
+var luaCountPage = `local function countPage(after, last)
+ if after == '` + stream.Max.String() + `' then return {0} end
+ local page = redis.call('XRANGE', KEYS[1], '(' .. after, last, 'COUNT', 1000)
+ if #page < 1000 then return {#page} end
+ return {#page, page[#page][1], last}
+end
+`
+
+var countPageScript = NewLua(luaCountPage + `return countPage(ARGV[1], ARGV[2])`)
+
+// lagScript counts the first page of entries after a group's position. If there are more, it prefers the lag that
+// XINFO GROUPS reports. XPENDING fails if there is no such group.
+var lagScript = NewLua(luaCountPage + `redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 0)
+local last = redis.call('XREVRANGE', KEYS[1], '+', '-', 'COUNT', 1)[1]
 for _, g in ipairs(redis.call('XINFO', 'GROUPS', KEYS[1])) do
- if g[2] == ARGV[1] then
-  if g[8] == '` + stream.Max.String() + `' then return 0 end
-  local n, length = #redis.call('XRANGE', KEYS[1], '(' .. g[8], '+', 'COUNT', 1001), redis.call('XLEN', KEYS[1])
-  if n <= 1000 then return n end
-  return math.max(n, math.min(g[12] or length, length))
+ if last and g[2] == ARGV[1] then
+  local result = countPage(g[8], last[1])
+  if result[2] and g[12] then return {math.max(result[1], math.min(g[12], redis.call('XLEN', KEYS[1])))} end
+  return result
  end
-end`)
+end
+return {0}`)
 
 func (a *XTrimArgs) remote(c *remoteCall) (int64, error) {
 	if a.Acknowledged {

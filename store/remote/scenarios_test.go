@@ -158,9 +158,13 @@ var scenarios = map[string]scenario{
 	"a long lag": func(ctx context.Context, s *store.Store, note func(...any)) {
 		st := types.NewStream[int](s, "s")
 		note(st.Group("g").Create(ctx, types.EntryID{}))
-		note(script.New[int]("for i = 1, 1500 do redis.call('XADD', KEYS[1], i, 'value', i) end").Run(ctx, s, script.Keys(st)))
+		note(script.New[int]("for i = 1, 3500 do redis.call('XADD', KEYS[1], i, 'value', i) end").Run(ctx, s, script.Keys(st)))
 		note(must(firstOf(st.Group("g").Messages(ctx, "ada"))).Entry)
 		note(st.Group("g").Lag(ctx))
+		for _, after := range []uint64{200, 1500, 2400} { // the server does not know the lag of these
+			note(nil, st.Group("g").Rewind(ctx, types.EntryID{Ms: after}))
+			note(st.Group("g").Lag(ctx))
+		}
 	},
 	"many keys with a TTL": func(ctx context.Context, s *store.Store, note func(...any)) {
 		keys := []string{"{a}1", "b", "{a}2", "c"}
