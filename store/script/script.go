@@ -37,6 +37,9 @@
 // whose fields are named as for a types.Stream. A missing result, nil or false yields the zero value, which is nil
 // for a pointer. If T is any, the result is an int64, a string, a []any and so on.
 //
+// The values of a map or struct are decoded as a handle would decode them, so a pointer or an interface must be
+// MessagePack, and the text "5" would be read as 53. For text, use map[string]string or fields of concrete types.
+//
 // # Transactions
 //
 // A script is one transaction. If it fails, its writes are rolled back. (A script sent by a Redis client keeps the
