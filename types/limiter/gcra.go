@@ -105,9 +105,12 @@ type interval struct{ num, denom uint64 }
 
 // newInterval validates l, whose defaults have been applied, and returns its interval.
 func newInterval(l Limit) (interval, error) {
-	if l.Rate <= 0 || int64(l.Rate) > maxRate || l.Per < 0 || l.Burst < 0 {
-		return interval{}, fmt.Errorf("limiter: %w: Rate must be 1 to 10^12, and Per and Burst must not be negative",
+	if l.Rate <= 0 || int64(l.Rate) > maxRate || l.Burst < 0 {
+		return interval{}, fmt.Errorf("limiter: %w: Rate must be 1 to 10^12, and Burst must not be negative",
 			store.ErrOptions)
+	}
+	if l.Per < time.Millisecond { // probably a number without a unit
+		return interval{}, fmt.Errorf("limiter: %w: Per is %v, but must be at least 1ms", store.ErrOptions, l.Per)
 	}
 	if float64(l.Burst)*float64(l.Per)/float64(l.Rate) > float64(maxSpan) {
 		return interval{}, fmt.Errorf("limiter: %w: refilling Burst tokens takes more than 50 years", store.ErrOptions)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -21,7 +22,7 @@ var ErrTokens = errors.New("number of tokens must be between 0 and the burst")
 type Limit struct {
 	// Rate is the number of tokens that are refilled every Per. It must be between 1 and 10^12.
 	Rate int
-	// Per is the period of Rate. The default is one second.
+	// Per is the period of Rate. It must be at least one millisecond. The default is one second.
 	Per time.Duration
 	// Burst is the number of tokens that can be taken at once. Refilling them must not take more than 50 years. The
 	// default is Rate.
@@ -81,12 +82,12 @@ func (l *Limiter) Wait(ctx context.Context, key string) error { return l.WaitN(c
 // therefore proceed in order of arrival, and Allow is denied while any of them waits.
 //
 // If the wait would last beyond ctx's deadline, WaitN reserves nothing and immediately returns an error that matches
-// context.DeadlineExceeded. If ctx is canceled during the wait, the tokens are returned, unless later tokens have been
-// reserved.
+// context.DeadlineExceeded. That check is skipped if store.Options.Clock is set, because deadlines are in real time.
+// If ctx is canceled during the wait, the tokens are returned, unless later tokens have been reserved.
 func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
-	maxDelay := maxSpan
-	if deadline, ok := ctx.Deadline(); ok { // a deadline is in real time, even if the store has a test clock
-		maxDelay = min(max(deadline.Sub(engine.SystemClock{}.Now()), 0), maxSpan)
+	eng, maxDelay := bridge.Engine(l.store), maxSpan
+	if deadline, ok := ctx.Deadline(); ok && eng.Clock() == (engine.SystemClock{}) {
+		maxDelay = min(max(deadline.Sub(eng.Clock().Now()), 0), maxSpan)
 	}
 	r, err := l.reserve(ctx, key, n, maxDelay)
 	switch {
@@ -97,7 +98,7 @@ func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
 	case r.delay == 0:
 		return nil
 	}
-	eng, due := bridge.Engine(l.store), make(chan struct{})
+	due := make(chan struct{})
 	defer eng.Clock().AfterFunc(r.delay, func() { close(due) }).Stop()
 	select {
 	case <-due:
@@ -153,4 +154,6 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) {
 }
 
 // wrap adds the limiter's prefix to err. It omits the key, which may be a secret such as an API key.
-func (l *Limiter) wrap(err error) error { return fmt.Errorf("limiter %q: %w", l.prefix, err) }
+func (l *Limiter) wrap(err error) error {
+	return fmt.Errorf("limiter %q: %w", l.prefix, command.PlainScriptError(err))
+}

@@ -75,7 +75,7 @@ func TestSameAsExactTokenBucket(t *testing.T) {
 		{Rate: 3, Per: time.Second, Burst: 3},
 		{Rate: 7, Per: time.Millisecond + 1, Burst: 1},
 		{Rate: 999_999_937, Per: time.Second, Burst: 100_000},
-		{Rate: math.MaxInt32, Per: 1, Burst: math.MaxInt32},
+		{Rate: math.MaxInt32, Per: time.Millisecond, Burst: math.MaxInt32},
 		{Rate: math.MaxInt32, Per: 30 * day, Burst: math.MaxInt32},
 		{Rate: min(1e12, math.MaxInt), Per: 30*day + 1, Burst: min(1e12, math.MaxInt)},
 		{Rate: 7, Per: 365 * day, Burst: 2},
@@ -99,7 +99,7 @@ func TestSameAsExactTokenBucket(t *testing.T) {
 
 func TestInvalidLimit(t *testing.T) {
 	for _, limit := range []limiter.Limit{
-		{}, {Rate: -1}, {Rate: 1, Per: -1}, {Rate: 1, Burst: -1},
+		{}, {Rate: -1}, {Rate: 1, Per: -1}, {Rate: 1, Per: 60}, {Rate: 1, Burst: -1},
 		{Rate: 1, Per: math.MaxInt64}, {Rate: 1, Burst: math.MaxInt},
 	} {
 		_, err := limiter.New(nil, "", limit)
@@ -140,7 +140,7 @@ func TestChangedLimitKeepsResetTime(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, limiter.Result{RetryAfter: reset, ResetAfter: reset}, allow(t, changed, 1))
 
-	fast, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1, Per: time.Microsecond, Burst: 2e6})
+	fast, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1000, Per: time.Millisecond, Burst: 2e6})
 	require.NoError(t, err)
 	require.Equal(t, 2e6-int(reset.Microseconds()), allow(t, fast, 0).Remaining)
 	require.Equal(t, reset+time.Microsecond, allow(t, fast, 1).ResetAfter)
@@ -187,6 +187,19 @@ func TestWaitGivesUpBeforeDeadline(t *testing.T) {
 		defer cancel()
 		require.NoError(t, l.Wait(enough, "k"))
 		require.Equal(t, time.Second, time.Since(start))
+	})
+}
+
+func TestWaitWithTestClockIgnoresDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clock := redistest.NewClock(time.Time{})
+		l, _ := newLimiter(t, clock, limiter.Limit{Rate: 1, Per: time.Hour})
+		allow(t, l, 1)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		done := startWait(ctx, l)
+		clock.Advance(time.Hour)
+		require.NoError(t, <-done)
 	})
 }
 

@@ -1,5 +1,5 @@
 // Package lock provides a lock that excludes goroutines and processes that share a store. It works the same on a store
-// in memory, in a directory, on a Redis server and on a cluster.
+// in memory, in a directory, and on a server or cluster with Redis 7.0 or later.
 //
 //	lease, err := lock.New(s, "lock:report", lock.Options{}).Wait(ctx)
 //	if err != nil {

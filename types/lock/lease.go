@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 )
 
@@ -64,12 +65,16 @@ func (l *Lease) context() *leaseContext {
 // are not consecutive.
 func (l *Lease) Token() int64 { return l.token }
 
-// Release cancels the lease's context, frees the lock and wakes its waiters. It does so even if ctx is done, and waits
-// for a remote server for at most the TTL. If Release fails, the lock expires.
+// Release cancels the lease's context, frees the lock and wakes its waiters. It does so even if ctx is done. It waits
+// for a remote server for at most the TTL, and once ctx is done it retries for only one second. If Release fails, the
+// lock expires.
 //
 // The error matches [ErrLost] if the lease was lost, so the work may not have been exclusive. Release never frees the
-// lock of another holder. A second call does nothing and returns nil.
+// lock of another holder. A second call, or a call on the nil lease of a failed attempt, does nothing and returns nil.
 func (l *Lease) Release(ctx context.Context) error {
+	if l == nil {
+		return nil
+	}
 	l.mu.Lock()
 	again := l.released
 	l.released = true
@@ -122,7 +127,7 @@ func (l *Lease) renew() {
 	case errors.Is(err, ErrLost):
 		l.end(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
 	default:
-		l.renewErr = err
+		l.renewErr = command.PlainScriptError(err)
 		l.renewAfter(l.lock.ttl / 10)
 	}
 }

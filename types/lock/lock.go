@@ -142,9 +142,10 @@ func (l *Lock) renew(ctx context.Context, value string) error {
 }
 
 // release deletes the key, even if ctx is done. It returns ErrLost if the key does not have the given value.
-func (l *Lock) release(ctx context.Context, value string) error {
-	ctx = context.WithoutCancel(ctx)
+func (l *Lock) release(callerCtx context.Context, value string) error {
+	ctx := context.WithoutCancel(callerCtx)
 	if l.remote {
+		ctx = command.WithRetryLimit(ctx, func(d time.Duration) bool { return d > time.Second && callerCtx.Err() != nil })
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, l.ttl) // by then the key has expired
 		defer cancel()
@@ -172,5 +173,5 @@ func (l *Lock) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s lock %q: %w", op, l.key, err)
+	return fmt.Errorf("%s lock %q: %w", op, l.key, command.PlainScriptError(err))
 }

@@ -188,3 +188,7 @@ func subscribers(t *testing.T, s *store.Store) int64 {
 	require.NoError(t, err)
 	return n
 }
+
+func TestReleaseOfNilLease(t *testing.T) {
+	require.NoError(t, (*lock.Lease)(nil).Release(t.Context()))
+}

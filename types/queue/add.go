@@ -2,10 +2,12 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -14,7 +16,7 @@ import (
 //
 // On a remote store, Add repeats its request once if the reply is lost, so the job may be added twice, with the same
 // ID. If the second request fails too, the job may or may not have been added: Add returns its ID with an error that
-// matches remote.ErrUnknown.
+// matches remote.ErrUnknown. With any other error the ID is empty.
 func (q *Queue[T]) Add(ctx context.Context, v T) (id string, err error) {
 	return q.add(ctx, q.store, v, 0)
 }
@@ -61,11 +63,14 @@ func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, delay time.Duratio
 	default:
 		_, err = runRepeatable(ctx, q.store, addAfterScript, q.keys, id, payload, ms)
 	}
+	if err != nil && !errors.Is(err, command.ErrUnknown) {
+		id = ""
+	}
 	return id, q.wrap("add", err)
 }
 
-// addDirectly makes the same change as addScript or addAfterScript, with handles. It is several times faster in the
-// process, and in a remote transaction a script would download the whole queue.
+// addDirectly makes the same change as addScript or addAfterScript, with handles. Remote transactions need it, because
+// there a script would download the whole queue. It is also several times faster in the process.
 func (q *Queue[T]) addDirectly(ctx context.Context, db store.DB, id string, payload []byte, delay int64) error {
 	at, ready := bridge.Target(db), types.NewList[[]byte](db, q.keys[readyKey])
 	if at.Remote != nil { // a remote transaction learns the server's time when it first reads a key

@@ -9,6 +9,11 @@ import (
 	"time"
 )
 
+// ErrDead is passed to [Options.OnError] when a job becomes a dead letter. The error names the job's ID, and also
+// wraps the error of its last attempt, or [ErrLeaseLost] if its lease expired. The report is lost if the process
+// dies or the server's reply is lost, so alert on [Stats.Dead].
+var ErrDead = errors.New("reside: the job is now a dead letter")
+
 // Permanent marks a handler's error as one that a retry cannot fix, so that the job becomes a dead letter at once.
 // The result wraps err, and may itself be wrapped. Permanent returns nil if err is nil.
 func Permanent(err error) error {

@@ -50,10 +50,29 @@ func TestFailedAttempts(t *testing.T) {
 				require.True(t, strings.HasPrefix(d.LastError, c.text), d.LastError)
 				require.True(t, utf8.ValidString(d.LastError))
 				require.LessOrEqual(t, len(d.LastError), maxErrorText)
-				require.Len(t, errs.take(), c.reports)
+				reported := errs.take()
+				require.Len(t, reported, c.reports+1)
+				require.ErrorIs(t, reported[c.reports], ErrDead)
+				require.ErrorContains(t, reported[c.reports], id+": "+c.text)
 			})
 		})
 	}
+}
+
+func TestExpiredLastAttemptIsReported(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		var errs recorder[error]
+		q := New[int](s, "q", Options{MaxAttempts: 1, OnError: errs.add})
+		id := add(t, q, 7)
+		claim(t, q, "killed")
+		start(t, q, 1, recordValues(new(recorder[int])))
+		pass(time.Minute)
+		reported := errs.take()
+		require.Len(t, reported, 1)
+		require.ErrorIs(t, reported[0], ErrDead)
+		require.ErrorIs(t, reported[0], ErrLeaseLost)
+		require.ErrorContains(t, reported[0], id)
+	})
 }
 
 func TestPermanent(t *testing.T) {

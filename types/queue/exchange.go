@@ -3,11 +3,17 @@ package queue
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
 )
 
 // This file implements a pool's call to the store.
@@ -27,6 +33,7 @@ type request struct {
 type response struct {
 	drained bool          // fewer jobs were ready than wanted
 	wait    time.Duration // until the next job is due or the next lease expires; negative if the script did not scan
+	dead    []string      // the lease name and the ID of each job that became a dead letter
 	lost    []string      // the names of the leases that could not be renewed
 	claimed []string      // the lease name and the record of each claimed job
 }
@@ -57,7 +64,10 @@ func (q *Queue[T]) send(ctx context.Context, r request) (response, error) {
 	}
 	wait, _ := strconv.Atoi(reply[1])
 	lost, _ := strconv.Atoi(reply[2])
-	return response{reply[0] == "0", time.Duration(wait) * time.Millisecond, reply[3 : 3+lost], reply[3+lost:]}, nil
+	return response{
+		drained: reply[0] == "0", wait: time.Duration(wait) * time.Millisecond,
+		dead: strings.Split(reply[3], " ")[1:], lost: reply[4 : 4+lost], claimed: reply[4+lost:],
+	}, nil
 }
 
 // exchange stores the results, renews the leases if a heartbeat is due, and claims jobs for the free workers, all
@@ -84,7 +94,10 @@ func (p *pool[T]) exchange(now time.Time) {
 
 	reply, err := p.q.send(p.callCtx, r)
 	if err != nil {
-		p.unconfirmed = p.unconfirmed || r.wanted > 0
+		p.unconfirmed = p.unconfirmed || r.wanted > 0 && p.q.mayHaveWritten(err)
+		if p.stopping && len(p.running)+len(p.results) == 0 {
+			p.unconfirmed = false // no work would be lost, so the shutdown does not wait; the leases expire
+		}
 		p.backOff(err)
 		return
 	}
@@ -95,6 +108,7 @@ func (p *pool[T]) exchange(now time.Time) {
 	if slices.ContainsFunc(r.results, func(r result) bool { return r.action == actionRetry }) {
 		p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
 	}
+	p.reportDead(reply.dead, r.results)
 	p.results = slices.Delete(p.results, 0, batch)
 	if heartbeat {
 		p.renewed(now, reply.lost)
@@ -102,10 +116,26 @@ func (p *pool[T]) exchange(now time.Time) {
 	p.startAll(now, reply.claimed)
 }
 
+// mayHaveWritten reports whether a script that failed with err may have changed the store.
+func (q *Queue[T]) mayHaveWritten(err error) bool {
+	return bridge.Target(q.store).Remote == nil || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*script.Error))
+}
+
+// reportDead reports the jobs that a call with the given results has made dead letters.
+func (p *pool[T]) reportDead(dead []string, results []result) {
+	for job := range slices.Chunk(dead, 2) {
+		lease, id, cause := job[0], job[1], ErrLeaseLost
+		if i := slices.IndexFunc(results, func(r result) bool { return r.name == lease && r.err != nil }); i >= 0 {
+			cause = results[i].err
+		}
+		p.q.report("finish a job", fmt.Errorf("%w: ID %s: %w", ErrDead, id, cause), slog.String("dead_letter", id))
+	}
+}
+
 // backOff reports the error of a call and delays the next call.
 func (p *pool[T]) backOff(err error) {
-	if p.callCtx.Err() != nil && p.lastErr != nil {
-		return // the earlier error says more than the cancellation
+	if p.callCtx.Err() != nil {
+		return // an earlier error, or ErrShutdownTimeout, says more than the cancellation
 	}
 	p.lastErr = err
 	p.failures++

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 )
 
@@ -15,6 +16,7 @@ const (
 	pollInterval    = 5 * time.Second       // how often an idle pool checks for jobs without being woken
 	firstRetryDelay = 50 * time.Millisecond // the backoff after the store's first error
 	releaseTimeout  = 5 * time.Second       // how long after the shutdown timeout a pool tries to store its results
+	retryLimit      = time.Second           // how long a remote store retries a call before the pool reports the error
 )
 
 // A lease is a pool's claim on one job.
@@ -28,6 +30,7 @@ type lease struct {
 type result struct {
 	*lease
 	action, parameter string
+	err               error // the reason why the attempt failed
 }
 
 // A pool is the state of one call of Run. One goroutine owns it and makes all calls to the store, so that the
@@ -94,6 +97,7 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 			l.stopTimer()
 		}
 	}()
+	p.callCtx = command.WithRetryLimit(p.callCtx, func(d time.Duration) bool { return d > retryLimit })
 	p.cancelAfter(p.stopCtx, p.q.opts.ShutdownTimeout, cancelWork)
 	p.cancelAfter(p.workCtx, releaseTimeout, cancelCalls)
 

@@ -32,12 +32,13 @@ type Options struct {
 	// of it. The minimum is 10 milliseconds. The default is 30 seconds.
 	Lease time.Duration
 
-	// ShutdownTimeout is how long Run waits for running handlers after its context is done. The default is 10 seconds.
+	// ShutdownTimeout is how long Run waits for running handlers after its context is done. The minimum is one
+	// millisecond. The default is 10 seconds.
 	ShutdownTimeout time.Duration
 
-	// OnError receives the errors from which Run recovers: failed calls to the store, lost leases, and panics of
-	// handlers. It does not receive the errors that handlers return. It must be safe for concurrent use and must not
-	// block. The default is to log a warning to the store's logger.
+	// OnError receives the errors from which Run recovers: failed calls to the store, lost leases, panics of
+	// handlers, and [ErrDead]. It does not receive a handler's error if the job will be retried. It must be safe for
+	// concurrent use and must not block. The default is to log a warning to the store's logger.
 	OnError func(error)
 }
 
@@ -70,7 +71,7 @@ const (
 var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
 
 // New returns a handle for the queue with the given name. It does not access the store. Values are encoded as in
-// package types.
+// package types. If o is invalid, Run fails with store.ErrOptions.
 func New[T any](s *store.Store, name string, o Options) *Queue[T] {
 	return NewCodec[T](s, name, nil, o)
 }
@@ -96,7 +97,7 @@ func (q *Queue[T]) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, err)
+	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, command.PlainScriptError(err))
 }
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -34,8 +35,8 @@ const maxWorkers = 10_000
 //
 // When ctx is done, Run stops claiming jobs, waits for the running handlers, stores their results and returns nil.
 // After [Options.ShutdownTimeout] it cancels the remaining handlers, makes their jobs ready again without counting
-// the attempt, and returns ErrShutdownTimeout. It does not wait for canceled handlers. If the store is unavailable
-// for five more seconds, Run returns the store's error, and the jobs run again when their leases expire.
+// the attempt, and returns ErrShutdownTimeout. It does not wait for canceled handlers. If it cannot store its
+// results for five more seconds, it returns the store's error, and the jobs run again when their leases expire.
 //
 // Until then, Run passes the store's errors to [Options.OnError] and retries with backoff. If the store is closed,
 // Run cancels its handlers and returns store.ErrClosed.
@@ -58,8 +59,10 @@ func (q *Queue[T]) checkRun(ctx context.Context, workers int, handler func(conte
 		return fmt.Errorf("%w: the number of workers must be from 1 to %d", store.ErrOptions, maxWorkers)
 	case handler == nil:
 		return fmt.Errorf("%w: the handler is nil", store.ErrOptions)
-	case q.opts.MaxAttempts < 0 || q.opts.ShutdownTimeout < 0:
-		return fmt.Errorf("%w: MaxAttempts and ShutdownTimeout must not be negative", store.ErrOptions)
+	case q.opts.MaxAttempts < 0:
+		return fmt.Errorf("%w: MaxAttempts must not be negative", store.ErrOptions)
+	case q.opts.ShutdownTimeout < time.Millisecond:
+		return fmt.Errorf("%w: ShutdownTimeout must be at least 1ms", store.ErrOptions)
 	case q.opts.Lease < minLease:
 		return fmt.Errorf("%w: Lease must be at least %v", store.ErrOptions, minLease)
 	case q.eng.InTx(ctx):
@@ -135,7 +138,7 @@ func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
 			err = fmt.Errorf("panic: %v\n\n%s", v, stack)
 			p.q.report("run a handler", err, slog.String("stack", stack))
 		}
-		res.action, res.parameter = p.q.outcome(ctx, job.Attempt, err)
+		res = p.q.outcome(ctx, l, job.Attempt, err)
 	}()
 	if err == nil {
 		err = p.q.decode(&job, payload)
@@ -145,18 +148,18 @@ func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
 	} else {
 		err = Permanent(err)
 	}
-	res.action, res.parameter = p.q.outcome(ctx, job.Attempt, err)
+	res = p.q.outcome(ctx, l, job.Attempt, err)
 }
 
-// outcome returns the action, and its parameter, for an attempt that ended with err.
-func (q *Queue[T]) outcome(ctx context.Context, attempt int, err error) (action, parameter string) {
+// outcome returns the result of an attempt that ended with err.
+func (q *Queue[T]) outcome(ctx context.Context, l *lease, attempt int, err error) result {
 	switch {
 	case err == nil:
-		return actionAck, ""
+		return result{lease: l, action: actionAck}
 	case context.Cause(ctx) == ErrShutdownTimeout:
-		return actionRelease, ""
+		return result{lease: l, action: actionRelease}
 	case attempt >= q.opts.MaxAttempts || isPermanent(err):
-		return actionBury, strconv.Quote(errorText(err))
+		return result{l, actionBury, strconv.Quote(errorText(err)), err}
 	}
-	return actionRetry, strconv.FormatInt(millis(q.opts.Backoff(attempt)), 10)
+	return result{l, actionRetry, strconv.FormatInt(millis(q.opts.Backoff(attempt)), 10), err}
 }

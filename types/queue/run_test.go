@@ -84,7 +84,7 @@ func TestStaleActionsAreIgnored(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		apply := func(name, action string) (lost []string) {
-			reply, err := q.send(t.Context(), request{results: []result{{&lease{name: name}, action, "0"}}})
+			reply, err := q.send(t.Context(), request{results: []result{{&lease{name: name}, action, "0", nil}}})
 			require.NoError(t, err)
 			return reply.lost
 		}
@@ -181,6 +181,7 @@ func TestStoreErrorsAreRetried(t *testing.T) {
 		pass(time.Minute)
 		reported := errs.take()
 		require.ErrorIs(t, reported[0], store.ErrWrongType)
+		require.NotContains(t, reported[0].Error(), "script")
 		require.InDelta(t, 50, len(reported), 20) // one or two seconds apart
 		require.Contains(t, strings.Join(log.take(), ""), "queue: cannot update jobs")
 

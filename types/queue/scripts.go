@@ -121,6 +121,7 @@ local function finish(name, action, parameter)
 		schedule(header .. string.sub(record, value), now)
 	else
 		call('ZADD', dead, '0', header .. now .. ' ' .. parameter .. '\n' .. string.sub(record, value))
+		reply[4] = reply[4] .. ' ' .. name .. ' ' .. id
 	end
 end
 
@@ -170,7 +171,7 @@ var ackAndClaimScript = script.New[[]string](luaStart + luaRequest + luaClaim + 
 
 const luaRequest = `
 local expiry, wanted, prefix, lastAck = now + ARGV[1], ARGV[2] + 0, ARGV[3], 7 + ARGV[4]
-local reply, due = {1, -1, 0}, false
+local reply, due = {1, -1, 0, ''}, false
 `
 
 const luaAck = `

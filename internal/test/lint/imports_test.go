@@ -84,7 +84,7 @@ func layers() []row {
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"types/lock", []string{"internal/bridge", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
-		{"types/limiter", []string{"internal/bridge", "internal/engine", "types", "store", "store/script"}},
+		{"types/limiter", []string{"internal/bridge", "internal/command", "internal/engine", "types", "store", "store/script"}},
 		{"types/queue", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},

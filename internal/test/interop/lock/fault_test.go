@@ -82,6 +82,17 @@ func TestReleaseGivesUpAfterTTL(t *testing.T) {
 	})
 }
 
+func TestReleaseRetriesBrieflyAfterCancel(t *testing.T) {
+	withFake(t, func(t *testing.T, fake *redistest.Server, s *store.Store) {
+		lease, start := mustWait(t, s, "k", lock.Options{}), time.Now()
+		fake.Fault(redistest.Fault{Error: redistest.Loading})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		require.ErrorContains(t, lease.Release(ctx), "loading")
+		require.InDelta(t, 5, time.Since(start).Seconds(), 0.3)
+	})
+}
+
 func TestWaitersDoNotStampede(t *testing.T) {
 	withFake(t, func(t *testing.T, fake *redistest.Server, s *store.Store) {
 		const waiters = 100

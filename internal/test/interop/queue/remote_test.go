@@ -43,8 +43,10 @@ func TestFullRedisIsDrained(t *testing.T) {
 	q := queue.New[int](s, "q", patient())
 	add(t, q, 1)
 	oracle.NodeAt(t, b.Addrs[0]).Must("CONFIG SET maxmemory 1")
-	_, err := q.Add(t.Context(), 2)
+	id, err := q.Add(t.Context(), 2)
 	require.ErrorIs(t, err, store.ErrNoMemory)
+	require.NotContains(t, err.Error(), "script")
+	require.Empty(t, id)
 	for _, result := range []error{errFailed, nil} {
 		jobs := make(chan queue.Job[int], 100)
 		stop := start(t, q, 1, func(ctx context.Context, job queue.Job[int]) error {
@@ -106,6 +108,26 @@ func withFake(t *testing.T, test func(t *testing.T, fake *redistest.Server, open
 			return s
 		})
 	})
+}
+
+// TestIdleRunWithServerDown checks that Run reports an outage and stops without waiting for remote.Options.Patience.
+func TestIdleRunWithServerDown(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []redistest.Fault{{Refuse: true}, {Command: "EVALSHA", Cut: redistest.CutAfter}} {
+		withFake(t, func(t *testing.T, fake *redistest.Server, open func() *store.Store) {
+			fake.Fault(fault)
+			errs, began := make(chan error, 1000), time.Now()
+			q := queue.New[int](open(), "q", queue.Options{OnError: func(err error) { errs <- err }})
+			stop := start(t, q, 1, sendTo(make(chan queue.Job[int]), nil))
+			require.ErrorContains(t, receive(t, errs), "update jobs")
+			require.Less(t, time.Since(began), 2*time.Second)
+
+			time.Sleep(time.Minute)
+			began = time.Now()
+			require.NoError(t, stop())
+			require.Less(t, time.Since(began), 3*time.Second)
+		})
+	}
 }
 
 func TestAddRepeatsWithSameID(t *testing.T) {
