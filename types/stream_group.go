@@ -180,8 +180,8 @@ func (g Group[T]) Consumers(ctx context.Context) (all []Consumer, err error) {
 // Lag returns the number of entries that the group has not received yet. Pending messages do not count. O(n) in the
 // result, at about one step per hundred entries.
 //
-// On a remote store a lag above 1,000 is the server's own figure. The server has none after entries were deleted or
-// the group was moved; Lag then takes one round trip per 1,000 entries.
+// On a remote store Lag takes one round trip per 1,000 unread entries if the stream has been trimmed, an entry has
+// been removed, or the group has been moved. Otherwise it takes one.
 //
 // Redis: XINFO GROUPS
 func (g Group[T]) Lag(ctx context.Context) (int64, error) {

@@ -173,13 +173,17 @@ end
 var countPageScript = NewLua(luaCountPage + `return countPage(ARGV[1], ARGV[2])`)
 
 // lagScript counts the first page of entries after a group's position. If there are more, it prefers the lag that
-// XINFO GROUPS reports. XPENDING fails if there is no such group.
+// XINFO GROUPS reports, provided that the stream still has all its entries: in Redis 7.0 the figure stays too high once
+// unread entries have been trimmed. XPENDING fails if there is no such group.
 var lagScript = NewLua(luaCountPage + `redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 0)
 local last = redis.call('XREVRANGE', KEYS[1], '+', '-', 'COUNT', 1)[1]
 for _, g in ipairs(redis.call('XINFO', 'GROUPS', KEYS[1])) do
  if last and g[2] == ARGV[1] then
   local result = countPage(g[8], last[1])
-  if result[2] and g[12] then return {math.max(result[1], math.min(g[12], redis.call('XLEN', KEYS[1])))} end
+  if result[2] and g[12] then
+   local info = redis.call('XINFO', 'STREAM', KEYS[1])
+   if info[11] == 'entries-added' and info[12] == info[2] then return {g[12]} end
+  end
   return result
  end
 end

@@ -165,6 +165,14 @@ var scenarios = map[string]scenario{
 			note(nil, st.Group("g").Rewind(ctx, types.EntryID{Ms: after}))
 			note(st.Group("g").Lag(ctx))
 		}
+		trimmed := st.Group("trimmed")
+		note(trimmed.Create(ctx, types.EntryID{}))
+		note(must(firstOf(trimmed.Messages(ctx, "ada"))).Entry)
+		note(st.Trim(ctx, 2000))
+		for _, consumer := range []string{"bob", "cy", "di"} {
+			note(must(firstOf(trimmed.Messages(ctx, consumer))).Entry)
+			note(trimmed.Lag(ctx))
+		}
 	},
 	"many keys with a TTL": func(ctx context.Context, s *store.Store, note func(...any)) {
 		keys := []string{"{a}1", "b", "{a}2", "c"}
