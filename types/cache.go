@@ -19,8 +19,8 @@ import (
 // not persisted or replicated, Redis clients cannot see it, and transactions, FLUSHALL and MaxMemory do not affect
 // it.
 //
-// The context of a method only limits its waiting. A write, such as Set or Delete, takes effect even if its context is
-// already done, so that a canceled request cannot leave an outdated value in the cache.
+// A read fails if its context is done. Set, Delete and Clear take effect even then, so that a canceled request cannot
+// leave an outdated value in the cache. So do Compute and SetIfAbsent, unless they have to wait for each other.
 type Cache[K comparable, V any] struct {
 	c        *cache.Cache[K, V]
 	weighted bool

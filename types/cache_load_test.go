@@ -1,7 +1,9 @@
 package types_test
 
 import (
+	"bytes"
 	"context"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"runtime"
@@ -177,6 +179,34 @@ func TestCacheSurvivesFaultyLoader(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 	})
+}
+
+func TestCacheLogsPanicOfRefresh(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		s := store.New(store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		load := func(context.Context, int) (int, bool, error) { panic("secret") }
+		c, err := types.NewCache(s, intOptions{Load: load, Stale: time.Hour})
+		require.NoError(t, err)
+		require.NoError(t, c.Set(t.Context(), 1, 1, time.Second))
+		time.Sleep(time.Minute)
+		require.True(t, cacheHas(t, c, 1))
+		synctest.Wait()
+		require.NoError(t, s.Close())
+		require.Contains(t, log.String(), "TestCacheLogsPanicOfRefresh")
+		require.NotContains(t, log.String(), "secret")
+	})
+}
+
+func TestCacheErrorNamesTheClosedObject(t *testing.T) {
+	s := store.New(store.Options{})
+	c, err := types.NewCache(s, intOptions{})
+	require.NoError(t, err)
+	require.NoError(t, c.Close())
+	require.EqualError(t, c.Clear(t.Context()), "reside: the cache is closed")
+	require.ErrorIs(t, c.Clear(t.Context()), store.ErrClosed)
+	require.NoError(t, s.Close())
+	require.Equal(t, store.ErrClosed, c.Clear(t.Context()))
 }
 
 // loadKeyAsTTL is a loader whose value is the key, with a TTL of that many seconds.

@@ -39,8 +39,8 @@ type CacheOptions[K comparable, V any] struct {
 	// Load fetches the value of a key that Get does not find. It returns ok == false if the source has no such key.
 	// Concurrent misses of one key share a single call, which runs in its own goroutine. Its context has the values
 	// of the first caller's context, but is canceled only by LoadTimeout or by closing the cache. An error is
-	// returned to all waiting callers and is not cached. If Load panics, all waiting callers panic. The default is
-	// no loading.
+	// returned to all waiting callers and is not cached. If Load panics, the store logs the panic, and all waiting
+	// callers panic. The default is no loading.
 	Load func(ctx context.Context, key K) (v V, ok bool, err error)
 	// Stale is how long after its TTL an entry is still returned, without waiting, while a new value is loaded in
 	// the background. The default is 0.
@@ -64,8 +64,9 @@ type CacheOptions[K comparable, V any] struct {
 	// IdleTTL makes an entry expire once it has not been read or written for this long, even if its TTL has not
 	// passed. Each read then consults the clock. The default is no such expiration.
 	IdleTTL time.Duration
-	// MaxRefreshes limits the number of concurrent background loads of stale entries. Further ones wait in a queue.
-	// The default is 16.
+	// MaxRefreshes limits the number of concurrent background loads of stale entries. About 65,536 more wait in a
+	// queue; beyond that, an entry is refreshed when it is read again. A load that has exceeded LoadTimeout no longer
+	// counts. The default is 16.
 	MaxRefreshes int
 	// RefreshBackoff is how long a stale entry is not refreshed in the background after a failed load. The time doubles
 	// with each further failure, up to 64 times its value. The default is one second.
@@ -78,7 +79,8 @@ type CacheOptions[K comparable, V any] struct {
 	// OnRemove. A reader may still be using a removed value, and may even receive it after the call.
 	//
 	// OnRemove runs in the goroutine that removed the value, without any lock, and may be called concurrently. It may
-	// use the cache, but must not call Close. A panic in it is logged by the store. The default is no callback.
+	// use the cache, but must not call Close. The store recovers from a panic in it and logs it, except in a test
+	// binary, where the panic fails the test. The default is no callback.
 	OnRemove func(key K, v V, reason CacheEventKind)
 	// InvalidationTopic is the name of a [Topic] of the store. Set, Delete, Clear, Refresh and a Compute that changes
 	// its key then remove the affected keys from all other caches with the same topic, which on a remote store may be

@@ -18,7 +18,7 @@ import (
 
 // ErrInvalidation is returned by a write to a [Cache] that took effect, but has not yet been published on
 // [CacheOptions].InvalidationTopic. The error also wraps the cause.
-var ErrInvalidation = errors.New("reside: the cache was changed, but other caches have not been notified yet")
+var ErrInvalidation = errors.New("reside: the cache was changed, but other caches have not been notified")
 
 // cachePeers exchanges invalidations with the other caches of a topic. A message is the sender's ID, followed either by
 // keyTag and an encoded key, or by nothing to invalidate all keys. Any other message also invalidates all keys.
@@ -143,7 +143,7 @@ func (p *cachePeers[K]) flush() error {
 	case <-retried:
 		return nil
 	case <-ctx.Done():
-		return ErrInvalidation
+		return fmt.Errorf("%w: the cache was closed before its messages could be published", ErrInvalidation)
 	}
 }
 

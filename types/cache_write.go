@@ -66,8 +66,9 @@ const (
 // value keeps its expiration time. Compute does not load the key. O(1).
 //
 // Calls of Compute and SetIfAbsent for one key run one at a time, so f must not make such a call for its own key.
-// Nothing else waits for f: readers get the old value, and a Set, Delete or Clear counts as having happened after
-// Compute. If f panics, the key is unchanged.
+// If ctx is done while a call waits for its turn, the call changes nothing and returns the context's error. Nothing
+// else waits for f: readers get the old value, and a Set, Delete or Clear counts as having happened after Compute. If
+// f panics, the key is unchanged.
 func (c *Cache[K, V]) Compute(
 	ctx context.Context, key K, ttl time.Duration, f func(old V, ok bool) (V, ComputeOp),
 ) (v V, ok bool, err error) {

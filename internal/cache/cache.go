@@ -132,15 +132,28 @@ func (c *Cache[K, V]) Close() {
 // Context returns a context that is canceled when the cache is closed.
 func (c *Cache[K, V]) Context() context.Context { return c.life }
 
-// Err returns engine.ErrClosed if the cache or its engine is closed, and nil otherwise.
+// Err returns an error that matches engine.ErrClosed if the cache or its engine is closed, and nil otherwise.
 func (c *Cache[K, V]) Err() error {
 	if c.closed.Load() || c.eng.Closed() {
-		return engine.ErrClosed
+		return c.closedError()
 	}
 	return nil
 }
 
-// Check returns engine.ErrClosed if the cache or its engine is closed, and ctx.Err() otherwise.
+// closedError returns the error of a closed cache, which says whether the engine is closed too.
+func (c *Cache[K, V]) closedError() error {
+	if c.eng.Closed() {
+		return engine.ErrClosed
+	}
+	return errClosed{}
+}
+
+type errClosed struct{}
+
+func (errClosed) Error() string { return "reside: the cache is closed" }
+func (errClosed) Unwrap() error { return engine.ErrClosed }
+
+// Check returns c.Err() if the cache or its engine is closed, and ctx.Err() otherwise.
 func (c *Cache[K, V]) Check(ctx context.Context) error {
 	if err := c.Err(); err != nil {
 		return err

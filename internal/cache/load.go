@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
-	"github.com/residedb/reside/internal/engine"
 )
 
 // A Loader fetches the value of one key, and chooses its TTL.
@@ -133,14 +132,17 @@ func (c *Cache[K, V]) run(ctx context.Context, l *load[K, V]) {
 	ctx, cancel := context.WithTimeout(l.context(context.WithoutCancel(ctx)), timeout)
 	defer cancel()
 	began, entries := c.eng.Clock().Now(), make([]*Entry[K, V], len(l.keys))
-	call := ctxcall.Go(func() error { return c.callLoader(ctx, l, entries) })
+	call := ctxcall.Go(func() error {
+		defer c.logPanic()
+		return c.callLoader(ctx, l, entries)
+	})
 	select {
 	case <-call.Done():
 		l.err = call.Outcome()
 	case <-ctx.Done():
 		l.err = fmt.Errorf("reside: cache loader did not return within %v: %w", timeout, ctx.Err())
 	case <-c.life.Done():
-		l.err = engine.ErrClosed
+		l.err = c.closedError()
 	}
 	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(began), 0)))
 	if c.loads.Add(1); l.err == nil {
@@ -158,6 +160,16 @@ func (c *Cache[K, V]) run(ctx context.Context, l *load[K, V]) {
 	close(l.done)
 	w.holdRemoved = false
 	c.commit(&w)
+}
+
+// logPanic logs a panic of a loader, because no caller may be waiting for it, and continues the panic. It must be
+// deferred.
+func (c *Cache[K, V]) logPanic() {
+	if v := recover(); v != nil {
+		thrown := ctxcall.Recovered(v)
+		c.eng.Log().EmitPanic("cache loader", thrown)
+		panic(thrown)
+	}
 }
 
 // callLoader calls the loader of l and fills in entries, by index of l.keys.

@@ -79,7 +79,7 @@ func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entr
 // is known to be outdated, and returns an error.
 func (c *Cache[K, V]) put(w *write[K, V], p *shard[K, V], e *Entry[K, V]) error {
 	if c.closed.Load() { // Close may have cleared the shard already
-		return engine.ErrClosed
+		return c.closedError()
 	}
 	if limit := c.maxWeight.Load(); e.weight > limit {
 		c.drop(w, p, e.hash, &e.Key, Deleted)

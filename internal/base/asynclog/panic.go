@@ -47,6 +47,12 @@ func (l *Log) Panic(task string, value any) *PanicError {
 	if testing.Testing() && os.Getenv(ContainEnv) == "" {
 		panic(value)
 	}
+	l.EmitPanic(task, value)
+	return &PanicError{task, value}
+}
+
+// EmitPanic is like Panic, but only logs the panic, also in a test binary.
+func (l *Log) EmitPanic(task string, value any) {
 	cause, stack := value, debug.Stack()
 	if p, ok := value.(forwardedPanic); ok {
 		cause, stack = p.Origin()
@@ -57,7 +63,6 @@ func (l *Log) Panic(task string, value any) *PanicError {
 	} else {
 		l.Emit("panic "+task, slog.LevelError, "panic contained", args...)
 	}
-	return &PanicError{task, value}
 }
 
 // describePanic returns the text of a runtime error, and only the type of any other value.
