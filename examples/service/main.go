@@ -75,6 +75,9 @@ func open(ctx context.Context, c config) (*store.Store, error) {
 	if strings.Contains(c.location, "://") {
 		return remote.Open(ctx, remote.Options{Addresses: []string{c.location}, Logger: c.log})
 	}
+	if _, port, err := net.SplitHostPort(c.location); err == nil && strings.Trim(port, "0123456789") == "" {
+		return nil, fmt.Errorf("-store: write redis://%s for a server", c.location)
+	}
 	return store.Open(c.location, store.Options{Logger: c.log})
 }
 

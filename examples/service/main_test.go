@@ -24,6 +24,12 @@ func TestDirectory(t *testing.T) { testRestart(t, t.TempDir()) }
 
 func TestRedis(t *testing.T) { testRestart(t, "redis://"+oracle.StartRedis(t)) }
 
+func TestAddressWithoutScheme(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, err := open(t.Context(), config{location: "localhost:6379"})
+	require.ErrorContains(t, err, "redis://localhost:6379")
+}
+
 // testRestart checks that sessions, waiting jobs, scores and the rate limit survive restarts of the service.
 func testRestart(t *testing.T, location string) {
 	const burst = 12 // the number of requests below that are allowed
