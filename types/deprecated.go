@@ -2,6 +2,7 @@ package types
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"strconv"
 	"time"
@@ -48,7 +49,10 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 func DecodeAny(b []byte, v reflect.Value) error {
 	if err := decodeField(b, v, formatOfField(v.Type())); err != nil {
 		v.SetZero()
-		return ErrDecode // the cause shows the bytes
+		if why := (*msgpack.Error)(nil); errors.As(err, &why) { // the texts of other causes may contain the value
+			return fmt.Errorf("%w: %w", ErrDecode, why)
+		}
+		return ErrDecode
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha1"
 	"encoding/hex"
-	"errors"
 	"strings"
 
 	"github.com/residedb/reside/internal/command/reply"
@@ -73,17 +72,4 @@ func Eval(ctx context.Context, t *Target, s *Lua, keys []engine.Key, args [][]by
 	c := newRemoteCall(ctx, t, &Info{Name: "eval", Flags: Write}, keys)
 	defer remoteCalls.Put(c)
 	return c.eval(s, args...)
-}
-
-// PlainScriptError returns err, the error of one of Reside's own scripts, without the script's SHA1 and line, which
-// mean nothing to a user. The result wraps err.
-func PlainScriptError(err error) error {
-	if errors.Is(err, engine.ErrWrongType) {
-		return &keyError{"reside: a key holds a value of another type; use a different name, or delete the key", err}
-	}
-	if text, ok := strings.CutPrefix(err.Error(), "reside: script: "); ok {
-		text, _, _ = strings.Cut(text, " script: ")
-		return &keyError{"reside: " + strings.TrimPrefix(text, "ERR "), err}
-	}
-	return err
 }

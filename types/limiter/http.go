@@ -21,7 +21,8 @@ type HTTPOptions struct {
 	// OnError is called if the store fails or times out. If it returns true, the request is served without a limit;
 	// otherwise the response is 503 Service Unavailable. The default returns false.
 	OnError func(r *http.Request, err error) (allow bool)
-	// Timeout limits how long a request waits for the store. The default is one second.
+	// Timeout limits how long a request waits for the store. It must be at least one millisecond. The default is one
+	// second.
 	Timeout time.Duration
 }
 
@@ -33,7 +34,15 @@ type HTTPOptions struct {
 //	RateLimit-Reset                               the seconds until the bucket is full
 //	X-RateLimit-Reset                             the Unix time at which the bucket is full
 //	Retry-After                                   the seconds until the next token, if the request is denied
+//
+// If next is nil or o is invalid, the handler responds to every request with 500 Internal Server Error and the reason.
 func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
+	switch o.Timeout = cmp.Or(o.Timeout, time.Second); {
+	case next == nil:
+		return misconfigured("the next handler is nil")
+	case o.Timeout < time.Millisecond:
+		return misconfigured("HTTPOptions.Timeout is " + o.Timeout.String() + ", but must be at least 1ms")
+	}
 	if o.Key == nil {
 		o.Key = KeyByIP
 	}
@@ -45,7 +54,7 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := o.Key(r)
 		// The request's cancellation is ignored. Otherwise a client could cause an error, and so avoid the limit.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), cmp.Or(o.Timeout, time.Second))
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), o.Timeout)
 		result, err := l.Allow(ctx, key)
 		cancel()
 		if err == nil {
@@ -59,6 +68,12 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 		default:
 			o.Denied.ServeHTTP(w, r)
 		}
+	})
+}
+
+func misconfigured(reason string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "limiter: "+reason, http.StatusInternalServerError)
 	})
 }
 

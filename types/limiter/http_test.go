@@ -69,6 +69,15 @@ func TestMiddlewareStoreErrors(t *testing.T) {
 	})
 }
 
+func TestMiddlewareInvalidOptions(t *testing.T) {
+	l, _ := newLimiter(t, nil, limiter.Limit{Rate: 1})
+	o := limiter.HTTPOptions{Timeout: 5, OnError: func(*http.Request, error) bool { return true }}
+	w := get(t.Context(), l, o, "k")
+	require.Equal(t, http.StatusInternalServerError, w.Code)
+	require.Contains(t, w.Body.String(), "Timeout is 5ns")
+	require.HTTPBodyContains(t, l.Middleware(nil, limiter.HTTPOptions{}).ServeHTTP, http.MethodGet, "/", nil, "is nil")
+}
+
 func TestKeyByIP(t *testing.T) {
 	for addr, want := range map[string]string{
 		"192.0.2.1:80":              "192.0.2.1",

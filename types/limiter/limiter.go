@@ -155,5 +155,5 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) {
 
 // wrap adds the limiter's prefix to err. It omits the key, which may be a secret such as an API key.
 func (l *Limiter) wrap(err error) error {
-	return fmt.Errorf("limiter %q: %w", l.prefix, command.PlainScriptError(err))
+	return fmt.Errorf("limiter %q: %w", l.prefix, command.WithoutTxAdvice(command.PlainScriptError(err, "the key")))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/limiter"
 )
 
@@ -105,6 +106,24 @@ func TestInvalidLimit(t *testing.T) {
 		_, err := limiter.New(nil, "", limit)
 		require.ErrorIs(t, err, store.ErrOptions, "%+v", limit)
 	}
+}
+
+func TestErrorsAreThoseOfHandles(t *testing.T) {
+	ctx, s := t.Context(), store.New(store.Options{MaxMemory: 1 << 20})
+	t.Cleanup(func() { _ = s.Close() })
+	l, err := limiter.New(s, "", limiter.Limit{Rate: 1})
+	require.NoError(t, err)
+	err = s.Update(ctx, func(ctx context.Context, _ *store.Tx) error { return l.Wait(ctx, "k") }, "k")
+	require.ErrorIs(t, err, store.ErrInTx)
+	require.ErrorContains(t, err, "before or after the transaction")
+
+	for err = nil; err == nil; {
+		_, err = types.NewList[[]byte](s, "list").PushBack(ctx, make([]byte, 100_000))
+	}
+	require.EqualError(t, l.Wait(ctx, "k"), `limiter "": `+store.ErrNoMemory.Error())
+	err = l.Wait(ctx, "list")
+	require.ErrorIs(t, err, store.ErrWrongType)
+	require.ErrorContains(t, err, "the key holds a value of another type")
 }
 
 func TestDenialWritesNothingAndKeyExpires(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 )
 
@@ -66,8 +65,8 @@ func (l *Lease) context() *leaseContext {
 func (l *Lease) Token() int64 { return l.token }
 
 // Release cancels the lease's context, frees the lock and wakes its waiters. It does so even if ctx is done. It waits
-// for a remote server for at most the TTL, and once ctx is done it retries for only one second. If Release fails, the
-// lock expires.
+// for a remote server for at most the TTL. Once ctx is done or the lease is lost, it retries for only one second. If
+// Release fails, the lock expires.
 //
 // The error matches [ErrLost] if the lease was lost, so the work may not have been exclusive. Release never frees the
 // lock of another holder. A second call, or a call on the nil lease of a failed attempt, does nothing and returns nil.
@@ -86,11 +85,13 @@ func (l *Lease) Release(ctx context.Context) error {
 	if again {
 		return nil
 	}
-	err := l.lock.release(ctx, l.value) // a lost lease may still own the key
 	if ended {
+		ctx, cancel := context.WithCancel(ctx)
+		cancel()                         // limits the retries
+		_ = l.lock.release(ctx, l.value) // a lost lease may still own the key
 		return l.cause
 	}
-	return l.lock.wrap("release", err)
+	return l.lock.wrap("release", l.lock.release(ctx, l.value))
 }
 
 // extend records that a request sent at the given time has set the key's TTL, and schedules the next renewal. The
@@ -127,7 +128,7 @@ func (l *Lease) renew() {
 	case errors.Is(err, ErrLost):
 		l.end(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
 	default:
-		l.renewErr = command.PlainScriptError(err)
+		l.renewErr = plainError(err)
 		l.renewAfter(l.lock.ttl / 10)
 	}
 }

@@ -52,7 +52,10 @@ func New(s *store.Store, key string, o Options) *Lock {
 	target := bridge.Target(s)
 	l := &Lock{store: s, eng: target.Engine, remote: target.Remote != nil, key: key}
 	l.counter, l.waiting = slotKeys(key)
-	l.ttl, l.poll = cmp.Or(o.TTL, defaultTTL).Truncate(time.Millisecond), cmp.Or(o.PollInterval, defaultPoll)
+	l.ttl, l.poll = cmp.Or(o.TTL, defaultTTL), cmp.Or(o.PollInterval, defaultPoll)
+	if l.ttl > minTTL {
+		l.ttl = l.ttl.Truncate(time.Millisecond)
+	}
 	return l
 }
 
@@ -85,8 +88,11 @@ func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 
 // check returns an error if an attempt to acquire the lock must not start.
 func (l *Lock) check(ctx context.Context) error {
-	if l.ttl < minTTL || l.poll < time.Millisecond {
-		return fmt.Errorf("%w: TTL must be at least %v, and PollInterval at least 1ms", store.ErrOptions, minTTL)
+	switch {
+	case l.ttl < minTTL:
+		return fmt.Errorf("%w: TTL is %v, but must be at least %v", store.ErrOptions, l.ttl, minTTL)
+	case l.poll < time.Millisecond:
+		return fmt.Errorf("%w: PollInterval is %v, but must be at least 1ms", store.ErrOptions, l.poll)
 	}
 	return cmp.Or(ctx.Err(), l.eng.CheckBegin(ctx))
 }
@@ -173,5 +179,9 @@ func (l *Lock) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s lock %q: %w", op, l.key, command.PlainScriptError(err))
+	return fmt.Errorf("%s lock %q: %w", op, l.key, plainError(err))
+}
+
+func plainError(err error) error {
+	return command.WithoutTxAdvice(command.PlainScriptError(err, "the lock's key"))
 }

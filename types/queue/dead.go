@@ -62,7 +62,7 @@ func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 			}
 			for _, member := range page {
 				d, err := q.decodeDeadLetter(member)
-				if !yield(d, q.wrap("read dead letter", err)) {
+				if !yield(d, q.wrap("read dead letter "+d.ID, err)) {
 					return
 				}
 				from = "[" + d.ID + "!" // the character after the space that ends the ID

@@ -102,6 +102,19 @@ func TestUndecodableJobs(t *testing.T) {
 	})
 }
 
+func TestDecodeErrorNamesJobAndField(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
+		q := New[struct{ To string }](s, "q", Options{})
+		start(t, q, 1, recordValues(new(recorder[struct{ To string }])))
+		requireStats(t, q, Stats{Dead: 1})
+		for d, err := range q.Dead(t.Context()) {
+			require.ErrorContains(t, err, id)
+			require.Contains(t, d.LastError, "To: expected")
+		}
+	})
+}
+
 func TestDeleteWhileListing(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 1})

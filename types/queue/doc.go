@@ -37,7 +37,8 @@
 //
 //   - A crash loses the writes that the sync policy (Redis: appendonly and appendfsync) had not yet persisted.
 //   - Redis replicates asynchronously, so a failover can undo the latest writes: an added job is lost, and a running
-//     or finished job runs again. Set remote.Options.Wait so that Add succeeds only after the replicas have the job.
+//     or finished job runs again. Set remote.Options.Wait to the number of replicas, so that Add succeeds only after
+//     all of them have the job.
 //   - An allkeys eviction policy can evict the queue's keys, and with them all jobs. The keys have no TTL, so they
 //     are safe under noeviction and the volatile policies. When the store is full, Add fails with
 //     [store.ErrNoMemory], and workers continue to drain the queue.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 )
@@ -92,13 +93,19 @@ func (p *pool[T]) exchange(now time.Time) {
 		}
 	}
 
-	reply, err := p.q.send(p.callCtx, r)
+	ctx := p.callCtx
+	if p.idle() {
+		ctx = p.idleCtx
+	}
+	reply, err := p.q.send(ctx, r)
 	if err != nil {
 		p.unconfirmed = p.unconfirmed || r.wanted > 0 && p.q.mayHaveWritten(err)
-		if p.stopping && len(p.running)+len(p.results) == 0 {
+		if p.stopping && p.idle() {
 			p.unconfirmed = false // no work would be lost, so the shutdown does not wait; the leases expire
 		}
-		p.backOff(err)
+		if ctx.Err() == nil { // an earlier error, or ErrShutdownTimeout, says more than a cancellation
+			p.backOff(err)
+		}
 		return
 	}
 	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, false, reply.drained
@@ -134,9 +141,6 @@ func (p *pool[T]) reportDead(dead []string, results []result) {
 
 // backOff reports the error of a call and delays the next call.
 func (p *pool[T]) backOff(err error) {
-	if p.callCtx.Err() != nil {
-		return // an earlier error, or ErrShutdownTimeout, says more than the cancellation
-	}
 	p.lastErr = err
 	p.failures++
 	limit := min(p.q.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
@@ -164,8 +168,10 @@ func (p *pool[T]) renewed(sent time.Time, lost []string) {
 // startAll starts the handlers for the jobs that were claimed by a call sent at the given time.
 func (p *pool[T]) startAll(sent time.Time, claimed []string) {
 	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.q.opts.Lease/2 {
-		p.unconfirmed = true // the leases may be about to expire, so the next call renews them first
-		p.q.report("claim jobs", errSlowReply)
+		p.unconfirmed = true                   // the leases may be about to expire, so the next call renews them first
+		if p.clock == (engine.SystemClock{}) { // otherwise a test has probably advanced the clock
+			p.q.report("claim jobs", errSlowReply)
+		}
 		return
 	}
 	for job := range slices.Chunk(claimed, 2) {

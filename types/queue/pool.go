@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -16,6 +17,7 @@ const (
 	pollInterval    = 5 * time.Second       // how often an idle pool checks for jobs without being woken
 	firstRetryDelay = 50 * time.Millisecond // the backoff after the store's first error
 	releaseTimeout  = 5 * time.Second       // how long after the shutdown timeout a pool tries to store its results
+	idleTimeout     = 2 * time.Second       // how long a stopped pool without jobs or results waits for a call
 	retryLimit      = time.Second           // how long a remote store retries a call before the pool reports the error
 )
 
@@ -50,6 +52,7 @@ type pool[T any] struct {
 	stopCtx context.Context // done when the pool must stop claiming jobs
 	workCtx context.Context // the parent of the handlers' contexts; done after the shutdown timeout
 	callCtx context.Context // for calls to the store; done releaseTimeout after workCtx
+	idleCtx context.Context // replaces callCtx while the pool is idle; done idleTimeout after stopCtx
 
 	stopping, timedOut bool // whether stopCtx and workCtx were done at the start of the current step
 
@@ -85,7 +88,7 @@ func newPool[T any](q *Queue[T], workers int, handler func(context.Context, Job[
 
 // run runs jobs until ctx is done and the shutdown is complete, or until the store is closed.
 func (p *pool[T]) run(ctx context.Context) (err error) {
-	var cancelWork, cancelCalls context.CancelCauseFunc
+	var cancelWork, cancelCalls, cancelIdle context.CancelCauseFunc
 	p.stopCtx = ctx
 	p.callCtx, cancelCalls = context.WithCancelCause(context.WithoutCancel(ctx))
 	p.workCtx, cancelWork = context.WithCancelCause(p.callCtx)
@@ -98,6 +101,8 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 		}
 	}()
 	p.callCtx = command.WithRetryLimit(p.callCtx, func(d time.Duration) bool { return d > retryLimit })
+	p.idleCtx, cancelIdle = context.WithCancelCause(p.callCtx)
+	p.cancelAfter(p.stopCtx, idleTimeout, cancelIdle)
 	p.cancelAfter(p.stopCtx, p.q.opts.ShutdownTimeout, cancelWork)
 	p.cancelAfter(p.workCtx, releaseTimeout, cancelCalls)
 
@@ -108,7 +113,7 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 			p.releaseAll()
 		}
 		switch {
-		case p.stopping && len(p.running)+len(p.results) == 0 && !p.unconfirmed:
+		case p.stopping && p.idle() && !p.unconfirmed:
 			return p.shutdownErr
 		case p.q.eng.Err() != nil:
 			return p.q.eng.Err()
@@ -125,12 +130,13 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 	}
 }
 
-// cancelAfter calls cancel when ctx has been done for d, unless the pool has stopped by then.
+// cancelAfter calls cancel when ctx has been done for d, unless the pool has stopped by then. It ignores the store's
+// clock, so that a test can stop a pool without advancing that clock.
 func (p *pool[T]) cancelAfter(ctx context.Context, d time.Duration, cancel context.CancelCauseFunc) {
 	go p.q.eng.Contained("queue shutdown", func() {
 		select {
 		case <-ctx.Done():
-			timer := p.clock.AfterFunc(d, func() { cancel(ErrShutdownTimeout) })
+			timer := engine.SystemClock{}.AfterFunc(d, func() { cancel(ErrShutdownTimeout) })
 			<-p.callCtx.Done()
 			timer.Stop()
 		case <-p.callCtx.Done():
@@ -169,6 +175,9 @@ func (p *pool[T]) releaseAll() {
 		p.finish(result{lease: l, action: actionRelease})
 	}
 }
+
+// idle reports whether the pool has neither running handlers nor results to store.
+func (p *pool[T]) idle() bool { return len(p.running)+len(p.results) == 0 }
 
 // free returns the number of jobs that the pool can claim.
 func (p *pool[T]) free() int {

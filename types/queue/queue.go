@@ -32,13 +32,14 @@ type Options struct {
 	// of it. The minimum is 10 milliseconds. The default is 30 seconds.
 	Lease time.Duration
 
-	// ShutdownTimeout is how long Run waits for running handlers after its context is done. The minimum is one
-	// millisecond. The default is 10 seconds.
+	// ShutdownTimeout is how long Run waits for running handlers after its context is done. It is in real time,
+	// even under a test clock. The minimum is one millisecond. The default is 10 seconds.
 	ShutdownTimeout time.Duration
 
 	// OnError receives the errors from which Run recovers: failed calls to the store, lost leases, panics of
 	// handlers, and [ErrDead]. It does not receive a handler's error if the job will be retried. It must be safe for
-	// concurrent use and must not block. The default is to log a warning to the store's logger.
+	// concurrent use and must not block. The default is to log them to store.Options.Logger or
+	// remote.Options.Logger. Without a logger, only panics are logged, to slog.Default.
 	OnError func(error)
 }
 
@@ -97,7 +98,11 @@ func (q *Queue[T]) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, command.PlainScriptError(err))
+	if op != "add" {
+		err = command.WithoutTxAdvice(err)
+	}
+	keys := fmt.Sprintf("one of the keys %.100q", strings.TrimSuffix(q.keys[readyKey], "ready")+"*")
+	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, command.PlainScriptError(err, keys))
 }
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.

@@ -62,9 +62,9 @@ func (q *Queue[T]) checkRun(ctx context.Context, workers int, handler func(conte
 	case q.opts.MaxAttempts < 0:
 		return fmt.Errorf("%w: MaxAttempts must not be negative", store.ErrOptions)
 	case q.opts.ShutdownTimeout < time.Millisecond:
-		return fmt.Errorf("%w: ShutdownTimeout must be at least 1ms", store.ErrOptions)
+		return fmt.Errorf("%w: ShutdownTimeout is %v, but must be at least 1ms", store.ErrOptions, q.opts.ShutdownTimeout)
 	case q.opts.Lease < minLease:
-		return fmt.Errorf("%w: Lease must be at least %v", store.ErrOptions, minLease)
+		return fmt.Errorf("%w: Lease is %v, but must be at least %v", store.ErrOptions, q.opts.Lease, minLease)
 	case q.eng.InTx(ctx):
 		return store.ErrInTx
 	}
@@ -134,9 +134,12 @@ func (p *pool[T]) work(ctx context.Context, l *lease, record string) {
 		res.action, res.parameter = actionRetry, "0" // used if Options.Backoff panics
 		err := errGoexit
 		if v := recover(); v != nil {
-			stack := string(debug.Stack())
-			err = fmt.Errorf("panic: %v\n\n%s", v, stack)
-			p.q.report("run a handler", err, slog.String("stack", stack))
+			err = fmt.Errorf("panic: %v\n\n%s", v, debug.Stack())
+			if p.q.opts.OnError == nil {
+				p.q.eng.Log().EmitPanic("queue handler", v)
+			} else {
+				p.q.report("run job "+job.ID, err)
+			}
 		}
 		res = p.q.outcome(ctx, l, job.Attempt, err)
 	}()

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/types"
 )
 
@@ -181,7 +182,7 @@ func TestStoreErrorsAreRetried(t *testing.T) {
 		pass(time.Minute)
 		reported := errs.take()
 		require.ErrorIs(t, reported[0], store.ErrWrongType)
-		require.NotContains(t, reported[0].Error(), "script")
+		require.ErrorContains(t, reported[0], `one of the keys "queue:{q}:*" holds a value of another type`)
 		require.InDelta(t, 50, len(reported), 20) // one or two seconds apart
 		require.Contains(t, strings.Join(log.take(), ""), "queue: cannot update jobs")
 
@@ -256,6 +257,49 @@ func TestShutdownWhileStoreHangs(t *testing.T) {
 		require.ErrorIs(t, stop(), ErrShutdownTimeout)
 		require.Equal(t, q.opts.ShutdownTimeout+releaseTimeout, time.Since(began))
 		pass(time.Minute)
+	})
+}
+
+func TestIdleShutdownWhileStoreHangs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		var errs recorder[error]
+		q := New[int](s, "q", Options{OnError: errs.add})
+		block(t, q, time.Minute)
+		stop, began := start(t, q, 1, recordValues(new(recorder[int]))), time.Now()
+		require.NoError(t, stop())
+		require.Equal(t, idleTimeout, time.Since(began))
+		require.Empty(t, errs.take())
+		pass(time.Minute)
+	})
+}
+
+// TestClockAdvancesDuringClaim also checks that the shutdown timeout does not depend on the test clock.
+func TestClockAdvancesDuringClaim(t *testing.T) {
+	clock := redistest.NewClock(time.Time{})
+	bubble(t, store.Options{Clock: clock}, func(t *testing.T, s *store.Store) {
+		var errs, causes recorder[error]
+		q := New[int](s, "q", Options{OnError: errs.add})
+		add(t, q, 7)
+		block(t, q, time.Second)
+		stop := start(t, q, 1, recordCause(&causes))
+		clock.Advance(q.opts.Lease * 2 / 3)
+		pass(time.Second)
+		require.ErrorIs(t, stop(), ErrShutdownTimeout)
+		require.Equal(t, []error{ErrShutdownTimeout}, causes.take())
+		require.Empty(t, errs.take())
+	})
+}
+
+func TestPanicIsLoggedByDefault(t *testing.T) {
+	var log logWriter
+	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxAttempts: 1})
+		id := add(t, q, 7)
+		start(t, q, 1, func(context.Context, Job[int]) error { panic("secret") })
+		text := strings.Join(log.take(), "")
+		require.Contains(t, text, "panic contained")
+		require.Contains(t, text, "dead_letter="+id)
+		require.NotContains(t, text, "secret")
 	})
 }
 

@@ -93,6 +93,17 @@ func TestReleaseRetriesBrieflyAfterCancel(t *testing.T) {
 	})
 }
 
+func TestReleaseOfLostLeaseRetriesBriefly(t *testing.T) {
+	withFake(t, func(t *testing.T, fake *redistest.Server, s *store.Store) {
+		lease := mustWait(t, s, "k", lock.Options{})
+		fake.Fault(redistest.Fault{Error: redistest.Loading})
+		<-lease.Context().Done()
+		start := time.Now()
+		require.ErrorIs(t, lease.Release(t.Context()), lock.ErrLost)
+		require.Less(t, time.Since(start), 2*time.Second)
+	})
+}
+
 func TestWaitersDoNotStampede(t *testing.T) {
 	withFake(t, func(t *testing.T, fake *redistest.Server, s *store.Store) {
 		const waiters = 100
