@@ -17,10 +17,11 @@ func minRatios() map[string]map[string]map[string]float64 {
 			"set existing": {manyMap: 0.85},
 		},
 		liveWorkloads()[0].name: {
-			"set new":      {otterV2: 1.5},
-			"get, hit":     {otterV2: 1},
-			"get, miss":    {otterV2: 1.5},
-			"set existing": {otterV2: 0.9},
+			"set new":       {otterV2: 1.5},
+			"get, hit":      {otterV2: 1},
+			"get, miss":     {otterV2: 1.5},
+			"set existing":  {otterV2: 0.9},
+			"set and evict": {otterV2: 0.8},
 		},
 		counterWorkload().name: {
 			"incr": {manyMap: 0.68},
