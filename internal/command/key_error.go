@@ -87,7 +87,7 @@ func PlainScriptError(err error, keys string) error {
 // unchanged.
 func WithoutTxAdvice(err error) error {
 	if errors.Is(err, engine.ErrInTx) {
-		return &keyError{"reside: call inside a transaction would deadlock: make it before or after the transaction", err}
+		return &keyError{"reside: call inside a transaction would deadlock: make it outside the transaction", err}
 	}
 	return err
 }

@@ -115,7 +115,7 @@ func TestErrorsAreThoseOfHandles(t *testing.T) {
 	require.NoError(t, err)
 	err = s.Update(ctx, func(ctx context.Context, _ *store.Tx) error { return l.Wait(ctx, "k") }, "k")
 	require.ErrorIs(t, err, store.ErrInTx)
-	require.ErrorContains(t, err, "before or after the transaction")
+	require.ErrorContains(t, err, "outside the transaction")
 
 	for err = nil; err == nil; {
 		_, err = types.NewList[[]byte](s, "list").PushBack(ctx, make([]byte, 100_000))

@@ -151,7 +151,9 @@ func (l *Lock) renew(ctx context.Context, value string) error {
 func (l *Lock) release(callerCtx context.Context, value string) error {
 	ctx := context.WithoutCancel(callerCtx)
 	if l.remote {
-		ctx = command.WithRetryLimit(ctx, func(d time.Duration) bool { return d > time.Second && callerCtx.Err() != nil })
+		ctx = command.WithRetryLimit(ctx, func(elapsed time.Duration) bool {
+			return elapsed > time.Second && callerCtx.Err() != nil
+		})
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, l.ttl) // by then the key has expired
 		defer cancel()

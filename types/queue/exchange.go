@@ -125,7 +125,8 @@ func (p *pool[T]) exchange(now time.Time) {
 
 // mayHaveWritten reports whether a script that failed with err may have changed the store.
 func (q *Queue[T]) mayHaveWritten(err error) bool {
-	return bridge.Target(q.store).Remote == nil || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*script.Error))
+	inProcess := bridge.Target(q.store).Remote == nil
+	return inProcess || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*script.Error))
 }
 
 // reportDead reports the jobs that a call with the given results has made dead letters.

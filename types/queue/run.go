@@ -62,7 +62,8 @@ func (q *Queue[T]) checkRun(ctx context.Context, workers int, handler func(conte
 	case q.opts.MaxAttempts < 0:
 		return fmt.Errorf("%w: MaxAttempts must not be negative", store.ErrOptions)
 	case q.opts.ShutdownTimeout < time.Millisecond:
-		return fmt.Errorf("%w: ShutdownTimeout is %v, but must be at least 1ms", store.ErrOptions, q.opts.ShutdownTimeout)
+		return fmt.Errorf("%w: ShutdownTimeout is %v, but must be at least 1ms",
+			store.ErrOptions, q.opts.ShutdownTimeout)
 	case q.opts.Lease < minLease:
 		return fmt.Errorf("%w: Lease is %v, but must be at least %v", store.ErrOptions, q.opts.Lease, minLease)
 	case q.eng.InTx(ctx):
