@@ -145,13 +145,13 @@ func (c *Cache[K, V]) closedError() error {
 	if c.eng.Closed() {
 		return engine.ErrClosed
 	}
-	return errClosed{}
+	return cacheClosedError{}
 }
 
-type errClosed struct{}
+type cacheClosedError struct{}
 
-func (errClosed) Error() string { return "reside: the cache is closed" }
-func (errClosed) Unwrap() error { return engine.ErrClosed }
+func (cacheClosedError) Error() string { return "reside: the cache is closed" }
+func (cacheClosedError) Unwrap() error { return engine.ErrClosed }
 
 // Check returns c.Err() if the cache or its engine is closed, and ctx.Err() otherwise.
 func (c *Cache[K, V]) Check(ctx context.Context) error {
