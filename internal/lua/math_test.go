@@ -52,7 +52,8 @@ func (s *server) compareMath(expression string, pairs [][2]float64) (identical f
 			continue
 		}
 		worst = max(worst, max(a, b)-min(a, b))
-		if b<<40 == 0 || got != got || want != want {
+		nearOne := p[0] != 1 && math.Abs(p[0]-1) < 0x1p-48 // glibc rounds (1-2^-53)^-1 to 1, which is not the nearest
+		if b<<40 == 0 && !nearOne || got != got || want != want {
 			s.t.Errorf("%s of %v: got %v (%x), want %v (%x)", expression, p, got, a, want, b)
 		}
 	}
