@@ -167,6 +167,7 @@ func TestCacheUnderLoad(t *testing.T) {
 			switch {
 			case err != nil:
 				require.ErrorIs(t, err, store.ErrClosed)
+				require.ErrorContains(t, err, "the cache is closed")
 			case e.Kind == types.CacheSet:
 				require.Zero(t, seen[e.Key])
 				seen[e.Key], weight = e.V, weight+e.V%9+1

@@ -49,10 +49,7 @@ func AppendAny(dst []byte, v any) ([]byte, error) {
 func DecodeAny(b []byte, v reflect.Value) error {
 	if err := decodeField(b, v, formatOfField(v.Type())); err != nil {
 		v.SetZero()
-		if why := (*msgpack.Error)(nil); errors.As(err, &why) { // the texts of other causes may contain the value
-			return fmt.Errorf("%w: %w", ErrDecode, why)
-		}
-		return ErrDecode
+		return explainDecode(err)
 	}
 	return nil
 }
@@ -67,9 +64,18 @@ func DecodeFields(pairs [][]byte, v reflect.Value) error {
 		return ErrDecode
 	case l.element == 0 && len(pairs) == 0: // the reply of HGETALL for a missing key
 		return nil
-	case l.decode(pairs, v) != nil:
+	}
+	if err := l.decode(pairs, v); err != nil {
 		v.SetZero()
-		return ErrDecode
+		return explainDecode(err)
 	}
 	return nil
+}
+
+// explainDecode returns ErrDecode, with the text of cause if that cannot contain a value.
+func explainDecode(cause error) error {
+	if why := (*msgpack.Error)(nil); errors.As(cause, &why) {
+		return fmt.Errorf("%w: %w", ErrDecode, why)
+	}
+	return ErrDecode
 }

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pubsub"
 )
 
@@ -84,14 +83,15 @@ func (c *Cache[K, V]) send(e Event[K, V]) {
 
 // Reader is a subscription to the events of a cache.
 type Reader[K comparable, V any] struct {
-	ctx, life context.Context
-	kinds     uint
-	queue     *pubsub.Queue[Event[K, V]]
+	ctx   context.Context
+	cache *Cache[K, V]
+	kinds uint
+	queue *pubsub.Queue[Event[K, V]]
 }
 
 // Listen subscribes to events until ctx is done. kinds is a bit mask with bit 1<<k set for each wanted Change k.
 func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
-	r := &Reader[K, V]{ctx, c.life, kinds, pubsub.NewQueue[Event[K, V]](maxEvents, 0)}
+	r := &Reader[K, V]{ctx, c, kinds, pubsub.NewQueue[Event[K, V]](maxEvents, 0)}
 	c.readers.set(r, true)
 	context.AfterFunc(ctx, func() {
 		c.readers.set(r, false)
@@ -104,17 +104,17 @@ func (c *Cache[K, V]) Listen(ctx context.Context, kinds uint) *Reader[K, V] {
 // point. It returns an error once the reader's context is done, or the cache is closed and the queue is drained.
 func (r *Reader[K, V]) Next() (e Event[K, V], lost int64, err error) {
 	for r.ctx.Err() == nil {
-		closed := r.life.Err() != nil // queued events are delivered before ErrClosed
+		closed := r.cache.life.Err() != nil // queued events are delivered before ErrClosed
 		if e, lost, ok := r.queue.Take(); ok {
 			return e, lost, nil
 		}
 		if closed {
-			return e, 0, engine.ErrClosed
+			return e, 0, r.cache.closedError()
 		}
 		select {
 		case <-r.queue.Wake:
 		case <-r.ctx.Done():
-		case <-r.life.Done():
+		case <-r.cache.life.Done():
 		}
 	}
 	return e, 0, r.ctx.Err()

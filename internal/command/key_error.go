@@ -1,7 +1,6 @@
 package command
 
 import (
-	"errors"
 	"strconv"
 	"strings"
 
@@ -63,33 +62,6 @@ func remoteError(err error, info *Info, keys []engine.Key) error {
 	}
 	return &keyError{"reside: " + describeKeys(keys) + " does not hold " + typeOfGroup(info.Group) + "; " +
 		engine.WrongTypeRemedy, err}
-}
-
-// PlainScriptError rewords err, the error of one of Reside's own scripts, as the error of a handle. It omits the
-// script's SHA1 and line, which mean nothing to a user. keys describes the script's keys. The result wraps err.
-func PlainScriptError(err error, keys string) error {
-	text, fromScript := strings.CutPrefix(err.Error(), "reside: script: ")
-	switch {
-	case errors.Is(err, engine.ErrWrongType):
-		return &keyError{"reside: " + keys + " holds a value of another type; use another name, or delete the key", err}
-	case !fromScript:
-		return err
-	case errors.Is(err, engine.ErrNoMemory) && strings.HasPrefix(text, "OOM command"):
-		return &keyError{engine.ErrNoMemory.Error(), err}
-	case errors.Is(err, engine.ErrReplica):
-		return &keyError{engine.ErrReplica.Error(), err}
-	}
-	text, _, _ = strings.Cut(text, " script: ")
-	return &keyError{"reside: " + strings.TrimPrefix(text, "ERR "), err}
-}
-
-// WithoutTxAdvice rewords engine.ErrInTx for a call that has no form for transactions. It returns other errors
-// unchanged.
-func WithoutTxAdvice(err error) error {
-	if errors.Is(err, engine.ErrInTx) {
-		return &keyError{"reside: call inside a transaction would deadlock: make it outside the transaction", err}
-	}
-	return err
 }
 
 // typeOfGroup returns the type of value that the commands of a command group operate on, as a phrase for error

@@ -84,6 +84,8 @@ func TestResultsOfAnotherType(t *testing.T) {
 	fails(script.New[user]("return {'Name'}").Run(t.Context(), s, nil))
 	fails(script.New[user]("return {'Age', 'x'}").Run(t.Context(), s, nil))
 	fails(script.New[map[string]int]("return {'a', {}}").Run(t.Context(), s, nil))
+	_, err := script.New[user]("return {'Age', 'x'}").Run(t.Context(), s, nil)
+	require.ErrorContains(t, err, "field Age")
 	got, err := script.New[[]int]("redis.call('INCR', 'k') return {1, 'x'}").Run(t.Context(), s, nil)
 	fails(got, err)
 	require.Nil(t, got)
