@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -155,5 +155,5 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) {
 
 // wrap adds the limiter's prefix to err. It omits the key, which may be a secret such as an API key.
 func (l *Limiter) wrap(err error) error {
-	return fmt.Errorf("limiter %q: %w", l.prefix, command.WithoutTxAdvice(command.PlainScriptError(err, "the key")))
+	return fmt.Errorf("limiter %q: %w", l.prefix, scripterr.Reword(err, "the key"))
 }

@@ -123,7 +123,7 @@ func TestErrorsAreThoseOfHandles(t *testing.T) {
 	require.EqualError(t, l.Wait(ctx, "k"), `limiter "": `+store.ErrNoMemory.Error())
 	err = l.Wait(ctx, "list")
 	require.ErrorIs(t, err, store.ErrWrongType)
-	require.ErrorContains(t, err, "the key holds a value of another type")
+	require.ErrorContains(t, err, "the key holds another type")
 }
 
 func TestDenialWritesNothingAndKeyExpires(t *testing.T) {

@@ -128,7 +128,7 @@ func (l *Lease) renew() {
 	case errors.Is(err, ErrLost):
 		l.end(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
 	default:
-		l.renewErr = plainError(err)
+		l.renewErr = reword(err)
 		l.renewAfter(l.lock.ttl / 10)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 // ErrLost means that a lease ended before it was released: its key was deleted or overwritten, or could not be renewed
@@ -109,7 +109,7 @@ func (l *Lock) acquire(ctx context.Context, waiter bool) (*Lease, error) {
 	} else {
 		token, err = acquireScript.Run(ctx, l.store, []string{l.key, l.counter}, value, l.ttl.Milliseconds())
 	}
-	if err != nil && l.mayHaveWritten(err) {
+	if err != nil && scripterr.MayHaveWritten(l.store, err) {
 		l.abandon(value)
 	}
 	if err != nil || token == 0 {
@@ -125,13 +125,6 @@ func (l *Lock) acquire(ctx context.Context, waiter bool) (*Lease, error) {
 		now = l.eng.Clock().Now()
 	}
 	return newLease(ctx, l, value, token, sent, now), nil
-}
-
-// mayHaveWritten reports whether a script that failed with err may have changed the store. A server does not roll a
-// script back, and an in-process store applies a write before it waits for the fsync, which can fail.
-func (l *Lock) mayHaveWritten(err error) bool {
-	var raised *script.Error
-	return !l.remote || errors.Is(err, command.ErrUnknown) || errors.As(err, &raised)
 }
 
 // validity returns how long a lease is valid after the request that set the TTL was sent. The margin is Redlock's: 1%
@@ -181,9 +174,7 @@ func (l *Lock) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s lock %q: %w", op, l.key, plainError(err))
+	return fmt.Errorf("%s lock %q: %w", op, l.key, reword(err))
 }
 
-func plainError(err error) error {
-	return command.WithoutTxAdvice(command.PlainScriptError(err, "the lock's key"))
-}
+func reword(err error) error { return scripterr.Reword(err, "the lock's key") }

@@ -63,10 +63,13 @@ func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, delay time.Duratio
 	default:
 		_, err = runRepeatable(ctx, q.store, addAfterScript, q.keys, id, payload, ms)
 	}
-	if err != nil && !errors.Is(err, command.ErrUnknown) {
-		id = ""
+	switch {
+	case err == nil || errors.Is(err, command.ErrUnknown):
+		return id, q.wrap("add", err)
+	case errors.Is(err, store.ErrInTx): // its advice to use In applies here
+		return "", q.annotate("add", err)
 	}
-	return id, q.wrap("add", err)
+	return "", q.wrap("add", err)
 }
 
 // addDirectly makes the same change as addScript or addAfterScript, with handles. Remote transactions need it, because

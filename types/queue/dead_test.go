@@ -26,6 +26,7 @@ func TestFailedAttempts(t *testing.T) {
 	}{
 		"error":       {func() error { return errFailed }, 3, 0, "failed"},
 		"permanent":   {func() error { return fmt.Errorf("a: %w", Permanent(errFailed)) }, 1, 0, "a: failed"},
+		"store error": {func() error { return store.ErrWrongType }, 3, 0, store.ErrWrongType.Error()},
 		"long error":  {func() error { return longError }, 3, 0, strings.Repeat("€", 341)},
 		"nil pointer": {func() error { return (*fs.PathError)(nil) }, 3, 3, "panic: runtime error"},
 		"panic":       {func() error { panic("bug") }, 3, 3, "panic: bug"},

@@ -10,11 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 // This file implements a pool's call to the store.
@@ -99,7 +97,7 @@ func (p *pool[T]) exchange(now time.Time) {
 	}
 	reply, err := p.q.send(ctx, r)
 	if err != nil {
-		p.unconfirmed = p.unconfirmed || r.wanted > 0 && p.q.mayHaveWritten(err)
+		p.unconfirmed = p.unconfirmed || r.wanted > 0 && scripterr.MayHaveWritten(p.q.store, err)
 		if p.stopping && p.idle() {
 			p.unconfirmed = false // no work would be lost, so the shutdown does not wait; the leases expire
 		}
@@ -123,12 +121,6 @@ func (p *pool[T]) exchange(now time.Time) {
 	p.startAll(now, reply.claimed)
 }
 
-// mayHaveWritten reports whether a script that failed with err may have changed the store.
-func (q *Queue[T]) mayHaveWritten(err error) bool {
-	inProcess := bridge.Target(q.store).Remote == nil
-	return inProcess || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*script.Error))
-}
-
 // reportDead reports the jobs that a call with the given results has made dead letters.
 func (p *pool[T]) reportDead(dead []string, results []result) {
 	for job := range slices.Chunk(dead, 2) {
@@ -147,7 +139,7 @@ func (p *pool[T]) backOff(err error) {
 	limit := min(p.q.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
 	p.retryAt = p.clock.Now().Add(backoff(p.failures, firstRetryDelay, limit))
 	if !errors.Is(err, store.ErrClosed) {
-		p.q.report("update jobs", err)
+		p.q.report("update jobs", p.q.reword(err))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -93,16 +94,22 @@ func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *
 	return &Queue[T]{store: s, eng: bridge.Engine(s), name: name, keys: keys, codec: c, opts: o}
 }
 
-// wrap adds the operation and the queue's name to err. It returns nil if err is nil.
+// wrap rewords and annotates an error of the store. It returns nil if err is nil.
 func (q *Queue[T]) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if op != "add" {
-		err = command.WithoutTxAdvice(err)
-	}
-	keys := fmt.Sprintf("one of the keys %.100q", strings.TrimSuffix(q.keys[readyKey], "ready")+"*")
-	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, command.PlainScriptError(err, keys))
+	return q.annotate(op, q.reword(err))
+}
+
+// annotate adds the operation and the queue's name to err.
+func (q *Queue[T]) annotate(op string, err error) error {
+	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, err)
+}
+
+func (q *Queue[T]) reword(err error) error {
+	pattern := strings.TrimSuffix(q.keys[readyKey], "ready") + "*"
+	return scripterr.Reword(err, fmt.Sprintf("one of the keys %.100q", pattern))
 }
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.

@@ -78,7 +78,7 @@ func (q *Queue[T]) report(op string, err error, attrs ...slog.Attr) {
 		q.eng.Log().Emit("queue: "+op, slog.LevelWarn, "queue: cannot "+op, "error", err, slog.GroupAttrs("", attrs...))
 		return
 	}
-	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.wrap(op, err)) })()
+	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.annotate(op, err)) })()
 }
 
 // listen wakes the pool whenever a job may have become the next to run, until ctx is done.

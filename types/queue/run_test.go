@@ -182,7 +182,7 @@ func TestStoreErrorsAreRetried(t *testing.T) {
 		pass(time.Minute)
 		reported := errs.take()
 		require.ErrorIs(t, reported[0], store.ErrWrongType)
-		require.ErrorContains(t, reported[0], `one of the keys "queue:{q}:*" holds a value of another type`)
+		require.ErrorContains(t, reported[0], `one of the keys "queue:{q}:*" holds another type`)
 		require.InDelta(t, 50, len(reported), 20) // one or two seconds apart
 		require.Contains(t, strings.Join(log.take(), ""), "queue: cannot update jobs")
 
