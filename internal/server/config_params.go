@@ -71,7 +71,7 @@ func buildParams() []param {
 	for i, name := range lazyFree {
 		all = append(all, yesParam(name, func(d *draft) *bool { return &d.settings.lazyFree[i] }))
 	}
-	return slices.Concat(all, persistenceParams(), replicationParams(), fixedParams())
+	return slices.Concat(all, persistenceParams(), replicationParams(), monitoringParams(), accessParams(), fixedParams())
 }
 
 // lazyFree lists the parameters that select which memory Redis frees in the background. They are stored only for

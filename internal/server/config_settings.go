@@ -28,6 +28,8 @@ type settings struct {
 	trackedKeys int64 // maximum keys in the tracking table, or 0 for no limit
 
 	replicaSettings
+	monitoringSettings
+	accessSettings
 
 	// These are only reported by CONFIG GET, and have no effect.
 	noSyncOnRewrite bool
@@ -52,6 +54,8 @@ const (
 // settings returns the initial settings of a server with these options.
 func (o *Options) settings() *settings {
 	return &settings{
+		monitoringSettings: defaultMonitoring,
+		accessSettings:     o.accessSettings(),
 		replicaSettings: replicaSettings{
 			primaryUser: o.PrimaryUser, primaryPassword: o.PrimaryPassword, replicationTLS: o.PrimaryTLS != nil,
 			announced: true, priority: 100, shutdownTimeout: 10 * time.Second, disklessLoad: "swapdb",
@@ -99,6 +103,7 @@ func (s *Server) configure(change func(*settings)) {
 	next := *old
 	change(&next)
 	s.settings.Store(&next)
+	s.settingsChanged(old, &next)
 	if next.timeout != old.timeout {
 		for _, c := range s.conns {
 			c.idleTimeout.reset()
