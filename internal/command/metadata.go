@@ -77,21 +77,25 @@ var tips = map[string]string{
 		"migrate object|encoding object|freq object|idletime object|refcount pttl randomkey scan spop srandmember sscan time ttl xadd xautoclaim xclaim " +
 		"xinfo|consumers xpending xtrim zrandmember zscan " +
 		"cluster|bumpepoch cluster|count-failure-reports cluster|getkeysinslot cluster|info cluster|links cluster|myshardid " +
-		"cluster|nodes cluster|replicas cluster|shards cluster|slaves cluster|slots",
+		"cluster|nodes cluster|replicas cluster|shards cluster|slaves cluster|slots slowlog|get slowlog|len " + latencyReports,
 	"nondeterministic_output_order": "command command|docs command|info command|list function|list hgetall hkeys hvals keys sdiff sinter smembers sunion",
-	"request_policy:all_nodes":      "client|setinfo client|setname config|resetstat config|rewrite config|set script|flush script|load",
+	"request_policy:all_nodes": "client|setinfo client|setname config|resetstat config|rewrite config|set script|flush script|load " +
+		"acl|deluser acl|save acl|setuser slowlog|get slowlog|len slowlog|reset latency|reset " + latencyReports,
 	"request_policy:all_shards": "dbsize flushall flushdb info keys memory|doctor memory|malloc-stats memory|purge memory|stats ping randomkey wait " +
 		"script|exists script|kill waitaof function|delete function|flush function|kill function|load function|restore function|stats",
 	"request_policy:multi_shard":      "del exists mget mset touch unlink",
 	"request_policy:special":          "scan",
 	"response_policy:agg_logical_and": "script|exists",
 	"response_policy:agg_min":         "wait waitaof",
-	"response_policy:agg_sum":         "dbsize del exists touch unlink",
+	"response_policy:agg_sum":         "dbsize del exists touch unlink slowlog|len latency|reset",
 	"response_policy:all_succeeded": "client|setinfo client|setname config|resetstat config|rewrite config|set flushall flushdb memory|purge mset " +
-		"ping script|flush script|load function|delete function|flush function|load function|restore",
+		"ping script|flush script|load function|delete function|flush function|load function|restore " +
+		"acl|deluser acl|save acl|setuser slowlog|reset",
 	"response_policy:one_succeeded": "script|kill function|kill",
-	"response_policy:special":       "function|stats info memory|doctor memory|malloc-stats memory|stats randomkey scan",
+	"response_policy:special":       "function|stats info memory|doctor memory|malloc-stats memory|stats randomkey scan " + latencyReports,
 }
+
+const latencyReports = "latency|doctor latency|graph latency|histogram latency|history latency|latest"
 
 // Tips returns the command's tips for COMMAND INFO, sorted.
 func (i *Info) Tips() (list []string) {

@@ -16,4 +16,4 @@ func accessParams() []param {
 }
 
 // settingsChanged applies the settings that other state depends on. s.mu must be held.
-func (s *Server) settingsChanged(old, next *settings) {}
+func (s *Server) settingsChanged(old, next *settings) { s.updateMonitoring() }

@@ -102,6 +102,7 @@ func (c *conn) flagLetters() string {
 		}
 	}
 	add(c.replica != nil, 'S')
+	add(c.isMonitor, 'O')
 	add(c.isSubscriber(), 'P')
 	add(c.queued >= 0, 'x')
 	add(c.blocking.waits(), 'b')

@@ -16,7 +16,7 @@ func sessionDefs() []command.Command {
 	var all []command.Command
 	for _, family := range [][]command.Command{connectionDefs(), authDefs(), multiDefs(), clientDefs(), trackingDefs(), infoDefs(), configDefs(), commandDefs(),
 		memoryDefs(), timeDefs(), debugDefs(), saveDefs(), evalDefs(), scriptDefs(), fcallDefs(), functionDefs(), waitDefs(),
-		roleDefs(), syncDefs(), failoverDefs(), migrateDefs(), subscribeDefs(), clusterDefs()} {
+		roleDefs(), syncDefs(), failoverDefs(), migrateDefs(), subscribeDefs(), clusterDefs(), slowLogDefs(), latencyDefs(), monitorDefs()} {
 		all = append(all, family...)
 	}
 	return all
@@ -97,7 +97,7 @@ func (c *conn) selects(q queued) (db int, ok bool) {
 	if q.cmd.ID != c.srv.selectID {
 		return 0, false
 	}
-	n, ok := arg.ParseInt(q.argv[0])
+	n, ok := arg.ParseInt(q.argv[1])
 	return int(n), ok && c.isDB(n)
 }
 
@@ -109,6 +109,7 @@ func (c *conn) quitCommand(command.RestArgs) (r reply.None, err error) {
 func (c *conn) reset(command.NoArgs) (string, error) {
 	c.endMulti()
 	c.mute = repliesOn
+	c.setMonitor(false)
 	if err := c.setTracking(tracking{}); err != nil {
 		return "", err
 	}

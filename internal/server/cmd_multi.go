@@ -24,8 +24,11 @@ type multi struct {
 // queued is a command with its own copy of its arguments.
 type queued struct {
 	cmd  *command.Named
-	argv [][]byte
+	argv [][]byte // starts with the command name
 }
+
+// args returns the arguments after the command name.
+func (q queued) args() [][]byte { return q.argv[q.cmd.Meta().NameLen():] }
 
 const transactionFlags = command.NoScript | command.Loading | command.Stale | command.Fast | command.AllowBusy
 
@@ -66,7 +69,7 @@ func (c *conn) enqueue(cmd *command.Named, argv [][]byte) {
 	m.overhead += queuedOverhead + argumentOverhead*int64(len(argv))
 	c.update(func() {
 		c.queued = len(m.queue)
-		for _, a := range argv {
+		for _, a := range argv[cmd.Meta().NameLen():] {
 			c.queuedBytes += int64(len(a))
 		}
 	})
@@ -164,6 +167,7 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	keys := append(c.keysOf(m), c.watch.Keys()...)
 	done, err := c.transact(m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
 		c.out.Truncate(c.mark)
+		c.shown.restart()
 		c.update(func() { c.db = db })
 		return c.tryExec(tx, m)
 	})
@@ -188,7 +192,7 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 	db := c.db
 	for _, q := range m.queue {
 		call := c.calls.get(q.cmd)
-		if call.Decode(&c.walker, q.argv, db) == nil {
+		if call.Decode(&c.walker, q.args(), db) == nil {
 			keys = append(keys, c.walker.Keys...)
 			if n, ok := c.selects(q); ok {
 				db = n
@@ -225,8 +229,9 @@ func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 // runQueue runs the queued commands and writes their replies. Its only error is engine.ErrRestart.
 func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 	c.out.Array(len(m.queue))
-	for _, q := range m.queue {
-		c.counter.begin(q.cmd.ID)
+	for i, q := range m.queue {
+		grouped := c.canGroup(q.cmd) && i < len(m.queue)-1
+		start := c.beginTimed(q.cmd, q.argv, fromQueue)
 		err := c.runQueued(tx, q)
 		if err == engine.ErrRestart {
 			return err
@@ -234,7 +239,11 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 		if err != nil {
 			c.fail(q.cmd, err)
 		}
-		c.counter.count(q.cmd.ID)
+		if grouped {
+			c.counter.count(q.cmd.ID)
+		} else {
+			c.endTimed(q.cmd, q.argv, fromQueue, start)
+		}
 		if c.aborting = cmp.Or(c.aborting, c.checkGrowth(tx)); c.aborting != nil || c.out.Overflowed() {
 			break
 		}
@@ -244,12 +253,12 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 
 func (c *conn) runQueued(tx *engine.Tx, q queued) error {
 	if c.srv.node != nil {
-		if err := c.admitInner(q.cmd, q.argv); err != nil {
+		if err := c.admitInner(q.cmd, q.args()); err != nil {
 			return err
 		}
 	}
 	call := c.calls.get(q.cmd)
-	if err := call.Decode(&c.walker, q.argv, c.db); err != nil {
+	if err := call.Decode(&c.walker, q.args(), c.db); err != nil {
 		return err
 	}
 	if call.session != nil {

@@ -187,8 +187,8 @@ func (c *conn) countSubscriptions() {
 		for k := range c.counts {
 			c.counts[k] = len(c.subs[k])
 		}
+		c.idleTimeout.subscribed.Store(c.isSubscriber() || c.isMonitor)
 	})
-	c.idleTimeout.subscribed.Store(c.isSubscriber())
 }
 
 // subscribed returns the subscription count reported in confirmations of kind k. Shard channels are counted

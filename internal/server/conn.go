@@ -35,6 +35,8 @@ type conn struct {
 	walker     arg.Walker
 	calls      calls
 	counter    callCounter
+	timedArgs  [][]byte // the running command, if runTimed runs it
+	shown      shownCalls
 	last       *command.Named // the last result of find
 	hashes     []uint64       // hashes of the first key of each pipelined command; see prefetch
 
@@ -60,6 +62,7 @@ type conn struct {
 	pushes          pushes
 	invalidationSeq int64           // sequence number of the last invalidation when this batch began
 	tracker         *engine.Tracker // nil until CLIENT TRACKING ON
+	everMonitor     bool            // the client has sent MONITOR
 	subs            *subscriptions  // nil until the first subscription
 	subsMu          sync.Mutex      // guards the contents of subs, which a slot map change may also modify
 	peer            *repl.Peer      // nil until REPLCONF
@@ -282,6 +285,7 @@ func (c *conn) cleanup() {
 	c.counter.endBatch()
 	c.srv.eng.Unwatch(&c.watch)
 	c.unsubscribeAll()
+	c.setMonitor(false)
 	c.untrack()
 	c.srv.messages.sendAsync(c.srv) // send the client's published messages even if its reply was never sent
 	if c.replica != nil {
@@ -331,13 +335,14 @@ type profile struct {
 	queuedBytes  int64
 	readsReplica bool // READONLY
 
-	replica  *repl.Replica // nil until SYNC or PSYNC
-	watching bool
-	noEvict  bool
-	noTouch  bool
-	tracking tracking
-	counts   [pubsub.Kinds]int // subscriptions
-	broken   atomic.Bool       // the REDIRECT target has disconnected
+	replica   *repl.Replica // nil until SYNC or PSYNC
+	isMonitor bool
+	watching  bool
+	noEvict   bool
+	noTouch   bool
+	tracking  tracking
+	counts    [pubsub.Kinds]int // subscriptions
+	broken    atomic.Bool       // the REDIRECT target has disconnected
 
 	seen   atomic.Int64 // unix ms of the last batch of commands
 	cmd    atomic.Int32 // ID of the last command, plus 1

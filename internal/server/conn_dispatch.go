@@ -46,18 +46,16 @@ func (c *conn) dispatch(argv [][]byte) {
 	case err != nil:
 		c.reject(cmd, err)
 	case c.multi != nil && !cmd.Meta().Flags.Has(command.Immediate):
-		c.enqueue(cmd, rest)
-	default:
+		c.enqueue(cmd, argv)
+	case c.canGroup(cmd) && c.in.Buffered() > 0 && c.in.Consumed() <= bigBytes:
 		c.counter.begin(cmd.ID)
-		if c.subs != nil {
-			c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
+		if c.runAndReply(cmd, argv, rest); c.out.Len() <= maxPending {
+			c.counter.count(cmd.ID)
+		} else { // a large reply may have taken long
+			c.endTimed(cmd, argv, fromClient, c.counter.at)
 		}
-		if err := c.run(cmd, rest); c.out.Overflowed() {
-			c.dropReply()
-		} else if err != nil {
-			c.fail(cmd, err)
-		}
-		c.counter.count(cmd.ID)
+	default:
+		c.runTimed(cmd, argv, rest)
 	}
 	if c.mute != repliesOn {
 		c.mute.apply(&c.out, c.mark)
@@ -71,6 +69,18 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 	if c.srv.node != nil {
 		c.endRouting(cmd)
+	}
+}
+
+// runAndReply runs the command in argv and writes its reply. rest holds the arguments after the command name.
+func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
+	if c.subs != nil {
+		c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
+	}
+	if err := c.run(cmd, rest); c.out.Overflowed() {
+		c.dropReply()
+	} else if err != nil {
+		c.fail(cmd, err)
 	}
 }
 
@@ -94,6 +104,8 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
 	case c.multi != nil && flags.Has(command.NoMulti):
 		return errNoMulti
+	case c.isMonitor && flags.Has(command.Write|command.ReadOnly|command.MayReplicate|command.RunsScript):
+		return errMonitorKeys
 	case c.srv.node != nil:
 		if err := c.route(cmd, argv); err != nil {
 			return err

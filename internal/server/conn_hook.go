@@ -80,12 +80,7 @@ func (c Call) each() func(yield func(*command.Named, [][]byte) bool) {
 		}
 		if m := c.conn.multi; m != nil && c.cmd.Meta().Flags.Has(command.RunsQueue) {
 			for _, q := range m.queue {
-				name := strings.Split(q.cmd.Meta().Name, "|")
-				argv := make([][]byte, 0, len(name)+len(q.argv))
-				for _, word := range name {
-					argv = append(argv, []byte(word))
-				}
-				if !yield(q.cmd, append(argv, q.argv...)) {
+				if !yield(q.cmd, q.argv) {
 					return
 				}
 			}

@@ -195,6 +195,7 @@ func (c *conn) waitReading(done <-chan struct{}, timeout time.Duration, stopOnEO
 // parameter and results. It first hands the event loop over to another goroutine, so that the caller may block.
 func (c *conn) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
 	c.sock.HandOver()
+	c.keepTimedArgs()
 	return c.idleTimeout.watchDisconnect(noTimeout)
 }
 

@@ -47,14 +47,14 @@ func (l *Local) do(words ...string) []byte {
 }
 
 func (l *Local) run(argv [][]byte) error {
-	cmd, rest, err := l.c.find(argv)
+	cmd, _, err := l.c.find(argv)
 	if err != nil {
 		return err
 	}
 	if f := cmd.Meta().Flags; f.Has(command.NoScript) && !f.Has(command.RunsScript) {
 		return arg.Errf("'%s' is only available on a client connection", cmd.Meta().Name)
 	}
-	if err = l.c.runQueued(l.c.tx, queued{cmd, rest}); err == nil {
+	if err = l.c.runQueued(l.c.tx, queued{cmd, argv}); err == nil {
 		sortReply(cmd.Meta().Name, l.c.out.Buf)
 	}
 	return err

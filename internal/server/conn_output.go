@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -137,6 +138,9 @@ func (c *conn) awaitCommit() {
 	c.commitPoint = engine.CommitPoint{}
 	if c.turnWanted != transport.Last && c.srv.eng.MustWait(m) {
 		c.sock.HandOver()
+	}
+	if c.set.latencyMillis > 0 && c.srv.eng.MustWait(m) {
+		defer func(start time.Time) { c.srv.recordLatency(fsyncEvent, time.Since(start)) }(time.Now())
 	}
 	if err := c.srv.eng.AwaitCommit(c.srv.ctx, m); err != nil {
 		c.failReplies(command.ErrorText(err))

@@ -112,7 +112,7 @@ func (p *pushes) hold(messages []byte) {
 
 // send writes the buffered replies to the connection, followed by the push messages that were held back for them.
 func (c *conn) send() error {
-	if p := &c.pushes; (c.tracker != nil || c.subs != nil) && p.held.Load() != heldByServer {
+	if p := &c.pushes; (c.tracker != nil || c.subs != nil || c.everMonitor) && p.held.Load() != heldByServer {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.moveTo(&c.out)

@@ -55,7 +55,7 @@ var infoSections = []infoSection{
 	{"Modules", true, func(*report) {}},
 	{"Commandstats", false, infoCommandStats},
 	{"Errorstats", true, infoErrorStats},
-	{"Latencystats", false, func(*report) {}},
+	{"Latencystats", false, infoLatencyStats},
 	{"Cluster", true, func(r *report) { r.line("cluster_enabled", flag(r.c.srv.node != nil)) }},
 	{"Keyspace", true, infoKeyspace},
 }

@@ -18,7 +18,8 @@ type stats struct {
 	reads       atomic.Int64 // from clients
 	writes      atomic.Int64 // to clients
 
-	rates rateMeter
+	histograms atomic.Bool // latency-tracking
+	rates      rateMeter
 
 	mu     sync.Mutex
 	errors map[string]int64 // error replies by error code
@@ -27,6 +28,8 @@ type stats struct {
 // commandStats holds the counters of one command.
 type commandStats struct {
 	calls, nanos, rejected, failed atomic.Int64
+
+	histogram atomic.Pointer[histogram] // nil until the first call
 }
 
 // maxErrorCodes limits the number of distinct error codes that are counted, because user code can produce arbitrary
@@ -72,6 +75,7 @@ func (s *stats) reset() {
 		for _, n := range []*atomic.Int64{&c.calls, &c.nanos, &c.rejected, &c.failed} {
 			n.Store(0)
 		}
+		c.histogram.Store(nil)
 	}
 	for _, n := range []*atomic.Int64{&s.connections, &s.rejected, &s.received, &s.sent, &s.reads, &s.writes} {
 		n.Store(0)
@@ -89,6 +93,7 @@ type callCounter struct {
 	calls   int64
 	inBatch bool
 	at      time.Duration // start of the first accumulated call, relative to epoch
+	batchAt time.Duration // start of the batch
 }
 
 // epoch is the origin of a callCounter's times. time.Since reads only the monotonic clock, so it costs half as much
@@ -98,15 +103,18 @@ var epoch = time.Now()
 // idle reports whether the connection is between batches of commands, so that no call is being timed.
 func (t *callCounter) idle() bool { return !t.inBatch }
 
-func (t *callCounter) start() { t.inBatch, t.at = true, time.Since(epoch) }
+func (t *callCounter) start() {
+	t.inBatch, t.at = true, time.Since(epoch)
+	t.batchAt = t.at
+}
 
 // begin records that the command with ID cmd is starting. If the previous command was a different one, begin first
 // adds its accumulated calls to the server's shared counters.
 func (t *callCounter) begin(cmd int) {
-	if cmd != t.cmd {
+	if cmd != t.cmd && t.calls > 0 {
 		t.flush()
-		t.cmd = cmd
 	}
+	t.cmd = cmd
 }
 
 // count records one completed call of the command with ID cmd.
@@ -115,23 +123,36 @@ func (t *callCounter) count(cmd int) {
 	t.calls++
 }
 
-// flush adds the accumulated calls and their duration to the shared counters.
-func (t *callCounter) flush() {
+// countFrom is like count, but also flushes the counter and returns the time since start. A call that has blocked
+// starts a new batch, so the time for which it was blocked is excluded.
+func (t *callCounter) countFrom(cmd int, start time.Duration) time.Duration {
+	t.count(cmd)
+	t.at = max(start, t.batchAt)
+	return t.flush()
+}
+
+// flush adds the accumulated calls and their duration to the shared counters, and returns that duration.
+func (t *callCounter) flush() (took time.Duration) {
 	now := time.Since(epoch)
+	if t.inBatch {
+		took = now - t.at
+	}
 	if t.calls > 0 {
 		c := &t.stats.commands[t.cmd]
 		c.calls.Add(t.calls)
-		if t.inBatch {
-			c.nanos.Add(int64(now - t.at))
+		c.nanos.Add(int64(took))
+		if t.stats.histograms.Load() {
+			c.record(took/time.Duration(t.calls), t.calls)
 		}
 	}
 	t.calls, t.at = 0, now
+	return took
 }
 
 // endBatch flushes the accumulated calls and ends the batch, if one is running.
 func (t *callCounter) endBatch() {
-	if !t.idle() {
+	if t.inBatch && t.calls > 0 {
 		t.flush()
-		t.inBatch = false
 	}
+	t.inBatch = false
 }

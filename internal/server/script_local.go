@@ -18,7 +18,10 @@ type localScripts struct {
 // ScriptCaller returns a Caller that runs one script on e. The caller must release it.
 func ScriptCaller(e *engine.Engine) *scripting.Caller {
 	l := &engineStateOf(e).localScripts
-	l.once.Do(func() { l.srv = New(e, nil, Options{}) })
+	l.once.Do(func() {
+		l.srv = New(e, nil, Options{})
+		l.srv.configure(func(s *settings) { s.monitoringSettings = monitoringSettings{slowMicros: -1} })
+	})
 	if idle, ok := l.idle.Get().(*scripting.Caller); ok {
 		return idle
 	}

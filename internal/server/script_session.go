@@ -31,6 +31,7 @@ func (c *conn) runScript(j scripting.Job) error {
 	mark := c.out.Len()
 	m, err := c.transact(runner.Undo, j.Keys, func(tx *engine.Tx) error {
 		c.out.Truncate(mark)
+		c.shown.restart()
 		c.bind(tx)
 		defer c.unbind()
 		return c.unlessAborted(tx, c.attemptScript(e, tx))
@@ -163,14 +164,18 @@ func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, a
 	return nil
 }
 
-func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, args [][]byte, w *arg.Walker, out *wire.Writer) error {
+func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, argv [][]byte, w *arg.Walker, out *wire.Writer) error {
 	c := (*conn)(s)
 	call := c.calls.get(cmd)
-	if err := call.Decode(w, args, c.db); err != nil {
+	if err := call.Decode(w, argv[cmd.Meta().NameLen():], c.db); err != nil {
 		return err
 	}
-	c.counter.begin(cmd.ID)
-	defer c.counter.count(cmd.ID)
+	if c.srv.monitoring.mode.Load() == 0 {
+		c.counter.begin(cmd.ID)
+		defer c.counter.count(cmd.ID)
+	} else {
+		defer c.endTimed(cmd, argv, fromScript, c.beginTimed(cmd, argv, fromScript))
+	}
 	if call.session != nil {
 		return call.session.Serve(c, out)
 	}

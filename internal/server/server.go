@@ -60,11 +60,13 @@ type Server struct {
 	node        *member // nil outside a cluster
 	settings    atomic.Pointer[settings]
 	stats       stats
+	monitoring  monitoring
 	scripts     scripting.Runtime
 	pause       pause
 	*pushQueues     // shared by all servers of the engine
 	selectID    int // command ID of SELECT
 	pingID      int
+	setID       int
 	started     int64 // unix ms
 	runID       string
 
@@ -129,7 +131,8 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s.settings.Store(o.settings())
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.stats.rates.at = s.started
-	s.selectID, s.pingID = s.table.Find("select").ID, s.table.Find("ping").ID
+	s.selectID, s.pingID, s.setID = s.table.Find("select").ID, s.table.Find("ping").ID, s.table.Find("set").ID
+	s.updateMonitoring()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.scripts.Init(s.ctx, e, s.table, &engineStateOf(e).scriptMemory)
 	s.following, s.unfollow = context.WithCancel(s.ctx)

@@ -232,7 +232,7 @@ func (e *Evaluator) replyLimit() int { return int(e.rt.eng.ScriptMemory()) }
 // is nil if the command was rejected without being run, for example because it is unknown or not allowed in
 // scripts.
 func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
-	cmd, n := e.rt.table.FindCalled(argv)
+	cmd, _ := e.rt.table.FindCalled(argv)
 	if cmd == nil {
 		return nil, errCalledUnknown
 	}
@@ -245,7 +245,7 @@ func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
 	if err := e.session.BeforeCall(e, cmd, argv); err != nil {
 		return nil, err
 	}
-	return cmd, e.session.Call(e.tx, cmd, argv[n:], &e.walker, &e.out)
+	return cmd, e.session.Call(e.tx, cmd, argv, &e.walker, &e.out)
 }
 
 // checkCall returns an error if the script may not call a command with flags f.

@@ -57,8 +57,8 @@ type Session interface {
 	Admit(e *Evaluator) (replica bool, err error)
 	// BeforeCall is called with the full command line before each Call. An error rejects the command.
 	BeforeCall(e *Evaluator, cmd *command.Named, argv [][]byte) error
-	// Call decodes args with w, executes the command in tx without blocking, and writes the reply to out.
-	Call(tx *engine.Tx, cmd *command.Named, args [][]byte, w *arg.Walker, out *wire.Writer) error
+	// Call decodes the command line with w, executes the command in tx without blocking, and writes the reply to out.
+	Call(tx *engine.Tx, cmd *command.Named, argv [][]byte, w *arg.Walker, out *wire.Writer) error
 	// CheckGrowth is called after each command. An error aborts the script because tx uses too much memory.
 	CheckGrowth(tx *engine.Tx) error
 	// CountError records an error reply in the statistics. cmd is nil if the command was rejected.

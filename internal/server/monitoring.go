@@ -1,0 +1,123 @@
+package server
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+)
+
+// This file decides which calls are timed, and passes them to the slow log, the latency monitor and MONITOR.
+//
+// Reading the clock costs about a fifth of a pipelined GET. Consecutive calls of one constant-time command are
+// therefore timed together, unless the slow log's threshold is so low that one of them might reach it.
+
+// monitoring holds the server's slow log, latency monitor and MONITOR clients.
+type monitoring struct {
+	mode     atomic.Uint32 // a set of the flags below; changed under Server.mu
+	slow     slowLog
+	latency  latencyMonitor
+	monitors atomic.Pointer[[]*conn] // replaced under Server.mu
+}
+
+// The flags of monitoring.mode.
+const (
+	timeCalls    = 1 << iota // calls are timed, some of them in groups
+	timeEachCall             // no calls are timed in groups
+	feedMonitors             // a client has sent MONITOR
+)
+
+const (
+	// maxGroupedCalls is the largest number of calls that are timed together.
+	maxGroupedCalls = 64
+	// minGroupedThreshold is the lowest slowlog-log-slower-than, in microseconds, at which calls are timed together.
+	minGroupedThreshold = 1000
+)
+
+// updateMonitoring derives the monitoring mode from the settings and the MONITOR clients. s.mu must be held.
+func (s *Server) updateMonitoring() {
+	var mode uint32
+	set := s.settings.Load()
+	if set.slowMicros >= 0 || set.latencyMillis > 0 || set.histograms {
+		mode |= timeCalls
+	}
+	if 0 <= set.slowMicros && set.slowMicros < minGroupedThreshold {
+		mode |= timeEachCall
+	}
+	if s.monitoring.monitors.Load() != nil {
+		mode |= timeEachCall | feedMonitors
+	}
+	s.monitoring.mode.Store(mode)
+	s.stats.histograms.Store(set.histograms)
+	s.monitoring.slow.trim(set.slowLen)
+}
+
+// canGroup reports whether the call of cmd that is about to start may be timed together with the preceding calls,
+// or needs no timing.
+func (c *conn) canGroup(cmd *command.Named) bool {
+	mode := c.srv.monitoring.mode.Load()
+	return mode == 0 || mode == timeCalls && c.counter.cmd == cmd.ID && c.counter.calls < maxGroupedCalls-1 &&
+		(cmd.Meta().Flags&(command.Fast|command.Blocking) == command.Fast || cmd.ID == c.srv.setID)
+}
+
+// A callSource tells where a call comes from.
+type callSource uint8
+
+const (
+	fromClient callSource = iota
+	fromQueue             // EXEC
+	fromScript
+)
+
+// beginTimed starts timing a call of cmd, and returns the start time to pass to endTimed.
+func (c *conn) beginTimed(cmd *command.Named, argv [][]byte, from callSource) time.Duration {
+	if c.counter.begin(cmd.ID); from == fromScript {
+		c.counter.flush() // the time since the last call belongs to the script
+	}
+	if cmd.Meta().Flags.Has(command.RunsScript) { // a script is shown before its commands
+		c.showCall(cmd, argv, from)
+	}
+	return c.counter.at
+}
+
+// endTimed counts a call of cmd that began at start, and reports it to the slow log, the latency monitor and
+// MONITOR.
+func (c *conn) endTimed(cmd *command.Named, argv [][]byte, from callSource, start time.Duration) {
+	took := c.counter.countFrom(cmd.ID, start)
+	set, flags := c.srv.settings.Load(), cmd.Meta().Flags
+	if set.slowMicros >= 0 && took.Microseconds() >= set.slowMicros && !flags.Has(command.SkipSlowlog) {
+		c.logSlow(cmd, argv, took, set.slowLen)
+	}
+	if set.latencyMillis > 0 {
+		c.srv.recordLatency(orElse(flags.Has(command.Fast), "fast-command", "command"), took)
+	}
+	if !flags.Has(command.RunsScript) {
+		c.showCall(cmd, argv, from)
+	}
+}
+
+// runTimed is like runAndReply, but also times the call and reports it.
+func (c *conn) runTimed(cmd *command.Named, argv, rest [][]byte) {
+	if c.isMonitor {
+		c.pushes.held.Store(heldFirst) // the client's own command is shown after its reply
+	}
+	if c.counter.idle() { // the client was paused
+		c.beginBatch()
+	}
+	start := c.beginTimed(cmd, argv, fromClient)
+	c.timedArgs, c.shown.mark = argv, len(c.shown.lines)
+	c.runAndReply(cmd, argv, rest)
+	argv, c.timedArgs = c.timedArgs, nil
+	c.endTimed(cmd, argv, fromClient, start)
+	if len(c.shown.lines) > 0 {
+		c.sendShown()
+	}
+}
+
+// keepTimedArgs copies the arguments of the call that is being timed, so that the input buffer can be reused while
+// the call waits.
+func (c *conn) keepTimedArgs() {
+	if c.timedArgs != nil {
+		c.timedArgs = cloneArgs(c.timedArgs)
+	}
+}
