@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,8 +12,9 @@ import (
 
 // A Table is a command table. It looks up commands by name.
 type Table struct {
-	names map[string]*Named
-	list  []*Named
+	names  map[string]*Named // by original name
+	called map[string]*Named // by the name that clients use
+	list   []*Named
 }
 
 // Named is an entry of a Table.
@@ -22,6 +24,8 @@ type Named struct {
 	Spec  *arg.Spec
 	Subs  map[string]*Named // subcommands by name; nil unless this is a container command
 	base  *Base
+
+	Categories []string // ACL categories
 }
 
 // Meta returns the command's metadata.
@@ -44,7 +48,7 @@ func NewTable(defs []Command) *Table {
 	t := &Table{names: make(map[string]*Named, len(defs))}
 	for _, r := range defs {
 		b := r.Base()
-		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.NameLen(), b.NewCall().Walk), base: b}
+		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.NameLen(), b.NewCall().Walk), base: b, Categories: b.Categories()}
 		t.list = append(t.list, n)
 		parent, sub, ok := strings.Cut(b.Name, "|")
 		if !ok {
@@ -56,7 +60,42 @@ func NewTable(defs []Command) *Table {
 		}
 		t.names[parent].Subs[sub] = n
 	}
+	t.called = t.names
 	return t
+}
+
+// Renamed returns a table in which FindCalled knows each command that is a key of renames only by its new name, or
+// not at all if that name is empty (Redis: rename-command). The error does not contain a new name.
+func (t *Table) Renamed(renames map[string]string) (*Table, error) {
+	if len(renames) == 0 {
+		return t, nil
+	}
+	called, old := maps.Clone(t.names), slices.Sorted(maps.Keys(renames))
+	for _, name := range old {
+		if called[lowerString(name)] == nil {
+			return nil, fmt.Errorf("cannot rename %q: no such command", name)
+		}
+		delete(called, lowerString(name))
+	}
+	for _, name := range old {
+		switch to := lowerString(renames[name]); {
+		case called[to] != nil:
+			return nil, fmt.Errorf("cannot rename %q: the new name already exists", name)
+		case len(to) > maxNameLen:
+			return nil, fmt.Errorf("cannot rename %q: the new name is longer than %d bytes", name, maxNameLen)
+		case to != "":
+			called[to] = t.names[lowerString(name)]
+		}
+	}
+	return &Table{names: t.names, called: called, list: t.list}, nil
+}
+
+func lowerString(s string) string {
+	b := []byte(s)
+	for i, c := range b {
+		b[i] = lowerByte(c)
+	}
+	return string(b)
 }
 
 // Len returns the number of commands and subcommands.
@@ -65,15 +104,9 @@ func (t *Table) Len() int { return len(t.list) }
 // All returns the commands and subcommands in definition order.
 func (t *Table) All() []*Named { return t.list }
 
-// Top returns the top-level commands in definition order.
+// Top returns the top-level commands that clients can call, in definition order.
 func (t *Table) Top() []*Named {
-	var top []*Named
-	for _, n := range t.list {
-		if n.Meta().NameLen() == 1 {
-			top = append(top, n)
-		}
-	}
-	return top
+	return slices.SortedFunc(maps.Values(t.called), func(a, b *Named) int { return a.ID - b.ID })
 }
 
 // Subcommands returns the subcommands of n, sorted by name.
@@ -84,6 +117,7 @@ func (n *Named) Subcommands() []*Named {
 }
 
 // Find returns the command with the given lower-case name, such as "get" or "config|get", or nil if there is none.
+// It ignores renaming.
 func (t *Table) Find(name string) *Named {
 	parent, sub, isSub := strings.Cut(name, "|")
 	n := t.names[parent]
@@ -96,7 +130,7 @@ func (t *Table) Find(name string) *Named {
 // FindCalled returns the command or subcommand that argv invokes, ignoring case, or nil if there is none. nameLen
 // is the number of arguments that form the name. It does not allocate.
 func (t *Table) FindCalled(argv [][]byte) (n *Named, nameLen int) {
-	n = findFold(t.names, argv[0])
+	n = findFold(t.called, argv[0])
 	if n == nil || n.Subs == nil || len(argv) == 1 {
 		return n, 1
 	}
@@ -124,10 +158,16 @@ func lowerByte(c byte) byte {
 	return c
 }
 
+// maxNameLen is the length of the longest name that a command can be given.
+const maxNameLen = 1024
+
 func findFold(m map[string]*Named, b []byte) *Named {
 	var low [32]byte
-	if len(b) > len(low) {
+	switch {
+	case len(b) > maxNameLen:
 		return nil
+	case len(b) > len(low):
+		return m[lowerString(string(b))]
 	}
 	for i, c := range b {
 		low[i] = lowerByte(c)

@@ -35,8 +35,11 @@ func clusterInfo(name, since string, flags command.Flags, summary string) comman
 
 func clusterDefs() []command.Command {
 	mode := func(name string, flags command.Flags, summary string, set func(*conn)) command.Command {
-		return clusterDef(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
+		return command.DefineSession(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
 			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) {
+				if c.srv.node == nil && c.guest == nil && (!c.redirectable || name == "asking") {
+					return r, errNoCluster
+				}
 				c.update(func() { set(c) })
 				return r, nil
 			}, &reply.OK)

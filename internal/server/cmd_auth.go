@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -18,9 +19,6 @@ var (
 	errHelloAuth  = arg.Error{Code: "NOAUTH", Text: "HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"}
 )
-
-// defaultUser is the only user.
-const defaultUser = "default"
 
 func authDefs() []command.Command {
 	const flags = connectionFlags | command.Fast | command.NoAuth | command.AllowBusy
@@ -53,34 +51,40 @@ func (a *authArgs) walk(w *arg.Walker) {
 
 func (c *conn) auth(a authArgs) (r reply.None, err error) {
 	if !a.named {
-		if c.srv.settings.Load().password == "" && !c.guest.hasUsers() {
+		if c.srv.users.Default().Rules().NoPassword() && !c.guest.hasUsers() {
 			return r, errNoPassword
 		}
-		a.user = []byte(defaultUser)
+		a.user = []byte(acl.DefaultName)
 	}
-	return r, c.login(a.user, a.pass)
+	return r, c.login("AUTH", a.user, a.pass)
 }
 
-// login authenticates the client. If no password is configured, any password is accepted for the default user.
-func (c *conn) login(user, pass []byte) error {
+// login authenticates the client as the named user. A failure is recorded in the ACL log under the command's name.
+func (c *conn) login(command string, name, pass []byte) error {
 	if c.guest.hasUsers() {
-		return c.guest.login(user, pass)
+		return c.guest.login(name, pass)
 	}
-	want := c.srv.settings.Load().password
-	if string(user) != defaultUser || want != "" && !samePassword(pass, want) {
+	u := c.srv.users.Lookup(string(name))
+	if u == nil || !u.Rules().Accepts(pass) {
+		c.logDenial(acl.Denial{Reason: acl.DeniedAuth, Object: command, User: loggable(name)}, fromClient)
 		return errWrongPass
 	}
-	c.setAuthenticated(true)
+	c.setUser(u, true)
 	return nil
 }
 
-// authenticated reports whether the client has authenticated or does not need to.
-func (c *conn) authenticated() bool { return c.authed && (c.guest == nil || c.guest.authenticated()) }
+// mustAuthenticate reports whether the client has not authenticated although the default user requires it.
+func (c *conn) mustAuthenticate() bool { return !c.authed && !c.user.Rules().Open() }
 
-// setAuthenticated sets whether the client is authenticated, starting with its next command.
-func (c *conn) setAuthenticated(known bool) {
-	c.update(func() { c.authed = known })
-	c.in.Limits.Auth = !known
+// authenticated reports whether the client has authenticated or does not need to.
+func (c *conn) authenticated() bool {
+	return !c.mustAuthenticate() && (c.guest == nil || c.guest.authenticated())
+}
+
+// setUser sets the client's user and whether it is authenticated, starting with its next command.
+func (c *conn) setUser(u *acl.User, authed bool) {
+	c.update(func() { c.user, c.authed = u, authed })
+	c.in.Limits.Auth = !authed
 	if c.guest != nil {
 		c.guest.loggedIn = false
 	}
@@ -134,7 +138,7 @@ func badHelloOption(word []byte) error {
 // hello implements HELLO. If authentication fails, it changes neither the name nor the protocol.
 func (c *conn) hello(a helloArgs) (g greeting, err error) {
 	if a.auth {
-		if err := c.login(a.user, a.pass); err != nil {
+		if err := c.login("HELLO", a.user, a.pass); err != nil {
 			return g, err
 		}
 	}

@@ -20,6 +20,7 @@ func clientDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "client", Group: "connection", Since: "2.4.0", Summary: "A container for commands about connections."},
 			(*command.ContainerArgs).Walk, onlyContainer, &reply.OK),
+		command.DefineSession(clientInfo("capa", "8.0.0", command.AllowBusy, "Declares capabilities of the client."), (*capaArgs).walk, (*conn).declare, &reply.OK),
 		command.DefineSession(clientInfo("getname", "2.6.9", 0, "Returns the connection's name."), (*command.NoArgs).Walk, (*conn).clientName, &textOrNull),
 		command.DefineSession(clientInfo("id", "5.0.0", 0, "Returns the connection's ID."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (int64, error) { return c.id, nil }, &reply.Int),
@@ -94,6 +95,33 @@ func printable(b []byte) bool {
 func (c *conn) setName(a nameArgs) (r reply.None, err error) {
 	c.update(func() { c.name = string(a.name) })
 	return r, nil
+}
+
+type capaArgs struct{ names [][]byte }
+
+func (a *capaArgs) walk(w *arg.Walker) { w.List("capability", &a.names) }
+
+// declare implements Valkey's CLIENT CAPA. Unknown capabilities are ignored.
+func (c *conn) declare(a capaArgs) (r reply.None, err error) {
+	for _, name := range a.names {
+		c.redirectable = c.redirectable || lower(name) == "redirect"
+	}
+	return r, nil
+}
+
+// redirection returns the REDIRECT error with which a standalone replica sends a client that has declared the
+// capability to its primary, or nil if the replica handles the command itself. After READONLY it handles reads.
+func (c *conn) redirection(flags command.Flags) error {
+	if c.multi != nil && flags.Has(command.RunsQueue) {
+		flags = c.multi.flags
+	}
+	if !c.srv.isReplica() || !flags.Has(command.Write) && (!flags.Has(command.ReadOnly) || c.readsReplica) {
+		return nil
+	}
+	if link := c.srv.repl.Status().Link; link != nil {
+		return arg.Error{Code: "REDIRECT", Text: link.Address}
+	}
+	return nil
 }
 
 type setInfoArgs struct{ attr, value []byte }
@@ -201,6 +229,8 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 func clientHelp(*conn, command.NoArgs) ([]string, error) {
 	return command.Help("CLIENT",
 		"CACHING (YES|NO)", "    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
+		"CAPA <capability> [<capability> ...]", "    Declare capabilities of the client. With REDIRECT, a replica redirects",
+		"    the client's data commands to its primary.",
 		"GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled.",
 		"GETNAME", "    Return the name of the current connection.",
 		"ID", "    Return the ID of the current connection.",
@@ -213,6 +243,7 @@ func clientHelp(*conn, command.NoArgs) ([]string, error) {
 		"    * USER <username>", "      Kill connections authenticated by <username>.",
 		"    * SKIPME (YES|NO)", "      Skip killing current connection (default: yes).",
 		"    * ID <client-id>", "      Kill connections by client id.",
+		"    * MAXAGE <maxage>", "      Kill connections that are at least <maxage> seconds old.",
 		"LIST [options ...]", "    Return information about client connections. Options:",
 		"    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)", "      Return clients of specified type.",
 		"    * ID <client-id> [<client-id> ...]", "      Return clients of specified IDs only.",

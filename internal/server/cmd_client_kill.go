@@ -11,12 +11,13 @@ import (
 type killArgs struct {
 	old    bool // the old form, with only an address
 	addr   []byte
-	has    struct{ id, kind, user, addr, laddr, skip bool }
+	has    struct{ id, kind, user, addr, laddr, skip, maxAge bool }
 	id     int64
 	kind   []byte
 	user   []byte
 	laddr  []byte
 	skipMe uint8
+	maxAge int64 // seconds
 }
 
 func (a *killArgs) walk(w *arg.Walker) {
@@ -56,8 +57,11 @@ func (a *killArgs) filter(w *arg.Walker) {
 	}
 	if w.OptionN("USER", 1, &a.has.user) {
 		w.Bytes("username", &a.user)
-		if w.Decoding() && string(a.user) != defaultUser {
-			w.Fail(arg.Errf("No such user '%s'", a.user))
+	}
+	if w.OptionN("MAXAGE", 1, &a.has.maxAge) {
+		w.IntOr("maxage", &a.maxAge, arg.Errf("maxage is not an integer or out of range"))
+		if w.Decoding() && a.maxAge < 1 {
+			w.Fail(arg.Errf("maxage should be greater than 0"))
 		}
 	}
 	if w.OptionN("SKIPME", 1, &a.has.skip) {
@@ -82,6 +86,9 @@ var killReply = reply.Codec[killed]{Put: func(w *wire.Writer, k killed) {
 }}
 
 func (c *conn) killClients(a killArgs) (killed, error) {
+	if a.has.user && c.srv.users.Lookup(string(a.user)) == nil {
+		return killed{}, arg.Errf("No such user '%s'", a.user)
+	}
 	var n int64
 	err := c.withAllKeys(func(tx *engine.Tx) {
 		for _, target := range c.srv.clients() {
@@ -114,6 +121,8 @@ func (a *killArgs) fits(c, target *conn) bool {
 		a.has.kind && target.class() != clientTypes[lower(a.kind)],
 		a.has.addr && target.addr() != string(a.addr),
 		a.has.laddr && target.localAddr() != string(a.laddr),
+		a.has.user && target.currentUser().Name() != string(a.user),
+		a.has.maxAge && (c.srv.eng.WallMillis()-target.created)/1000 < a.maxAge,
 		target == c && a.skipMe != 2:
 		return false
 	}

@@ -73,6 +73,10 @@ func (c *conn) class() string {
 	return "normal"
 }
 
+// replyBlock is the size of a block in Redis's list of unsent replies. CLIENT LIST reports the length that this list
+// would have.
+const replyBlock = 16 << 10
+
 // describe returns the client's line in CLIENT LIST.
 func (c *conn) describe() string {
 	now := c.srv.eng.WallMillis()
@@ -85,10 +89,10 @@ func (c *conn) describe() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
-		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=%d oll=0 omem=0 tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
+		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
 		c.id, c.addr(), c.localAddr(), c.id, c.name, max(now-c.created, 0)/1000, max(now-c.seen.Load(), 0)/1000,
-		flags, c.db, c.counts[pubsub.Channel], c.counts[pubsub.Pattern], c.counts[pubsub.Shard], c.queued, query, max(space-parsed-query, 0), parsed, c.queuedBytes, maxPending, waiting, waiting,
-		space+waiting+c.queuedBytes, cmd, defaultUser, c.redirect(), c.proto, c.libName, c.libVer)
+		flags, c.db, c.counts[pubsub.Channel], c.counts[pubsub.Pattern], c.counts[pubsub.Shard], c.queued, query, max(space-parsed-query, 0), parsed, c.queuedBytes, maxPending, min(waiting, maxPending),
+		(waiting+replyBlock-1)/replyBlock, waiting, c.memory(), cmd, c.user.Name(), c.redirect(), c.proto, c.libName, c.libVer)
 }
 
 // flagLetters returns the flags field of the client's line in CLIENT LIST.

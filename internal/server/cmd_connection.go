@@ -16,7 +16,7 @@ func sessionDefs() []command.Command {
 	var all []command.Command
 	for _, family := range [][]command.Command{connectionDefs(), authDefs(), multiDefs(), clientDefs(), trackingDefs(), infoDefs(), configDefs(), commandDefs(),
 		memoryDefs(), timeDefs(), debugDefs(), saveDefs(), evalDefs(), scriptDefs(), fcallDefs(), functionDefs(), waitDefs(),
-		roleDefs(), syncDefs(), failoverDefs(), migrateDefs(), subscribeDefs(), clusterDefs(), slowLogDefs(), latencyDefs(), monitorDefs()} {
+		roleDefs(), syncDefs(), failoverDefs(), migrateDefs(), subscribeDefs(), clusterDefs(), slowLogDefs(), latencyDefs(), monitorDefs(), aclDefs()} {
 		all = append(all, family...)
 	}
 	return all
@@ -114,7 +114,7 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 		return "", err
 	}
 	c.flushPublished(c.unsubscribeAll, func() { c.setProto(2) })
-	c.setAuthenticated(c.srv.settings.Load().password == "")
+	c.setUser(c.srv.users.Default(), c.srv.users.Default().Rules().Open())
 	c.update(func() {
 		c.db, c.name = 0, ""
 		c.noEvict, c.noTouch, c.readsReplica = false, false, false

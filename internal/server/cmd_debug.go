@@ -51,6 +51,8 @@ func (c *conn) debugCommand(name []byte) (debugCommand, bool) {
 		return debugCommand{1, 1, withExpired(debugObject)}, true
 	case "set-active-expire":
 		return debugCommand{1, 1, debugActiveExpire}, true
+	case "set-disable-deny-scripts":
+		return debugCommand{1, 1, debugInScripts}, true
 	case "protocol":
 		return debugCommand{1, 1, debugProtocol}, true
 	case "digest":
@@ -117,6 +119,19 @@ func debugActiveExpire(_ *conn, tx *engine.Tx, args [][]byte) (replyFunc, error)
 	return okReply, nil
 }
 
+// debugInScripts implements DEBUG SET-DISABLE-DENY-SCRIPTS.
+func debugInScripts(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
+	n, _ := arg.ParseInt(args[0])
+	c.srv.debugInScripts.Store(n != 0)
+	return okReply, nil
+}
+
+// scriptsMayDebug reports whether argv is a DEBUG PROTOCOL or DEBUG SLEEP that DEBUG SET-DISABLE-DENY-SCRIPTS has
+// allowed scripts to call. Redis then allows all commands, but the others cannot run inside a script's transaction.
+func (s *Server) scriptsMayDebug(cmd *command.Named, argv [][]byte) bool {
+	return s.debugInScripts.Load() && cmd.Meta().Name == "debug" && (lower(argv[1]) == "protocol" || lower(argv[1]) == "sleep")
+}
+
 // debugThreshold implements DEBUG QUICKLIST-PACKED-THRESHOLD. It only validates the argument, because list elements
 // of all sizes are stored in the same way.
 func debugThreshold(_ *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
@@ -174,6 +189,7 @@ func debugHelp(*conn, *engine.Tx, [][]byte) (replyFunc, error) {
 		"PROTOCOL <type>", "    Reply with a test value of the specified type. <type> can be: string,", "    integer, double, bignum, null, array, set, map, attrib, push, verbatim,", "    true, false.",
 		"RELOAD [option ...]", "    Save the RDB on disk and reload it back to memory.",
 		"SET-ACTIVE-EXPIRE <0|1>", "    Setting it to 0 disables expiring keys in background when they are not", "    accessed (otherwise the Redis behavior). Setting it to 1 reenables back the", "    default.",
+		"SET-DISABLE-DENY-SCRIPTS <0|1>", "    Setting it to 1 lets scripts call DEBUG PROTOCOL and DEBUG SLEEP.",
 		"QUICKLIST-PACKED-THRESHOLD <size>", "    Sets the threshold for elements to be inserted as plain vs packed nodes",
 		"SLEEP <seconds>", "    Stop the server for <seconds>. Decimals allowed.")
 	return func(w *wire.Writer) {

@@ -252,6 +252,11 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 }
 
 func (c *conn) runQueued(tx *engine.Tx, q queued) error {
+	if c.restricted() {
+		if err := cmp.Or(c.authorize(q.cmd, q.argv, fromQueue), c.checkSortPatterns(q.cmd, q.argv)); err != nil {
+			return err
+		}
+	}
 	if c.srv.node != nil {
 		if err := c.admitInner(q.cmd, q.args()); err != nil {
 			return err

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 
@@ -84,7 +85,7 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 			size += stateSize(len(name))
 		}
 	}
-	if err := c.checkStateLocked(size); err != nil {
+	if err := cmp.Or(c.recheckChannels(names, s.kind), c.checkStateLocked(size)); err != nil {
 		return err
 	}
 	if c.subs == nil {

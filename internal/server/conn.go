@@ -9,6 +9,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
@@ -51,6 +52,7 @@ type conn struct {
 	commitPoint   engine.CommitPoint // must be awaited before the replies in out are sent
 	wrote         int64              // the position of the client's last write
 	quit          bool
+	redirectable  bool  // CLIENT CAPA redirect
 	lastPublished int64 // sequence number of the client's last unsent published message, or 0
 
 	unchanged     bool  // the command whose reply overflowed has changed nothing
@@ -58,6 +60,7 @@ type conn struct {
 	memoryAtBegin int64 // the store's memory use when the running script or EXEC began
 	aborting      error // why the running script or EXEC has to be rolled back, or nil
 	state         clientState
+	use           connMemory
 
 	pushes          pushes
 	invalidationSeq int64           // sequence number of the last invalidation when this batch began
@@ -127,7 +130,8 @@ func newClient(s *Server) *conn {
 	c.counter.stats = &s.stats
 	c.out.Proto, c.proto, c.queued = 2, 2, -1
 	c.out.Limit = c.maxOutputSize
-	c.authed = c.set.password == ""
+	c.user = s.users.Default()
+	c.authed = c.user.Rules().Open()
 	return c
 }
 
@@ -296,6 +300,8 @@ func (c *conn) cleanup() {
 	c.srv.unregister(c) // before Close, so that a client that reconnects finds room under maxclients
 	_ = c.sock.Close()
 	c.sock.Wait()
+	c.use.exempt.Store(true)
+	c.recount()
 }
 
 // noWriteDeadline hides the write deadline of a connection from package tls. Its CloseWrite sets the deadline
@@ -326,7 +332,8 @@ type profile struct {
 	name    string
 	libName string
 	libVer  string
-	authed  bool // authenticated
+	user    *acl.User
+	authed  bool // authenticated, or connected when no password was needed
 	db      int
 	proto   int
 	queued  int // number of commands queued by MULTI, or -1 outside MULTI

@@ -99,7 +99,8 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	}
 	call := c.calls.get(cmd).keyed
 	// Copy the arguments, because the network buffer is reused while the client is blocked.
-	if err := call.Decode(&c.walker, cloneArgs(argv), c.db); err != nil {
+	argv = cloneArgs(argv)
+	if err := call.Decode(&c.walker, argv[cmd.Meta().NameLen():], c.db); err != nil {
 		return nil, err
 	}
 	c.walker.Keys = nil // now owned by the waiter
@@ -111,7 +112,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	p.out.Proto = c.out.Proto
 	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, WakeOnDelete: how.WakeOnDelete, Try: func(tx *engine.Tx) error {
 		tx.SetTracker(c.tracker)
-		if p.err = c.serveParked(tx, cmd, call, &p.out); p.err != engine.ErrEmpty {
+		if p.err = c.serveParked(tx, cmd, argv, call, &p.out); p.err != engine.ErrEmpty {
 			p.served.Store(true)
 			if c.tracker != nil {
 				c.pushes.held.Store(heldByServer)
@@ -168,9 +169,14 @@ func (c *conn) closeSilently() {
 	c.mark, c.mute, c.quit = 0, skipEvery, true
 }
 
-// serveParked retries a blocked command in the transaction that made its key ready. It checks maxmemory again,
-// because memory may have run out since the command was admitted.
-func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, call command.Keyed, out *wire.Writer) error {
+// serveParked retries a blocked command in the transaction that made its key ready. It checks the user's permissions
+// and maxmemory again, because they may have changed since the command was admitted.
+func (c *conn) serveParked(tx *engine.Tx, cmd *command.Named, argv [][]byte, call command.Keyed, out *wire.Writer) error {
+	if c.restricted() {
+		if err := c.authorize(cmd, argv, fromClient); err != nil {
+			return err
+		}
+	}
 	if cmd.Meta().Flags.Has(command.DenyOOM) && tx.Engine().Full() {
 		return engine.ErrNoMemory
 	}

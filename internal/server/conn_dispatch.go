@@ -77,7 +77,7 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 	if c.subs != nil {
 		c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
 	}
-	if err := c.run(cmd, rest); c.out.Overflowed() {
+	if err := c.run(cmd, argv, rest); c.out.Overflowed() {
 		c.dropReply()
 	} else if err != nil {
 		c.fail(cmd, err)
@@ -98,7 +98,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	switch {
 	case flags.Has(command.Protected) && !c.srv.opt.Debug:
 		return errDebugOff
-	case !c.authenticated() && !flags.Has(command.NoAuth):
+	case (!c.authed || c.guest != nil) && !c.authenticated() && !flags.Has(command.NoAuth):
 		return errNoAuth
 	case c.replica != nil: // a replica is never delayed, and no reply may enter its stream
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
@@ -106,8 +106,17 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		return errNoMulti
 	case c.isMonitor && flags.Has(command.Write|command.ReadOnly|command.MayReplicate|command.RunsScript):
 		return errMonitorKeys
-	case c.srv.node != nil:
+	case c.restricted():
+		if err := c.authorize(cmd, argv, fromClient); err != nil {
+			return err
+		}
+	}
+	if c.srv.node != nil {
 		if err := c.route(cmd, argv); err != nil {
+			return err
+		}
+	} else if c.redirectable {
+		if err := c.redirection(flags); err != nil {
 			return err
 		}
 	}
@@ -124,7 +133,10 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		if !c.srv.pause.wait(c, flags) {
 			return errDisconnected
 		}
-		err = c.mayStart(cmd) // the state may have changed during the pause
+		// The user and the store may have changed during the pause.
+		if err = c.authorize(cmd, argv, fromClient); err == nil {
+			err = c.mayStart(cmd)
+		}
 	}
 	return err
 }
@@ -208,7 +220,7 @@ func (c *conn) reject(cmd *command.Named, err error) {
 // redirections, are returned unchanged.
 func abortedBy(err error) error {
 	text := command.ErrorText(err)
-	if code, _, _ := strings.Cut(text, " "); isClusterError(code) {
+	if code, _, _ := strings.Cut(text, " "); isClusterError(code) || code == "REDIRECT" {
 		return err
 	}
 	return arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")}
@@ -231,9 +243,14 @@ func (c *conn) writeError(err error) {
 }
 
 // run runs a command outside a transaction.
-func (c *conn) run(cmd *command.Named, argv [][]byte) error {
+func (c *conn) run(cmd *command.Named, argv, rest [][]byte) error {
+	if c.restricted() {
+		if err := c.checkSortPatterns(cmd, argv); err != nil {
+			return err
+		}
+	}
 	call := c.calls.get(cmd)
-	if err := call.Decode(&c.walker, argv, c.db); err != nil {
+	if err := call.Decode(&c.walker, rest, c.db); err != nil {
 		return err
 	}
 	if call.session != nil {
@@ -383,7 +400,7 @@ func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error
 			return nil, nil, unknownCommand(argv)
 		case cmd == nil:
 			return nil, nil, arg.Errf("unknown subcommand '%s'. Try %s HELP.", arg.CString(argv[1], 128), strings.ToUpper(string(argv[0])))
-		case cmd.Subs == nil && n == 1:
+		case cmd.Subs == nil && n == 1 && cmd.Is(argv[0]): // not a renamed command
 			c.last = cmd
 		}
 	}

@@ -128,7 +128,7 @@ func (g *Guest) login(user, pass []byte) error {
 	if want, ok := g.host.Users()[string(user)]; !ok || !samePassword(pass, want) {
 		return errWrongPass
 	}
-	g.c.setAuthenticated(true)
+	g.c.setUser(g.c.srv.users.Default(), true)
 	g.loggedIn = true
 	return nil
 }

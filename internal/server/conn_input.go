@@ -82,11 +82,15 @@ func (c *conn) sendPublished(now bool) bool {
 	return true
 }
 
-// updateBufferStats updates the query buffer statistics of CLIENT LIST, counting n bytes that were just read.
+// updateBufferStats updates the memory statistics of CLIENT LIST and maxmemory-clients, counting n bytes that were
+// just read.
 func (c *conn) updateBufferStats(n int) {
 	storeIfChanged(&c.query, c.in.Buffered()+n)
 	storeIfChanged(&c.parsed, c.in.Consumed())
 	storeIfChanged(&c.space, c.in.Size())
+	if c.updateRetained(); c.set.clientMemory != 0 {
+		c.enforceClientMemory()
+	}
 }
 
 // storeIfChanged stores n in dst. It skips the atomic store in the common case that the value is unchanged.
@@ -138,7 +142,7 @@ func (c *conn) prepareRead() int64 {
 		query -= c.multi.overhead
 	}
 	query = max(query, 1)
-	c.in.Limits = wire.Limits{Bulk: min(c.set.bulk, maxBulk), Query: query + int64(c.in.Consumed()), Auth: !c.authed}
+	c.in.Limits = wire.Limits{Bulk: min(c.set.bulk, maxBulk), Query: query + int64(c.in.Consumed()), Auth: c.mustAuthenticate()}
 	return max(query-int64(c.in.Buffered()), 1)
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
@@ -70,7 +71,7 @@ func (s *Server) LookupCommand(name string) (known, readOnly bool) {
 func unconnected(s *Server) *conn {
 	c := newClient(s)
 	c.sock = &transport.Conn{Conn: nullConn{}}
-	c.net = c.sock
+	c.net, c.user = c.sock, acl.Root
 	c.out.Limit = nil // the reply is a Go value, which only the memory limit of scripts bounds
 	return c
 }

@@ -45,6 +45,9 @@ func (c *conn) flush() bool {
 	if limit.soft > 0 && c.sock.Buffered() > limit.soft {
 		c.sock.EnforceSoftLimit(limit.soft, limit.within)
 	}
+	if c.set.clientMemory != 0 && c.sock.Buffered() > 0 {
+		c.enforceClientMemory()
+	}
 	c.out.Reset()
 	if cap(c.out.Buf) > maxPending {
 		c.out.Buf = nil

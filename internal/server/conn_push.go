@@ -90,6 +90,9 @@ func (c *conn) notify(messages []byte, lane pushLane) {
 		c.srv.stats.writes.Add(1)
 	}
 	c.enforcePushLimit(lane)
+	if c.sock.Buffered() > 0 {
+		c.enforceClientMemory()
+	}
 }
 
 // enforcePushLimit disconnects the client if too many push messages are unsent. Backpressure bounds replies but not

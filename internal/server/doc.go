@@ -38,10 +38,12 @@
 // # Files
 //
 //	conn_     the life of a connection: input, dispatch, output, limits, hooks
+//	acl_      users and permissions, on top of package acl
 //	cmd_      commands about connections and the server
 //	script_   EVAL, SCRIPT, FCALL and FUNCTION, on top of package scripting
 //	repl_     replication commands
 //	cluster_  cluster commands and routing
 //	config_   CONFIG and the configuration file
 //	info_     INFO and its counters
+//	monitoring  SLOWLOG, LATENCY and MONITOR
 package server

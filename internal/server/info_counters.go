@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/residedb/reside/internal/acl"
 )
 
 // stats holds the server's counters for INFO.
@@ -12,11 +14,14 @@ type stats struct {
 	commands []commandStats // indexed by command ID
 
 	connections atomic.Int64 // accepted
-	rejected    atomic.Int64 // connections rejected by maxclients
+	rejected    atomic.Int64 // connections rejected by maxclients or protected mode
 	received    atomic.Int64 // bytes of commands
 	sent        atomic.Int64 // bytes of replies
 	reads       atomic.Int64 // from clients
 	writes      atomic.Int64 // to clients
+
+	evictedClients atomic.Int64
+	denied         [acl.DeniedAuth + 1]atomic.Int64 // by acl.Reason
 
 	histograms atomic.Bool // latency-tracking
 	rates      rateMeter
@@ -77,8 +82,11 @@ func (s *stats) reset() {
 		}
 		c.histogram.Store(nil)
 	}
-	for _, n := range []*atomic.Int64{&s.connections, &s.rejected, &s.received, &s.sent, &s.reads, &s.writes} {
+	for _, n := range []*atomic.Int64{&s.connections, &s.rejected, &s.received, &s.sent, &s.reads, &s.writes, &s.evictedClients} {
 		n.Store(0)
+	}
+	for i := range s.denied {
+		s.denied[i].Store(0)
 	}
 	s.mu.Lock()
 	s.errors = nil

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/pubsub"
 )
 
@@ -39,7 +40,8 @@ func infoStats(r *report) {
 	r.line("expired_stale_perc", "0.00")
 	zero("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
 	r.line("evicted_keys", e.Evicted)
-	zero("evicted_clients", "total_eviction_exceeded_time", "current_eviction_exceeded_time")
+	r.line("evicted_clients", st.evictedClients.Load())
+	zero("total_eviction_exceeded_time", "current_eviction_exceeded_time")
 	r.line("keyspace_hits", e.Hits)
 	r.line("keyspace_misses", e.Misses)
 	for k, name := range [...]string{pubsub.Channel: "pubsub_channels", pubsub.Pattern: "pubsub_patterns", pubsub.Shard: "pubsubshard_channels"} {
@@ -58,6 +60,10 @@ func infoStats(r *report) {
 	r.line("total_reads_processed", st.reads.Load())
 	r.line("total_writes_processed", st.writes.Load())
 	zero("io_threaded_reads_processed", "io_threaded_writes_processed", "reply_buffer_shrinks", "reply_buffer_expands")
+	r.line("acl_access_denied_auth", st.denied[acl.DeniedAuth].Load())
+	r.line("acl_access_denied_cmd", st.denied[acl.DeniedCommand].Load())
+	r.line("acl_access_denied_key", st.denied[acl.DeniedKey].Load())
+	r.line("acl_access_denied_channel", st.denied[acl.DeniedChannel].Load())
 }
 
 func kilobytes(bytes float64) string { return fmt.Sprintf("%.2f", bytes/1024) }

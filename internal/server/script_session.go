@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
@@ -153,6 +154,21 @@ func (s *scriptSession) Admit(e *scripting.Evaluator) (replica bool, err error) 
 	return false, nil
 }
 
+func (s *scriptSession) Authorize(cmd *command.Named, argv [][]byte) error {
+	c := (*conn)(s)
+	if cmd.Meta().Flags.Has(command.NoScript) && !c.srv.scriptsMayDebug(cmd, argv) {
+		return scripting.ErrNotForScripts
+	}
+	if c.restricted() {
+		return c.authorize(cmd, argv, fromScript)
+	}
+	return nil
+}
+
+func (s *scriptSession) Allowed(cmd *command.Named, argv [][]byte) bool {
+	return (*conn)(s).denial(s.user, cmd, argv).Reason == acl.Allowed
+}
+
 func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
 	c := (*conn)(s)
 	if h, ok := c.srv.opt.Hook.(ScriptHook); ok {
@@ -166,6 +182,11 @@ func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, a
 
 func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, argv [][]byte, w *arg.Walker, out *wire.Writer) error {
 	c := (*conn)(s)
+	if c.restricted() {
+		if err := c.checkSortPatterns(cmd, argv); err != nil {
+			return err
+		}
+	}
 	call := c.calls.get(cmd)
 	if err := call.Decode(w, argv[cmd.Meta().NameLen():], c.db); err != nil {
 		return err

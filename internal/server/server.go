@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/durable"
@@ -40,6 +41,8 @@ type Options struct {
 	TLS            *tls.Config
 	Debug          bool
 	Hook           Hook
+	ACL            *ACL
+	ProtectedMode  bool
 
 	ReplicaOf       string
 	PrimaryUser     string
@@ -52,29 +55,34 @@ type Options struct {
 
 // Server serves one engine to any number of connections.
 type Server struct {
-	eng         *engine.Engine
-	persist     *durable.Manager // nil for an in-memory store
-	table       *command.Table
-	config      *Server // the server that CONFIG applies to: this one, except for an AdminServer
-	opt         Options
-	node        *member // nil outside a cluster
-	settings    atomic.Pointer[settings]
-	stats       stats
-	monitoring  monitoring
-	scripts     scripting.Runtime
-	pause       pause
-	*pushQueues     // shared by all servers of the engine
-	selectID    int // command ID of SELECT
-	pingID      int
-	setID       int
-	started     int64 // unix ms
-	runID       string
+	eng          *engine.Engine
+	persist      *durable.Manager // nil for an in-memory store
+	table        *command.Table
+	config       *Server // the server that CONFIG applies to: this one, except for an AdminServer
+	opt          Options
+	node         *member // nil outside a cluster
+	settings     atomic.Pointer[settings]
+	stats        stats
+	monitoring   monitoring
+	users        *acl.Registry
+	aclLog       acl.Log
+	clientMemory clientMemory
+	scripts      scripting.Runtime
+	pause        pause
+	*pushQueues      // shared by all servers of the engine
+	selectID     int // command ID of SELECT
+	pingID       int
+	setID        int
+	started      int64 // unix ms
+	runID        string
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 
+	debugInScripts atomic.Bool // DEBUG SET-DISABLE-DENY-SCRIPTS
+
 	configMu     sync.Mutex   // serializes CONFIG SET
-	fileMu       sync.Mutex   // serializes CONFIG REWRITE
+	fileMu       sync.Mutex   // serializes CONFIG REWRITE and ACL SAVE
 	unconfigured *draft       // the configuration before the file was applied; nil without a file
 	rewrite      func() error // implements CONFIG REWRITE; nil without a file
 
@@ -126,6 +134,7 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 		listeners: map[net.Listener]struct{}{},
 	}
 	s.config = s
+	s.initAccess()
 	s.pause.eng = e
 	s.pushQueues = &engineStateOf(e).pushQueues
 	s.settings.Store(o.settings())
@@ -204,8 +213,8 @@ func (s *Server) accept(nc net.Conn) {
 	c.start()
 }
 
-// register adds c to the server's clients. If the server is full or closing, it returns the encoded error reply
-// instead.
+// register adds c to the server's clients. If the server is full, closing or protected from the client, it returns
+// the encoded error reply instead.
 func (s *Server) register(c *conn) (refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,6 +224,10 @@ func (s *Server) register(c *conn) (refusal string) {
 	if int64(len(s.conns)) >= s.settings.Load().maxClients {
 		s.stats.rejected.Add(1)
 		return "-ERR max number of clients reached\r\n"
+	}
+	if s.protects(c.sock.RemoteAddr()) {
+		s.stats.rejected.Add(1)
+		return protectedRefusal
 	}
 	s.stats.connections.Add(1)
 	s.conns[c.id] = c
@@ -328,14 +341,17 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Start applies the configuration file, joins the cluster, and makes the store a replica, each only if the options
-// ask for it. The server uses dial to connect to other servers. Start must be called before the server is used.
+// Start applies the configuration file, creates the users, joins the cluster, and makes the store a replica, each
+// only if the options ask for it. The server uses dial to connect to other servers. Start must be called before the server is used.
 func (s *Server) Start(dial replica.Dial) error {
 	s.dial = dial
 	s.repl.AddHost(host{s})
 	address, err := s.opt.Primary()
 	if err == nil {
 		err = s.loadConfig()
+	}
+	if err == nil {
+		err = s.startAccess()
 	}
 	if err == nil {
 		err = s.joinCluster()

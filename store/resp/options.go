@@ -66,6 +66,12 @@ type Options struct {
 	// Hook intercepts connections and commands before the server handles them. The default is nil, which adds no
 	// overhead.
 	Hook Hook
+	// ACL defines users and their permissions, and renames commands. The default is a single user, named default,
+	// that may do anything and whose password is Password.
+	ACL *ACL
+	// ProtectedMode rejects TCP clients that are not on the loopback interface, as long as the default user needs
+	// no password (protected-mode). The default is false.
+	ProtectedMode bool
 
 	// ReplicaOf is the "host:port" of a primary to replicate from the start (replicaof). The store's contents are
 	// replaced by the primary's. See [Options.Follows]. The default is no replication.
@@ -131,6 +137,9 @@ func (o *Options) Check() error {
 	}
 	if _, _, err := net.SplitHostPort(o.ReplicaOf); err != nil && o.ReplicaOf != "" {
 		return fmt.Errorf("resp: Options.ReplicaOf: %w", err)
+	}
+	if err := server.CheckACL(o.ACL); err != nil {
+		return fmt.Errorf("resp: Options.ACL: %w", err)
 	}
 	_, err := (*server.Options)(o).Primary()
 	return err

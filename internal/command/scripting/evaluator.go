@@ -62,10 +62,11 @@ type Interceptor interface {
 var (
 	// ErrStale is returned by a replica that has lost its primary and must not serve stale data.
 	ErrStale = arg.Error{Code: "MASTERDOWN", Text: "Link with MASTER is down and replica-serve-stale-data is set to 'no'."}
+	// ErrNotForScripts is the error for a call of a command that has the flag command.NoScript.
+	ErrNotForScripts = arg.Errf("This Redis command is not allowed from script")
 
 	errCalledUnknown = arg.Errf("Unknown Redis command called from script")
 	errCalledArity   = arg.Errf("Wrong number of args calling Redis command from script")
-	errCalledNever   = arg.Errf("This Redis command is not allowed from script")
 	errCalledWrites  = arg.Errf("Write commands are not allowed from read-only scripts.")
 	errCalledStale   = arg.Errf("Can not execute the command on a stale replica")
 	errCalledReply   = arg.Error{Code: "OOM", Text: "script rolled back: the reply of a command exceeds script-memory-limit", Kind: engine.ErrNoMemory}
@@ -239,6 +240,9 @@ func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
 	if !cmd.Spec.CheckArity(len(argv)) {
 		return nil, errCalledArity
 	}
+	if err := e.session.Authorize(cmd, argv); err != nil {
+		return nil, err
+	}
 	if err := e.checkCall(cmd.Meta().Flags); err != nil {
 		return nil, err
 	}
@@ -251,8 +255,6 @@ func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
 // checkCall returns an error if the script may not call a command with flags f.
 func (e *Evaluator) checkCall(f command.Flags) error {
 	switch writes := f.Has(command.Write); {
-	case f.Has(command.NoScript):
-		return errCalledNever
 	case e.client.remote && f.Has(command.WholeStore):
 		return command.ErrRemoteUnsupported
 	case !f.Has(command.Stale) && e.session.Stale():
@@ -274,7 +276,10 @@ func (e *Evaluator) checkCall(f command.Flags) error {
 // Allowed implements redis.acl_check_cmd.
 func (e *Evaluator) Allowed(argv [][]byte) (allowed, known bool) {
 	cmd, _ := e.rt.table.FindCalled(argv)
-	return cmd != nil, cmd != nil
+	if cmd == nil {
+		return false, false
+	}
+	return cmd.Spec.CheckArity(len(argv)) && e.session.Allowed(cmd, argv), true
 }
 
 // Log implements redis.log by writing to the store's logger.

@@ -55,6 +55,10 @@ type Session interface {
 	// Admit is called once before a script runs, and may update the Client's WriteErr and OOM.
 	// An error rejects the script. If replica is true, the script's writes fail with engine.ErrReplica.
 	Admit(e *Evaluator) (replica bool, err error)
+	// Authorize returns an error if scripts may not call cmd, or if the client's user may not make the call.
+	Authorize(cmd *command.Named, argv [][]byte) error
+	// Allowed reports whether the client's user may make the call.
+	Allowed(cmd *command.Named, argv [][]byte) bool
 	// BeforeCall is called with the full command line before each Call. An error rejects the command.
 	BeforeCall(e *Evaluator, cmd *command.Named, argv [][]byte) error
 	// Call decodes the command line with w, executes the command in tx without blocking, and writes the reply to out.

@@ -1,0 +1,150 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"slices"
+
+	"github.com/residedb/reside/internal/acl"
+	"github.com/residedb/reside/internal/base/splitargs"
+	"github.com/residedb/reside/internal/vfs"
+)
+
+// ACL configures the users of a server and the names of its commands. The fields are documented at the ACL type of
+// package store/resp.
+type ACL struct {
+	Users           map[string]string
+	File            string
+	AllChannels     bool
+	RenamedCommands map[string]string
+}
+
+// Format implements fmt.Formatter. It omits the users' rules and the new names of commands, which are secret.
+func (a ACL) Format(f fmt.State, _ rune) {
+	fmt.Fprintf(f, "{Users:%q File:%q AllChannels:%t RenamedCommands:%q}",
+		slices.Sorted(maps.Keys(a.Users)), a.File, a.AllChannels, slices.Sorted(maps.Keys(a.RenamedCommands)))
+}
+
+// LogValue implements slog.LogValuer. It omits secrets as Format does.
+func (a ACL) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(a)) }
+
+// CheckACL returns an error if a server cannot start with a, which may be nil. It reads a.File.
+func CheckACL(a *ACL) error {
+	if a == nil {
+		return nil
+	}
+	return errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(acl.NewRegistry(commandTable()), ""))
+}
+
+// CheckUser returns an error if the rules of a user directive are invalid. The error contains no password.
+func CheckUser(name string, rules []string) error {
+	return acl.NewRegistry(commandTable()).Define(name, rules...)
+}
+
+// CheckRenames returns an error if renames is not a valid value of ACL.RenamedCommands.
+func CheckRenames(renames map[string]string) error {
+	_, err := commandTable().Renamed(renames)
+	return err
+}
+
+// addUsers creates the users of a.Users or a.File in g. password is the default user's password unless a defines
+// that user.
+func (a *ACL) addUsers(g *acl.Registry, password string) error {
+	g.SetAllChannels(a.AllChannels)
+	if a.File != "" && len(a.Users) > 0 {
+		return errors.New("users are defined both in an ACL file and directly; use only one of the two")
+	}
+	if a.File != "" {
+		return loadUsers(g, a.File, password)
+	}
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(a.Users)) {
+		err := errors.New("unbalanced quotes")
+		if rules, ok := splitargs.Words(a.Users[name]); ok {
+			err = g.Define(name, rules...)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("user %q: %w", name, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// loadUsers replaces the users in g with those of the ACL file at path.
+func loadUsers(g *acl.Registry, path, password string) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return fmt.Errorf("read ACL file: %w", err)
+	}
+	return g.Load(path, string(text), password)
+}
+
+// saveUsers writes the users to the ACL file.
+func (s *Server) saveUsers() error {
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
+	text, err := s.users.File()
+	if err != nil {
+		return err
+	}
+	return vfs.ReplaceManagedFile(s.aclFile(), func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	})
+}
+
+// initAccess creates the default user, and renames commands. Invalid names are reported by Start.
+func (s *Server) initAccess() {
+	if a := s.opt.ACL; a != nil {
+		if t, err := s.table.Renamed(a.RenamedCommands); err == nil {
+			s.table = t
+		}
+	}
+	s.users = acl.NewRegistry(s.table)
+	if s.opt.Password != "" {
+		s.users.SetPassword(s.opt.Password)
+	}
+}
+
+// startAccess creates the users of Options.ACL.
+func (s *Server) startAccess() error {
+	a := s.opt.ACL
+	if a == nil {
+		return nil
+	}
+	return errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(s.users, s.settings.Load().password))
+}
+
+// aclFile returns the path of the ACL file, or "" if there is none.
+func (s *Server) aclFile() string {
+	if s.opt.ACL == nil {
+		return ""
+	}
+	return s.opt.ACL.File
+}
+
+// UserLines returns the user directives that CONFIG REWRITE writes, without line endings. It returns nil if the
+// users are stored in an ACL file. There is no line for a default user that requirepass describes completely.
+func (s *Server) UserLines() []string {
+	if s.aclFile() != "" {
+		return nil
+	}
+	return s.users.Directives(s.settings.Load().password)
+}
+
+// protectedRefusal is the reply to a client that protected mode rejects. Its first sentences are Redis's.
+const protectedRefusal = "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the default user. " +
+	"In this mode connections are only accepted from the loopback interface. To accept other clients, set a password for the default user " +
+	"(requirepass), or disable that user. If the network is trusted, you can instead send 'CONFIG SET protected-mode no' from the " +
+	"loopback interface, or set protected-mode to 'no' in the configuration.\r\n"
+
+// protects reports whether protected mode rejects a client at the given address.
+func (s *Server) protects(client net.Addr) bool {
+	tcp, ok := client.(*net.TCPAddr)
+	return ok && s.settings.Load().protected && s.users.Default().Rules().Open() && !tcp.IP.IsLoopback()
+}
