@@ -12,9 +12,9 @@ import (
 // stubHost is a host that returns the same reply to every command.
 type stubHost struct{ reply []byte }
 
-func (h stubHost) Do([][]byte, int) []byte                { return h.reply }
-func (h stubHost) Allowed([][]byte) (allowed, known bool) { return true, true }
-func (h stubHost) Log(int, string)                        {}
+func (h stubHost) Do([][]byte, int) []byte        { return h.reply }
+func (h stubHost) Allowed([][]byte) (bool, error) { return true, nil }
+func (h stubHost) Log(int, string)                {}
 
 func BenchmarkRun(b *testing.B) {
 	for _, c := range []struct{ name, source string }{

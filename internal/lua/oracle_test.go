@@ -3,6 +3,7 @@ package lua_test
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -61,8 +62,11 @@ func (s *server) Do(args [][]byte, proto int) []byte {
 	return appendValue(nil, v)
 }
 
-func (s *server) Allowed(args [][]byte) (allowed, known bool) {
-	return true, !bytes.EqualFold(args[0], []byte("nosuch"))
+func (s *server) Allowed(args [][]byte) (bool, error) {
+	if bytes.EqualFold(args[0], []byte("nosuch")) {
+		return false, errors.New("Invalid command passed to redis.acl_check_cmd()")
+	}
+	return true, nil
 }
 func (s *server) Log(_ int, text string) { s.logs = append(s.logs, text) }
 

@@ -17,8 +17,9 @@ type Host interface {
 	// Errors are returned as replies. Do must not modify or retain args, and the reply must stay valid until the
 	// next call. A nil reply aborts the script with its context's error.
 	Do(args [][]byte, proto int) (reply []byte)
-	// Allowed reports whether the user may run the command, and whether the command exists.
-	Allowed(args [][]byte) (allowed, known bool)
+	// Allowed reports whether the user may run the command. An error, as for an unknown command, is raised in the
+	// script.
+	Allowed(args [][]byte) (bool, error)
 	// Log writes a message from redis.log to the server's log.
 	Log(level int, text string)
 }
@@ -224,9 +225,9 @@ func redisACL(in *Interp, args []value) []value {
 	words, errMsg := in.commandArgs(args)
 	allowed := false
 	if errMsg == "" {
-		var known bool
-		if allowed, known = in.host.Allowed(words); !known {
-			errMsg = "Invalid command passed to redis.acl_check_cmd()"
+		var err error
+		if allowed, err = in.host.Allowed(words); err != nil {
+			errMsg = err.Error()
 		}
 		clear(words)
 		in.spend(1)

@@ -29,6 +29,9 @@ func (c *conn) aclCall(cmd *command.Named, argv [][]byte, keys []acl.Key) acl.Ca
 		for _, k := range c.keysIn(cmd, argv) {
 			keys = append(keys, acl.Key{At: k.at, Access: acl.AccessOf(k.flags)})
 		}
+		if len(keys) == 0 && specs[0].Plain() && specs[0].Last == 0 && len(argv) == specs[0].Begin+1 { // PFMERGE without a source
+			keys = append(keys, acl.Key{At: specs[0].Begin, Access: acl.AccessOf(specs[0].Flags)})
+		}
 		if specs[len(specs)-1].Keyword != "" {
 			keys = appendKeywordKeys(keys, cmd, argv)
 		}

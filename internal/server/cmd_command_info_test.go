@@ -42,6 +42,10 @@ var since72 = map[string]string{
 	"client|setname":          "tips",
 	"config|resetstat":        "tips",
 	"config|rewrite":          "tips",
+	"acl|deluser":             "tips",
+	"acl|save":                "tips",
+	"acl|setuser":             "tips",
+	"latency|reset":           "tips",
 }
 
 // before80 maps the commands whose metadata follows a release before Redis 8.0 to the difference.
@@ -56,8 +60,7 @@ var before80 = map[string]string{
 
 // unimplemented lists the Redis commands that are not in the command table, by feature.
 var unimplemented = map[string]string{
-	"users":       "acl",
-	"monitoring":  "latency lolwut monitor slowlog",
+	"monitoring":  "lolwut",
 	"others":      "module",
 	"vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrem vsetattr vsim",
 }

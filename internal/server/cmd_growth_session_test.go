@@ -158,8 +158,13 @@ func withoutDimension() map[string]string {
 	return map[string]string{
 		"reads or sets a fixed number of fields": `quit auth time lastsave role asking readonly readwrite
 			client|getname client|setname client|setinfo client|no-evict client|no-touch client|reply client|caching
-			config|resetstat script|kill script|debug function|kill replconf`,
-		"depends only on the table of commands or settings": `command|count command|list config|set config|rewrite`,
+			config|resetstat script|kill script|debug function|kill replconf
+			client|capa acl|whoami acl|genpass monitor slowlog|len`,
+		"returns a log of limited length": `slowlog|get slowlog|reset acl|log latency|doctor latency|graph latency|history
+			latency|latest latency|reset`,
+		"depends on the users and the clients, not on the data": `acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|save
+			acl|setuser acl|users`,
+		"depends only on the table of commands or settings": `command|count command|list config|set config|rewrite acl|cat latency|histogram`,
 		"does a fixed amount of work":                       `pfselftest`,
 		"is the work of Go's runtime":                       `memory|purge memory|malloc-stats`,
 		"shares its code with a command that has a case":    `fcall_ro function|restore restore-asking`,

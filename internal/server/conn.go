@@ -70,14 +70,15 @@ type conn struct {
 	subsMu          sync.Mutex      // guards the contents of subs, which a slot map change may also modify
 	peer            *repl.Peer      // nil until REPLCONF
 
-	script      scripting.Client
-	keyWait     keyWait
-	blocking    blocking
-	idleTimeout idleTimeout
-	routing     routing
-	guest       *Guest // nil unless the client has a Host
-	killed      atomic.Bool
-	killedCh    chan struct{} // closed when killed is set; nil unless the server has a hook
+	script       scripting.Client
+	scriptErrors []string // the errors of the commands that the running script has called
+	keyWait      keyWait
+	blocking     blocking
+	idleTimeout  idleTimeout
+	routing      routing
+	guest        *Guest // nil unless the client has a Host
+	killed       atomic.Bool
+	killedCh     chan struct{} // closed when killed is set; nil unless the server has a hook
 }
 
 const (

@@ -238,7 +238,9 @@ func (c *conn) writeError(err error) {
 		return
 	}
 	text := command.ErrorText(err)
-	c.srv.stats.fail(text)
+	if !errors.As(err, new(countedError)) {
+		c.srv.stats.fail(text)
+	}
 	c.out.Error(text)
 }
 

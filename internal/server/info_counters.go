@@ -41,9 +41,16 @@ type commandStats struct {
 // codes.
 const maxErrorCodes = 128
 
+// maxErrorCodeLen is the length of the longest first word of an error that is taken for a code.
+const maxErrorCodeLen = 31
+
 // fail counts an error reply under its code, the first word of text.
 func (s *stats) fail(text string) {
-	code, _, _ := strings.Cut(text, " ")
+	code, _, ok := strings.Cut(text, " ")
+	if !ok || len(code) > maxErrorCodeLen {
+		code = "ERR"
+	}
+	code = strings.Map(func(r rune) rune { return orElse(r == '#' || r == ':' || r < ' ', '_', r) }, code) // for INFO
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.errors == nil {

@@ -44,7 +44,8 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 // TestInfoHasRedisFields checks that INFO and MEMORY STATS have Redis's fields in Redis's order, including the
 // subfields of command and error statistics. Reside adds a few fields.
 func TestInfoHasRedisFields(t *testing.T) {
-	own := []string{"reside_version", "go_version", "reside_panics"}
+	own := []string{"reside_version", "go_version", "reside_panics",
+		"acl_access_denied_auth", "acl_access_denied_cmd", "acl_access_denied_key", "acl_access_denied_channel"} // since 7.2
 	redis, err := oracle.Dial(oracle.StartRedis(t), 3)
 	require.NoError(t, err)
 	defer redis.Close()

@@ -15,6 +15,12 @@ import (
 
 // runScript runs a script or function and writes its result. During EXEC it uses the client's transaction.
 func (c *conn) runScript(j scripting.Job) error {
+	cmd, mark := c.counter.cmd, c.out.Len()
+	err := c.evaluate(j)
+	return c.countScriptErrors(cmd, c.out.Buf[min(mark, c.out.Len()):], err)
+}
+
+func (c *conn) evaluate(j scripting.Job) error {
 	e, err := c.srv.scripts.Acquire(&c.script, (*scriptSession)(c), j, &c.out)
 	if err != nil {
 		return err
@@ -210,15 +216,12 @@ func (s *scriptSession) Call(tx *engine.Tx, cmd *command.Named, argv [][]byte, w
 
 func (s *scriptSession) CheckGrowth(tx *engine.Tx) error { return (*conn)(s).checkGrowth(tx) }
 
-func (s *scriptSession) CountError(cmd *command.Named, text string) {
-	s.srv.stats.fail(text)
-	if cmd != nil {
-		s.srv.stats.commands[cmd.ID].failed.Add(1)
-	}
-}
-
 func (s *scriptSession) BeginBatch() { (*conn)(s).beginBatch() }
-func (s *scriptSession) EndBatch()   { s.counter.endBatch() }
+
+func (s *scriptSession) EndBatch() {
+	s.counter.endBatch()
+	s.scriptErrors = nil
+}
 
 func (s *scriptSession) Bind(tx *engine.Tx, db int) {
 	s.db = db

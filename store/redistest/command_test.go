@@ -109,8 +109,20 @@ func TestPasswordsAreNotShown(t *testing.T) {
 	require.Contains(t, text, "AUTH (redacted)\n")
 	require.Contains(t, text, "HELLO 3 AUTH (redacted) (redacted) SETNAME me\n")
 	require.Contains(t, text, "CONFIG SET requirepass (redacted) maxmemory 0 masterauth (redacted)")
-	require.Contains(t, text, "ACL SETUSER (redacted) (redacted)  -> ERR unknown command 'ACL'\n")
+	require.Contains(t, text, "ACL SETUSER (redacted) (redacted)\n")
 	require.Equal(t, 1, s.Count("CONFIG", "SET", "requirepass", "(redacted)"))
+}
+
+func TestUsers(t *testing.T) {
+	s := New(t, Options{Server: resp.Options{ACL: &resp.ACL{Users: map[string]string{"default": "off", "app": "on >secret ~app:* +get"}}}})
+	s.Load("SET app:1 v") // needs no permission
+	dial(t, s).send("GET app:1\r\nAUTH app secret\r\nGET app:1\r\nGET other\r\n")
+	require.True(t, eventually(func() bool { return len(s.Commands()) == 4 }))
+	var refused []string
+	for _, c := range s.Commands() {
+		refused = append(refused, c.Refused)
+	}
+	require.Equal(t, []string{"NOAUTH Authentication required.", "", "", "NOPERM No permissions to access a key"}, refused)
 }
 
 func TestLongWordsAreShortened(t *testing.T) {

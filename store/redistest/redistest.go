@@ -90,7 +90,7 @@ type Options struct {
 	// Store configures the underlying store. Its Seed defaults to 1, so random choices are the same in every run of
 	// a test.
 	Store store.Options
-	// Server configures the RESP server, for example with a password.
+	// Server configures the RESP server, for example with a password or with ACL users.
 	Server resp.Options
 	// Commands is the number of recent client commands that the fake records. The default is 10,000.
 	Commands int

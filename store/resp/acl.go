@@ -21,5 +21,8 @@ import "github.com/residedb/reside/internal/server"
 // Unless Users or File defines the user named default, that user may do anything, and its password is
 // Options.Password. Permissions apply only to the server's clients, not to handles in the same program.
 //
-// Printing or logging an ACL shows the names of users and commands, but no rules or new names.
+// Its methods show the names of users and commands, but no rules or new names:
+//
+//	Format(f fmt.State, verb rune) // implements fmt.Formatter
+//	LogValue() slog.Value          // implements slog.LogValuer
 type ACL = server.ACL

@@ -73,6 +73,9 @@ var (
 	errScriptWrites  = arg.Errf("Can not execute a script with write flag using *_ro command.")
 	errScriptReplica = arg.Error{Code: "READONLY", Text: "Can not run script with write flag on readonly replica.", Kind: engine.ErrReplica}
 	errScriptMemory  = arg.Error{Code: "OOM", Text: "allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'", Kind: engine.ErrNoMemory}
+
+	errCheckedUnknown = errors.New("Invalid command passed to redis.acl_check_cmd()")
+	errCheckedArity   = errors.New("Wrong number of args for redis.acl_check_cmd()")
 )
 
 // ErrReplaced is returned by Run if the function's library was replaced or deleted after the function was looked up.
@@ -203,8 +206,8 @@ func (e *Evaluator) Do(argv [][]byte, proto int) []byte {
 func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 	e.out.Reset()
 	e.out.Proto = proto
-	cmd, err := e.call(argv)
-	e.afterSlow = cmd != nil && !cmd.Meta().Flags.Has(command.Fast)
+	cmd, ran, err := e.call(argv)
+	e.afterSlow = ran && !cmd.Meta().Flags.Has(command.Fast)
 	switch {
 	case err == engine.ErrRestart || err == errKilled:
 		e.abortErr = err
@@ -220,7 +223,7 @@ func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 		e.out.Buf = e.out.Buf[:0]
 		text := command.ErrorText(err)
 		e.client.lastErr = err
-		e.session.CountError(cmd, text)
+		e.session.CountError(cmd, ran, text)
 		e.out.Error(text)
 	}
 	return e.out.Buf
@@ -229,27 +232,25 @@ func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 // replyLimit returns the maximum size of a called command's reply.
 func (e *Evaluator) replyLimit() int { return int(e.rt.eng.ScriptMemory()) }
 
-// call runs the command in argv for the script, and returns the command's definition and its error. The definition
-// is nil if the command was rejected without being run, for example because it is unknown or not allowed in
-// scripts.
-func (e *Evaluator) call(argv [][]byte) (*command.Named, error) {
-	cmd, _ := e.rt.table.FindCalled(argv)
-	if cmd == nil {
-		return nil, errCalledUnknown
+// call runs the command in argv for the script. cmd is nil if the command is unknown. ran is false if it was
+// rejected, for example because it is not allowed in scripts.
+func (e *Evaluator) call(argv [][]byte) (cmd *command.Named, ran bool, err error) {
+	if cmd, _ = e.rt.table.FindCalled(argv); cmd == nil {
+		return nil, false, errCalledUnknown
 	}
 	if !cmd.Spec.CheckArity(len(argv)) {
-		return nil, errCalledArity
+		return cmd, false, errCalledArity
 	}
 	if err := e.session.Authorize(cmd, argv); err != nil {
-		return nil, err
+		return cmd, false, err
 	}
 	if err := e.checkCall(cmd.Meta().Flags); err != nil {
-		return nil, err
+		return cmd, false, err
 	}
 	if err := e.session.BeforeCall(e, cmd, argv); err != nil {
-		return nil, err
+		return cmd, false, err
 	}
-	return cmd, e.session.Call(e.tx, cmd, argv, &e.walker, &e.out)
+	return cmd, true, e.session.Call(e.tx, cmd, argv, &e.walker, &e.out)
 }
 
 // checkCall returns an error if the script may not call a command with flags f.
@@ -274,12 +275,15 @@ func (e *Evaluator) checkCall(f command.Flags) error {
 }
 
 // Allowed implements redis.acl_check_cmd.
-func (e *Evaluator) Allowed(argv [][]byte) (allowed, known bool) {
-	cmd, _ := e.rt.table.FindCalled(argv)
-	if cmd == nil {
-		return false, false
+func (e *Evaluator) Allowed(argv [][]byte) (bool, error) {
+	switch cmd, _ := e.rt.table.FindCalled(argv); {
+	case cmd == nil:
+		return false, errCheckedUnknown
+	case !cmd.Spec.CheckArity(len(argv)):
+		return false, errCheckedArity
+	default:
+		return e.session.Allowed(cmd, argv), nil
 	}
-	return cmd.Spec.CheckArity(len(argv)) && e.session.Allowed(cmd, argv), true
 }
 
 // Log implements redis.log by writing to the store's logger.

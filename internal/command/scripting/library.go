@@ -271,9 +271,9 @@ func (l *Library) newEvaluator(eng *engine.Engine) (*Evaluator, error) {
 // loadHost is the lua.Host of a library that is being loaded, which may only register functions.
 type loadHost struct{}
 
-func (loadHost) Do([][]byte, int) []byte                { return nil }
-func (loadHost) Allowed([][]byte) (allowed, known bool) { return false, false }
-func (loadHost) Log(int, string)                        {}
+func (loadHost) Do([][]byte, int) []byte        { return nil }
+func (loadHost) Allowed([][]byte) (bool, error) { return false, errCheckedUnknown }
+func (loadHost) Log(int, string)                {}
 
 // acquire returns an evaluator that has loaded the library, creating one if none is idle. Each evaluator has its
 // own copy of the library's Lua variables. acquire prefers the most recently used evaluator, so sequential calls

@@ -65,8 +65,9 @@ type Session interface {
 	Call(tx *engine.Tx, cmd *command.Named, argv [][]byte, w *arg.Walker, out *wire.Writer) error
 	// CheckGrowth is called after each command. An error aborts the script because tx uses too much memory.
 	CheckGrowth(tx *engine.Tx) error
-	// CountError records an error reply in the statistics. cmd is nil if the command was rejected.
-	CountError(cmd *command.Named, text string)
+	// CountError records an error reply in the statistics. cmd is nil if the command is unknown, and ran is
+	// false if it was rejected.
+	CountError(cmd *command.Named, ran bool, text string)
 }
 
 // A Client holds the scripting state of one client. The zero value is ready to use. Kill, RunsScript and HasWritten

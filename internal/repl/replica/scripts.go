@@ -88,5 +88,5 @@ func (s *scripts) Do(argv [][]byte, _ int) []byte {
 	return out.Buf
 }
 
-func (*scripts) Allowed([][]byte) (allowed, known bool) { return true, true }
-func (*scripts) Log(int, string)                        {}
+func (*scripts) Allowed([][]byte) (bool, error) { return true, nil }
+func (*scripts) Log(int, string)                {}

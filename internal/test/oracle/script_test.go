@@ -40,7 +40,7 @@ func TestScriptsOnRedis(t *testing.T) {
 
 // newerScripts matches the scripts for versions after 7.0 that Redis 8.0 passes. It omits those where 8.0 differs
 // from 7.2.
-var newerScripts = regexp.MustCompile(`(generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)|stream_8\.0`)
+var newerScripts = regexp.MustCompile(`(acl|generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)|stream_8\.0`)
 
 func TestNewerScriptsOnRedis8(t *testing.T) {
 	addr := StartOther(t, "redis-8.0")
