@@ -23,14 +23,20 @@ func (c *conn) aclCall(cmd *command.Named, argv [][]byte, keys []acl.Key) acl.Ca
 	specs := cmd.Spec.Keys
 	switch {
 	case len(specs) == 0 || specs[0].Flags == arg.NotKey:
-	case len(specs) == 1 && specs[0].Plain() && specs[0].Last == 0 && specs[0].Begin < len(argv): // the common case
-		keys = append(keys, acl.Key{At: specs[0].Begin, Access: acl.AccessOf(usedFlags(cmd, specs[0].Flags, argv))})
+	case !slices.ContainsFunc(specs, func(s arg.KeySpec) bool { return !s.Plain() }): // fast path: fixed ranges
+		for i := range specs {
+			s := &specs[i]
+			access, last := acl.AccessOf(usedFlags(cmd, s.Flags, argv)), s.End()
+			if last < 0 {
+				last += len(argv)
+			}
+			for at := s.Begin; at <= min(last, len(argv)-1); at += s.Step {
+				keys = append(keys, acl.Key{At: at, Access: access})
+			}
+		}
 	default:
 		for _, k := range c.keysIn(cmd, argv) {
 			keys = append(keys, acl.Key{At: k.at, Access: acl.AccessOf(k.flags)})
-		}
-		if len(keys) == 0 && specs[0].Plain() && specs[0].Last == 0 && len(argv) == specs[0].Begin+1 { // PFMERGE without a source
-			keys = append(keys, acl.Key{At: specs[0].Begin, Access: acl.AccessOf(specs[0].Flags)})
 		}
 		if specs[len(specs)-1].Keyword != "" {
 			keys = appendKeywordKeys(keys, cmd, argv)
@@ -62,7 +68,7 @@ func appendKeywordKeys(keys []acl.Key, cmd *command.Named, argv [][]byte) []acl.
 // denial returns the reason why u may not make a call, and the denied command, key or channel. The Reason of the
 // result is acl.Allowed if the call is allowed.
 func (c *conn) denial(u *acl.User, cmd *command.Named, argv [][]byte) acl.Denial {
-	var keys [4]acl.Key
+	var keys [8]acl.Key
 	reason, at := u.Rules().Check(c.aclCall(cmd, argv, keys[:0]))
 	switch reason {
 	case acl.Allowed:

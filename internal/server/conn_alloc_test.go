@@ -73,9 +73,7 @@ func TestWireAllocatesNothing(t *testing.T) {
 	} {
 		requireNoAllocs(t, Options{}, "", c.command, c.reply)
 		requireNoAllocs(t, Options{Hook: noopHook{}}, "", c.command, c.reply)
-		if !strings.Contains(c.command, "MSET") { // checking several keys allocates
-			requireNoAllocs(t, Options{}, "ACL SETUSER default resetkeys ~[a-z]* -@dangerous\r\n", c.command, c.reply)
-		}
+		requireNoAllocs(t, Options{}, "ACL SETUSER default resetkeys ~[a-z]* -@dangerous\r\n", c.command, c.reply)
 	}
 	const on = "HELLO 3\r\nCLIENT TRACKING ON\r\n"
 	requireNoAllocs(t, Options{}, on, wireCommand("GET", "key"), "$10\r\nsome value\r\n")

@@ -115,7 +115,7 @@ func TestPasswordsAreNotShown(t *testing.T) {
 
 func TestUsers(t *testing.T) {
 	s := New(t, Options{Server: resp.Options{ACL: &resp.ACL{Users: map[string]string{"default": "off", "app": "on >secret ~app:* +get"}}}})
-	s.Load("SET app:1 v") // needs no permission
+	s.Load(t, "SET app:1 v") // needs no permission
 	dial(t, s).send("GET app:1\r\nAUTH app secret\r\nGET app:1\r\nGET other\r\n")
 	require.True(t, eventually(func() bool { return len(s.Commands()) == 4 }))
 	var refused []string
