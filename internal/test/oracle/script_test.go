@@ -9,11 +9,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var record = flag.String("record", "", "script whose replies are recorded from a real redis-server")
+var (
+	record   = flag.String("record", "", "script whose replies are recorded from a real redis-server")
+	recordOn = flag.String("record.on", "", "server to record from instead of Redis 7.0, such as valkey-9.1")
+)
 
 func TestRecord(t *testing.T) {
 	if *record == "" {
 		t.Skip("nothing to record: -record names no script")
+	}
+	if *recordOn != "" {
+		require.NoError(t, Record(*record, StartOther(t, *recordOn)))
+		return
 	}
 	require.NoError(t, Record(*record, StartRedis(t)))
 }
@@ -59,6 +66,23 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 		}
 	}
 	require.Equal(t, 13, run)
+}
+
+// TestValkeyScripts runs the scripts for Valkey's commands and options on Valkey.
+func TestValkeyScripts(t *testing.T) {
+	addr := StartOther(t, "valkey-9.1")
+	paths, err := filepath.Glob("../../*/testdata/*_valkey_*.script")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		f, err := Parse(path)
+		require.NoError(t, err)
+		for proto := 2; proto <= 3; proto++ {
+			t.Run(filepath.Base(path)+"/RESP"+string(rune('0'+proto)), func(t *testing.T) {
+				Run(t, f, addr, proto, nil)
+			})
+		}
+	}
 }
 
 func TestStepMatches(t *testing.T) {
