@@ -17,7 +17,7 @@ type XReadArgs struct {
 	HasBlock bool
 	Block    int64 // in milliseconds; 0 blocks indefinitely
 	Keys     []engine.Key
-	IDs      [][]byte // the ID to read after, per key; "$" means the stream's last ID
+	IDs      [][]byte // the ID to read after, per key; "$" means the stream's last ID, and "+" selects its last entry
 }
 
 // Errors of XREAD and XREADGROUP.
@@ -74,7 +74,8 @@ func (a *XReadArgs) waitFor() *Wait {
 	}}
 }
 
-// startAfter returns the ID after which to read stream i, resolving "$" to the stream's last ID.
+// startAfter returns the ID after which to read stream i, resolving "$" to the stream's last ID and "+" to the
+// ID just before its last entry.
 func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	s, err := findStream(tx, a.Keys[i])
 	if err != nil {
@@ -84,6 +85,14 @@ func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	case "$":
 		if s != nil {
 			id = s.State().Last
+		}
+		return id, nil
+	case "+":
+		if s != nil {
+			s.Backward(stream.ID{}, stream.Max, func(e *stream.Entry) bool {
+				id, _ = e.ID.Previous()
+				return false
+			})
 		}
 		return id, nil
 	case ">":

@@ -26,11 +26,14 @@ type XReadGroupArgs struct {
 // ReleasedConsumer is the consumer that holds a group's released messages until another consumer claims them.
 const ReleasedConsumer = "reside:released"
 
-var (
-	errGroupMissing = arg.Errf("Missing GROUP option for XREADGROUP")
-	errReadLast     = arg.Errf("The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, " +
-		"or use the > ID to get new messages. The $ ID would just return an empty result set.")
-)
+var errGroupMissing = arg.Errf("Missing GROUP option for XREADGROUP")
+
+// errReadLast returns the error of XREADGROUP for the ID "$" or "+".
+func errReadLast(id []byte) error {
+	return arg.Errf("The %[1]s ID is meaningless in the context of XREADGROUP: you want to read the history of this "+
+		"consumer by specifying a proper ID, or use the > ID to get new messages. The %[1]s ID would just return an "+
+		"empty result set.", id)
+}
 
 func (a *XReadGroupArgs) walk(w *arg.Walker) {
 	if w.Describing() {
@@ -137,8 +140,8 @@ func (a *XReadGroupArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err err
 		return id, err
 	}
 	switch string(a.IDs[i]) {
-	case "$":
-		return id, errReadLast
+	case "$", "+":
+		return id, errReadLast(a.IDs[i])
 	case ">":
 		return stream.Max, nil
 	}
