@@ -195,6 +195,10 @@ func skipReason(line []string) string {
 		return "Redis asks for memory for so many IDs"
 	case name == "hscan" && hasArg(line, "NOVALUES"):
 		return "an option of 7.4"
+	case name == "set" && hasArg(line, "IFEQ"), name == "zscan" && hasArg(line, "NOSCORES"):
+		return "an option of Valkey"
+	case strings.HasPrefix(name, "xread") && slices.Contains(line, "+"):
+		return "an ID of 7.4"
 	case at == 0 && len(line) > 1 && opaque(line[1]), at > 0 && len(line) > 2 && opaque(line[2]):
 		return "a cursor means something only to the server that gave it"
 	}

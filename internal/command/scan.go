@@ -23,7 +23,7 @@ type ScanArgs struct {
 	Count                      int64
 	Type                       []byte
 	HasMatch, HasCount, HasTyp bool
-	NoValues                   bool
+	NoValues, NoScores         bool
 	Remote                     *RemoteScan // shared by the pages of a scan on a remote server
 
 	cursor []byte
@@ -42,6 +42,7 @@ func (a *ScanArgs) keys(w *arg.Walker) {
 
 func (a *ScanArgs) elements(w *arg.Walker) { a.walkKey(w, func() {}) }
 func (a *ScanArgs) fields(w *arg.Walker)   { a.walkKey(w, func() { w.Flag("NOVALUES", &a.NoValues) }) }
+func (a *ScanArgs) members(w *arg.Walker)  { a.walkKey(w, func() { w.Flag("NOSCORES", &a.NoScores) }) }
 
 func (a *ScanArgs) walkKey(w *arg.Walker, more func()) {
 	w.Key(&a.Key, arg.RO|arg.Access)
@@ -110,7 +111,7 @@ func (a *ScanArgs) count() int64 {
 type Page struct {
 	Cursor uint64
 	Items  [][]byte
-	Scores []float64 // ZSCAN only: the score of each item
+	Scores []float64 // the score of each item; nil except for ZSCAN without NOSCORES
 
 	packed bool // the sorted set is a listpack, for which Redis formats scores differently
 }
@@ -236,7 +237,7 @@ func sscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 // ZScan defines ZSCAN.
 var ZScan = define(Info{Name: "zscan", Group: "sorted_set", Since: "2.8.0", Flags: ReadOnly,
 	Summary: "Returns a batch of the members and scores of a sorted set and the next cursor."},
-	(*ScanArgs).elements, zscan, &page)
+	(*ScanArgs).members, zscan, &page)
 
 func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	e, err := tx.LookupAs(a.Key, engine.ZSet)
@@ -250,8 +251,11 @@ func zscan(tx *engine.Tx, a ScanArgs) (Page, error) {
 	p.Cursor = a.scanBuckets(func(cursor uint64) (next uint64, n int) {
 		next = e.ZSet().Scan(cursor, func(m zset.Entry) {
 			n++
-			if a.matches(m.Member) {
-				p.Items = append(p.Items, m.Member)
+			if !a.matches(m.Member) {
+				return
+			}
+			p.Items = append(p.Items, m.Member)
+			if !a.NoScores {
 				p.Scores = append(p.Scores, m.Score)
 			}
 		})
