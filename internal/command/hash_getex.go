@@ -99,10 +99,11 @@ func hgetEx(tx *engine.Tx, a HGetExArgs) ([][]byte, error) {
 
 // HSetExArgs are the arguments of HSETEX.
 type HSetExArgs struct {
-	Key   engine.Key
-	Cond  uint8 // 1 for FNX (no field may exist), 2 for FXX (all must exist)
-	TTL   TTL
-	Pairs [][]byte
+	Key     engine.Key
+	KeyCond Cond  // Valkey's NX and XX, which refer to the key
+	Cond    uint8 // 1 for FNX (no field may exist), 2 for FXX (all must exist)
+	TTL     TTL
+	Pairs   [][]byte
 
 	argErr error // deferred argument error; the expiration time is checked first
 }
@@ -116,6 +117,7 @@ func (a *HSetExArgs) walk(w *arg.Walker) {
 			return
 		}
 		for w.Options() {
+			w.Choice("key-condition", (*uint8)(&a.KeyCond), "NX", "XX")
 			w.Choice("condition", &a.Cond, "FNX", "FXX")
 			a.TTL.walk(w, "KEEPTTL")
 		}
@@ -131,6 +133,8 @@ func (a *HSetExArgs) decodeOptions(w *arg.Walker) {
 	for w.Decoding() && !w.At("FIELDS") {
 		timed := a.TTL.Unit != NoTTL
 		switch {
+		case w.At("NX", "XX"):
+			w.Choice("key-condition", (*uint8)(&a.KeyCond), "NX", "XX")
 		case w.At("FNX", "FXX") && a.Cond != 0:
 			w.Fail(arg.Errf("Only one of FXX or FNX arguments can be specified"))
 		case w.At("FNX", "FXX"):
@@ -177,7 +181,7 @@ func hsetEx(tx *engine.Tx, a HSetExArgs) (bool, error) {
 		return false, err
 	}
 	h, err := findHash(tx, a.Key)
-	if err != nil {
+	if err != nil || a.KeyCond == IfMissing && h != nil || a.KeyCond == IfPresent && h == nil {
 		return false, err
 	}
 	var fields [][]byte
