@@ -6,7 +6,8 @@ var typeNumber = newStr("number")
 // pointer.
 var constants = func() map[string]*str {
 	m := map[string]*str{}
-	for _, s := range []string{"redis", "call", "pcall", "KEYS", "ARGV", "tonumber", "tostring", "type", "unpack", "ipairs", "pairs", "next",
+	for _, s := range []string{"redis", "server",
+		"call", "pcall", "KEYS", "ARGV", "tonumber", "tostring", "type", "unpack", "ipairs", "pairs", "next",
 		"table", "insert", "remove", "concat", "getn", "sort", "string", "format", "sub", "len", "match", "find", "gsub", "gmatch", "rep", "math", "floor",
 		"ceil", "max", "min", "cjson", "encode", "decode", "null", "cmsgpack", "pack", "struct", "size", "bit", "band", "bor", "error", "assert", "select",
 		"err", "ok", "n", "status_reply", "error_reply", "sha1hex", "setmetatable", "map", "set", "double", "big_number", "verbatim_string",

@@ -23,7 +23,7 @@ func New() *Interp {
 	base := in.baseGlobals()
 	api := in.redisAPI()
 	in.addLibrary(api, redisLibrary())
-	base.setStr(constant("redis"), tableOf(api))
+	setAPI(base, api)
 	in.callGlobals = in.seal(base.copy())
 	base.setStr(constant("KEYS"), tableOf(in.keys))
 	base.setStr(constant("ARGV"), tableOf(in.argv))
@@ -32,15 +32,21 @@ func New() *Interp {
 	load := in.redisAPI()
 	in.addLibrary(load, library{"log": redisLog, "register_function": redisRegister})
 	load.meta = in.strictMetatable()
-	in.loadGlobals = in.newTable(0, 1)
-	in.loadGlobals.setStr(constant("redis"), tableOf(load))
+	in.loadGlobals = in.newTable(0, 2)
+	setAPI(in.loadGlobals, load)
 	in.seal(in.loadGlobals)
 
 	in.keys.readOnly, in.argv.readOnly = false, false
 	return in
 }
 
-// baseGlobals returns a new table of all globals except redis, KEYS and ARGV.
+// setAPI stores api in globals as "redis" and, as Valkey does, also as "server".
+func setAPI(globals, api *table) {
+	globals.setStr(constant("redis"), tableOf(api))
+	globals.setStr(constant("server"), tableOf(api))
+}
+
+// baseGlobals returns a new table of all globals except redis, server, KEYS and ARGV.
 func (in *Interp) baseGlobals() *table {
 	t := in.addLibrary(in.newTable(0, 32), baseLibrary())
 	in.add(t, "string", stringLibrary())
