@@ -44,7 +44,7 @@ func dial(t testing.TB, addr string, proto int) *oracle.Client {
 // differDefs returns the weighted definitions of the commands that can be compared with the oracle.
 func differDefs() []*command.Named {
 	return weightedDefs(func(m *command.Info) bool {
-		return notCompared[m.Name] == "" && !strings.HasPrefix(m.Since, "7.4") && !strings.HasPrefix(m.Since, "8.")
+		return notCompared[m.Name] == "" && m.Since < "7.4"
 	})
 }
 

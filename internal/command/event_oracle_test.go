@@ -21,11 +21,21 @@ import (
 // Reside with both a listener and a subscriber. Each case must produce the same events in the same order.
 func TestEventsMatchRedis(t *testing.T) {
 	testenv.Sequential(t)
-	addr := oracle.StartRedis(t)
+	requireAllSeen(t, compareScriptEvents(t, oracle.StartRedis(t), oracleScripts(t)))
+}
+
+// TestEventsMatchValkey is like TestEventsMatchRedis for the string commands that Valkey adds.
+func TestEventsMatchValkey(t *testing.T) {
+	compareScriptEvents(t, oracle.StartOther(t, "valkey-9.1"), []string{"testdata/string_valkey_9.1.script"})
+}
+
+// compareScriptEvents checks that the scripts cause the same events on Reside as on the server at addr, and returns
+// the names of those events.
+func compareScriptEvents(t *testing.T, addr string, paths []string) map[string]bool {
 	real := newKeyspaceSubscriber(t, addr)
 	ours := newSubject(t)
 	heard, told, seen := newEventListener(t, ours.store), newKeyspaceSubscriber(t, ours.addr), map[string]bool{}
-	for _, path := range oracleScripts(t) {
+	for _, path := range paths {
 		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		t.Run(filepath.Base(path), func(t *testing.T) {
@@ -46,7 +56,7 @@ func TestEventsMatchRedis(t *testing.T) {
 			}
 		})
 	}
-	requireAllSeen(t, seen)
+	return seen
 }
 
 // deviations are cases whose events differ, with the reason.

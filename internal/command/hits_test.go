@@ -168,7 +168,7 @@ func TestHitsCoverEveryCommand(t *testing.T) {
 	table := command.NewTable(command.Defs())
 	for _, n := range table.All() {
 		m := n.Meta()
-		if later := strings.HasPrefix(m.Since, "7.4") || strings.HasPrefix(m.Since, "8."); later || uncounted[m.Name] != "" {
+		if m.Since >= "7.4" || uncounted[m.Name] != "" {
 			continue // not in the oracle, or excluded
 		}
 		name := strings.ToUpper(strings.ReplaceAll(m.Name, "|", " ")) + " "

@@ -82,13 +82,13 @@ var tips = map[string]string{
 	"request_policy:all_nodes":      "client|setinfo client|setname config|resetstat config|rewrite config|set script|flush script|load",
 	"request_policy:all_shards": "dbsize flushall flushdb info keys memory|doctor memory|malloc-stats memory|purge memory|stats ping randomkey wait " +
 		"script|exists script|kill waitaof function|delete function|flush function|kill function|load function|restore function|stats",
-	"request_policy:multi_shard":      "del exists mget mset touch unlink",
+	"request_policy:multi_shard":      "del exists mget mset msetex touch unlink",
 	"request_policy:special":          "scan",
 	"response_policy:agg_logical_and": "script|exists",
 	"response_policy:agg_min":         "wait waitaof",
 	"response_policy:agg_sum":         "dbsize del exists touch unlink",
 	"response_policy:all_succeeded": "client|setinfo client|setname config|resetstat config|rewrite config|set flushall flushdb memory|purge mset " +
-		"ping script|flush script|load function|delete function|flush function|load function|restore",
+		"msetex ping script|flush script|load function|delete function|flush function|load function|restore",
 	"response_policy:one_succeeded": "script|kill function|kill",
 	"response_policy:special":       "function|stats info memory|doctor memory|malloc-stats memory|stats randomkey scan",
 }

@@ -25,7 +25,7 @@ var (
 )
 
 // commandsUpTo maps each server to the exclusive upper bound of the Redis versions whose commands it supports.
-var commandsUpTo = map[string]string{"reside": "9", "redis-6.0": "6.1", "redis-7.0": "7.1", "redis-8.0": "8.1", "valkey-8.1": "7.3"}
+var commandsUpTo = map[string]string{"reside": "9.2", "redis-6.0": "6.1", "redis-7.0": "7.1", "redis-8.0": "8.1", "valkey-8.1": "7.3"}
 
 // TestReplicasAfterCuts sends random write commands to the head of a replication chain and breaks the links at
 // random byte offsets. It checks that all nodes converge and that no disconnect causes a full sync.
@@ -192,4 +192,21 @@ func (c *chain) compare() {
 		require.Equal(c.t, want, got, "node %d", i+1)
 	}
 	c.log = nil
+}
+
+// TestConditionalWritesReachRedis7 checks that a replica receives the results of commands that it does not have.
+func TestConditionalWritesReachRedis7(t *testing.T) {
+	primary, replica := oracle.NodeAt(t, startByName(t, "reside")), oracle.NodeAt(t, oracle.StartRedis(t))
+	primary.Must("CONFIG SET repl-diskless-sync-delay 0")
+	replica.Follow(primary.Addr)
+	replica.CatchUp(primary)
+	for _, line := range []string{"MSETEX 4 a 1 b 1 c 1 d 1 NX EXAT 4102444800", "SET a 2 IFEQ 1 KEEPTTL",
+		"SET b 2 IFEQ 0", "DELIFEQ c 1", "DELEX d IFNE 0", "HSETEX h NX FIELDS 1 f v"} {
+		primary.Must(line)
+	}
+	replica.CatchUp(primary)
+	for _, line := range []string{"MGET a b c d", "EXPIRETIME a", "HGETALL h"} {
+		require.Equal(t, primary.Ask(line), replica.Ask(line), line)
+	}
+	require.Equal(t, 1, primary.Number("sync_full"))
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -11,8 +12,8 @@ import (
 )
 
 func stringDefs() []Command {
-	return []Command{Get, Set, SetNX, SetEX, PSetEX, GetSet, GetDel, GetEx, MGet, MSet, MSetNX,
-		StrLen, Append, SetRange, GetRange, SubStr, Incr, Decr, IncrBy, DecrBy, IncrByFloat, LCS}
+	return []Command{Get, Set, SetNX, SetEX, PSetEX, GetSet, GetDel, GetEx, DelIfEq, DelEx, MGet, MSet, MSetNX,
+		MSetEx, StrLen, Append, SetRange, GetRange, SubStr, Incr, Decr, IncrBy, DecrBy, IncrByFloat, LCS}
 }
 
 // Get defines GET.
@@ -59,7 +60,22 @@ const (
 	Always    Cond = iota
 	IfMissing      // NX
 	IfPresent      // XX
+	IfEqual        // IFEQ
 )
+
+// holds reports whether c allows a write to the key whose entry is e, which is nil for a missing key. IfEqual
+// compares the value with match, and fails if it is not a string.
+func (c Cond) holds(e *engine.Entry, match []byte) (bool, error) {
+	switch {
+	case e == nil:
+		return c != IfPresent && c != IfEqual, nil
+	case c != IfEqual:
+		return c != IfMissing, nil
+	case e.Kind() != engine.String:
+		return false, engine.WrongType(e, engine.String)
+	}
+	return bytes.Equal(e.Bytes(), match), nil
+}
 
 // SetArgs are the arguments of SET.
 type SetArgs struct {
@@ -68,15 +84,37 @@ type SetArgs struct {
 	Cond  Cond
 	Get   bool
 	TTL   TTL
+	Match []byte // the value that IfEqual requires
 }
 
 func (a *SetArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RW|arg.Access|arg.Update|arg.VariableFlags)
 	w.Bytes("value", &a.Value)
 	for w.Options() {
-		w.Choice("condition", (*uint8)(&a.Cond), "NX", "XX")
+		a.condition(w)
 		w.Flag("GET", &a.Get)
 		a.TTL.walk(w, "KEEPTTL")
+	}
+}
+
+// condition walks NX, XX and IFEQ, which exclude each other. Only NX and XX may be repeated.
+func (a *SetArgs) condition(w *arg.Walker) {
+	compares := a.Cond == IfEqual
+	switch {
+	case w.Describing():
+		w.Begin("condition", "oneof")
+		w.Token("NX")
+		w.Token("XX")
+		defer w.End()
+	case w.Decoding() || !compares:
+		w.Choice("condition", (*uint8)(&a.Cond), "NX", "XX")
+	}
+	if w.Option("IFEQ", &compares) {
+		if w.Decoding() && a.Cond != Always {
+			w.Fail(arg.ErrSyntax)
+		}
+		a.Cond = IfEqual
+		w.Bytes("comparison-value", &a.Match)
 	}
 }
 
@@ -126,8 +164,8 @@ func setString(tx *engine.Tx, a SetArgs) (r SetResult, err error) {
 		if err != nil {
 			return r, err
 		}
-		if (a.Cond == IfMissing && e != nil) || (a.Cond == IfPresent && e == nil) {
-			return r, nil
+		if ok, err := a.Cond.holds(e, a.Match); !ok {
+			return r, err
 		}
 		if a.TTL.Unit == Keep && e != nil {
 			deadline = e.Deadline()

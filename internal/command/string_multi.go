@@ -32,7 +32,7 @@ func mget(tx *engine.Tx, a KeysArgs) ([][]byte, error) {
 type MSetArgs struct {
 	Pairs []arg.Pair
 
-	TTL TTL // as for SET; only for MSET in the typed API
+	TTL TTL // as for SET; only for MSETEX, and for MSET in the typed API
 }
 
 func (a *MSetArgs) update(w *arg.Walker) { w.KeyValues("mset", &a.Pairs, arg.OW|arg.Update) }
@@ -76,5 +76,44 @@ func msetNX(tx *engine.Tx, a MSetArgs) (bool, error) {
 		}
 	}
 	_, err := mset(tx, a)
+	return err == nil, err
+}
+
+// MSetExArgs are the arguments of MSETEX.
+type MSetExArgs struct {
+	Pairs []arg.Pair
+	Cond  Cond // must hold for every key
+	TTL   TTL
+}
+
+var errPairCount = arg.Errf("invalid numkeys value or out of range")
+
+func (a *MSetExArgs) walk(w *arg.Walker) {
+	w.NumKeyValues(&a.Pairs, arg.OW|arg.Update, errPairCount)
+	for w.Options() {
+		w.Choice("condition", (*uint8)(&a.Cond), "NX", "XX")
+		a.TTL.walk(w, "KEEPTTL")
+	}
+}
+
+// MSetEx defines MSETEX, with the error texts of Valkey.
+var MSetEx = define(Info{Name: "msetex", Group: "string", Since: "9.1.0", Flags: Write | DenyOOM,
+	Summary: "Sets the string values of several keys atomically, optionally with a condition and a time to live."},
+	(*MSetExArgs).walk, msetEx, &reply.Flag)
+
+func msetEx(tx *engine.Tx, a MSetExArgs) (bool, error) {
+	if _, err := a.TTL.keyDeadline(tx, "msetex"); err != nil {
+		return false, err
+	}
+	for i := 0; i < len(a.Pairs) && a.Cond != Always; i++ {
+		e, err := tx.Lookup(a.Pairs[i].Key)
+		if err != nil {
+			return false, err
+		}
+		if ok, err := a.Cond.holds(e, nil); !ok {
+			return false, err
+		}
+	}
+	_, err := mset(tx, MSetArgs{Pairs: a.Pairs, TTL: a.TTL})
 	return err == nil, err
 }

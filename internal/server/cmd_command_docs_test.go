@@ -20,6 +20,8 @@ var docsDeviations = map[string]string{
 	"bitop":                   "7.2 tells of the operations",
 	"pfmerge":                 "7.2 tells that there may be no source",
 	"hscan":                   "NOVALUES is an option of 7.4",
+	"set":                     "IFEQ is an option of Valkey",
+	"zscan":                   "NOSCORES is an option of Valkey",
 	"command|getkeys":         "7.2 tells of the command in question",
 	"command|getkeysandflags": "7.2 tells of the command in question",
 	"quit":                    "what it takes and does not look at is told",
@@ -56,6 +58,26 @@ func TestArgumentsEqualOracle(t *testing.T) {
 			continue
 		}
 		assert.Equal(t, want, tree(n.Spec.Arguments), name)
+	}
+}
+
+// TestNewerArgumentsEqualOtherServers is like TestArgumentsEqualOracle for commands that have changed since 7.0.
+func TestNewerArgumentsEqualOtherServers(t *testing.T) {
+	for server, names := range map[string]string{
+		"valkey-9.1": "set delifeq msetex zscan",
+	} {
+		t.Run(server, func(t *testing.T) {
+			c, err := oracle.Dial(oracle.StartOther(t, server), 3)
+			require.NoError(t, err)
+			defer c.Close()
+			table := newTable()
+			for name := range strings.FieldsSeq(names) {
+				v, err := c.Do("COMMAND", "DOCS", name)
+				require.NoError(t, err)
+				args, _ := mapValue(v.Elems[1], "arguments")
+				assert.Equal(t, oracleTree(args), tree(table.Find(name).Spec.Arguments), name)
+			}
+		})
 	}
 }
 

@@ -38,6 +38,7 @@ func dataDimensions() []dimension {
 		name: "number", setup: "SET k 1", size: 10,
 		constant: `
 			SET k v; SETEX k 1000 v; PSETEX k 1000000 v
+			SET k w IFEQ v; DELIFEQ k v; DELEX k IFNE w
 			INCR k; DECR k; INCRBY k 2; DECRBY k 2; INCRBYFLOAT f 0.5`,
 	}, {
 		name: "hyperloglog", setup: "PFADD k {m$j}", size: 30_000, // both sizes have the dense encoding

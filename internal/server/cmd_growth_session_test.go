@@ -28,6 +28,7 @@ func sessionDimensions() []dimension {
 	}, {
 		name: "session arguments", size: 1000, setup: "SCRIPT LOAD return(1)",
 		linear: `
+			MSETEX $n {k$j v} EX 1000
 			WATCH {k$j}; UNWATCH
 			WATCH {k$j}; MULTI; EXEC
 			MULTI; {SET k$j v;} DISCARD

@@ -1,6 +1,10 @@
 package arg
 
-import "github.com/residedb/reside/internal/engine"
+import (
+	"math"
+
+	"github.com/residedb/reside/internal/engine"
+)
 
 // NumKeys declares a key count followed by that many keys. It fails with notInt if the count is not an integer,
 // with tooSmall if it is less than 1, and with tooMany if it exceeds the number of remaining arguments.
@@ -37,9 +41,59 @@ func (w *Walker) numKeys(keys *[]engine.Key, f KeyFlags, minKeys int64, notInt, 
 			w.put((*keys)[i].B)
 		}
 	default:
-		w.spec.keyNum(f)
+		w.spec.keyNum(1, f)
 		w.add(Argument{Name: "numkeys", Type: "integer"})
 		w.add(Argument{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1, Optional: minKeys == 0, Multiple: true})
 		w.spec.Variadic = true
 	}
+}
+
+// NumKeyValues declares a count followed by that many key-value pairs, as in MSETEX. It fails with badCount unless
+// the count is a positive 32-bit integer. Missing pairs are a syntax error.
+func (w *Walker) NumKeyValues(pairs *[]Pair, f KeyFlags, badCount error) {
+	n := int64(len(*pairs))
+	if w.mode == describing {
+		w.spec.keyNum(2, f)
+	}
+	w.IntOr("numkeys", &n, badCount)
+	switch {
+	case w.mode == describing:
+		w.describePairs()
+	case w.mode == encoding:
+		w.putPairs(*pairs)
+	case n < 1 || n > math.MaxInt32:
+		w.Fail(badCount)
+	case n > int64(w.Rest()/2):
+		w.Fail(ErrSyntax)
+	default:
+		*pairs = w.takePairs(int(n))
+	}
+}
+
+// takePairs decodes n key-value pairs. The result is valid until the next call.
+func (w *Walker) takePairs(n int) []Pair {
+	w.pairs = w.pairs[:0]
+	for w.err == nil && len(w.pairs) < n {
+		b, _ := w.next()
+		w.pairs = append(w.pairs, Pair{})
+		pair := &w.pairs[len(w.pairs)-1]
+		w.addKey(&pair.Key, b)
+		pair.Value, _ = w.next()
+	}
+	return w.pairs
+}
+
+func (w *Walker) putPairs(pairs []Pair) {
+	for i := range pairs {
+		w.put(pairs[i].Key.B)
+		w.put(pairs[i].Value)
+	}
+}
+
+// describePairs describes one or more key-value pairs, whose keys are covered by the last key spec.
+func (w *Walker) describePairs() {
+	pair := []Argument{{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1}, {Name: "value", Type: "string"}}
+	w.add(Argument{Name: "data", Type: "block", Multiple: true, Arguments: pair})
+	w.spec.min++
+	w.spec.Variadic = true
 }

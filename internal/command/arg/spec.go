@@ -71,10 +71,10 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 			return nil, false
 		}
 		n, isInt := ParseInt(argv[k.Begin])
-		if !isInt || n < 1 || n >= int64(len(argv)-k.Begin) {
+		if !isInt || n < 1 || n > int64((len(argv)-k.Begin-1)/k.Step) {
 			return nil, false
 		}
-		first, last = k.Begin+1, k.Begin+int(n)
+		first, last = k.Begin+1, k.Begin+int(n)*k.Step
 	case last < 0:
 		last += len(argv)
 	}
@@ -304,6 +304,6 @@ func (s *Spec) keyRange(last, step int, f KeyFlags) {
 	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Last: last, Step: step})
 }
 
-func (s *Spec) keyNum(f KeyFlags) {
-	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Num: true, Step: 1})
+func (s *Spec) keyNum(step int, f KeyFlags) {
+	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Num: true, Step: step})
 }

@@ -228,25 +228,12 @@ func (w *Walker) KeyValues(name string, pairs *[]Pair, f KeyFlags) {
 			w.Fail(ErrArity(name))
 			return
 		}
-		w.pairs = w.pairs[:0]
-		for w.err == nil && w.Rest() > 0 {
-			b, _ := w.next()
-			w.pairs = append(w.pairs, Pair{})
-			pair := &w.pairs[len(w.pairs)-1]
-			w.addKey(&pair.Key, b)
-			pair.Value, _ = w.next()
-		}
-		*pairs = w.pairs
+		*pairs = w.takePairs(w.Rest() / 2)
 	case encoding:
-		for i := range *pairs {
-			w.put((*pairs)[i].Key.B)
-			w.put((*pairs)[i].Value)
-		}
+		w.putPairs(*pairs)
 	default:
 		w.spec.keyRange(-1, 2, f)
-		w.spec.Variadic = true
-		w.add(Argument{Name: "data", Type: "block", Multiple: true, Arguments: []Argument{{Name: "key", Type: "key", KeySpec: len(w.spec.Keys) - 1}, {Name: "value", Type: "string"}}})
-		w.spec.min++
+		w.describePairs()
 	}
 }
 

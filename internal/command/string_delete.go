@@ -1,0 +1,99 @@
+package command
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// DelIfEqArgs are the arguments of DELIFEQ.
+type DelIfEqArgs struct {
+	Key   engine.Key
+	Match []byte
+}
+
+func (a *DelIfEqArgs) walk(w *arg.Walker) {
+	w.Key(&a.Key, arg.RM|arg.Delete)
+	w.Bytes("value", &a.Match)
+}
+
+// DelIfEq defines Valkey's DELIFEQ.
+var DelIfEq = define(Info{Name: "delifeq", Group: "string", Since: "9.0.0", Flags: Write | Fast,
+	Summary: "Deletes a key if it holds the given string."},
+	(*DelIfEqArgs).walk, delIfEq, &reply.Flag)
+
+func delIfEq(tx *engine.Tx, a DelIfEqArgs) (bool, error) {
+	e, err := tx.Lookup(a.Key)
+	if err != nil {
+		return false, err
+	}
+	if ok, err := IfEqual.holds(e, a.Match); !ok {
+		return false, err
+	}
+	return tx.Delete(a.Key)
+}
+
+// DelExArgs are the arguments of DELEX.
+type DelExArgs struct {
+	Key     engine.Key
+	HasCond bool
+	Cond    []byte // IFEQ or IFNE; the op checks it, because Redis looks at the key first
+	Match   []byte
+}
+
+func (a *DelExArgs) walk(w *arg.Walker) {
+	w.Key(&a.Key, arg.RW|arg.Delete)
+	if !w.Maybe(&a.HasCond) {
+		return
+	}
+	if w.Describing() {
+		w.Begin("condition", "oneof")
+		w.Option("IFEQ", &a.HasCond)
+		w.Bytes("ifeq-value", &a.Match)
+		w.Option("IFNE", &a.HasCond)
+		w.Bytes("ifne-value", &a.Match)
+		w.End()
+		return
+	}
+	if w.Decoding() && w.Rest() != 2 {
+		w.Fail(arg.ErrArity("delex"))
+	}
+	w.Bytes("condition", &a.Cond)
+	w.Bytes("value", &a.Match)
+}
+
+// DelEx defines DELEX, without the conditions that compare digests.
+var DelEx = define(Info{Name: "delex", Group: "string", Since: "8.4.0", Flags: Write | Fast,
+	Summary: "Deletes a key, optionally only if its string value equals or differs from the given one."},
+	(*DelExArgs).walk, delEx, &reply.Flag)
+
+var (
+	errDelExType = arg.Errf("Key should be of string type if conditions are specified")
+	errDelExCond = arg.Errf("Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")
+)
+
+func delEx(tx *engine.Tx, a DelExArgs) (bool, error) {
+	if !a.HasCond {
+		return tx.Delete(a.Key)
+	}
+	e, err := tx.Lookup(a.Key)
+	if e == nil {
+		return false, err
+	}
+	if e.Kind() != engine.String {
+		return false, errDelExType
+	}
+	switch cond := strings.ToUpper(string(arg.CString(a.Cond, len("IFDEQ")+1))); cond {
+	case "IFEQ", "IFNE":
+		if bytes.Equal(e.Bytes(), a.Match) != (cond == "IFEQ") {
+			return false, nil
+		}
+		return tx.Delete(a.Key)
+	case "IFDEQ", "IFDNE":
+		return false, arg.Errf("unsupported condition for DELEX: %s", cond)
+	}
+	return false, errDelExCond
+}
