@@ -93,6 +93,8 @@
 //	DECR                 Counter.Decr
 //	DECRBY               Counter.Add
 //	DEL                  any handle's Delete, store.Store.Delete
+//	DELEX                String.CompareAndDelete
+//	DELIFEQ              String.CompareAndDelete
 //	DISCARD              store.Store.Update
 //	DUMP                 store.Store.DumpKey
 //	EXEC                 store.Store.Update, store.Watch.Update
@@ -170,6 +172,7 @@
 //	MGET                 GetMany, GetManyWith
 //	MOVE                 store.Store.Move
 //	MSET                 SetMany, SetManyWith
+//	MSETEX               SetManyWith
 //	MSETNX               SetManyIfAbsent
 //	MULTI                store.Store.Update, store.Watch.Update
 //	OBJECT               (see its subcommands)
@@ -212,7 +215,7 @@
 //	SDIFF                Set.Diff
 //	SDIFFSTORE           Set.StoreDiff
 //	SELECT               store.Store.Select, store.Tx.Select
-//	SET                  SetManyWith, String.Set, String.SetFor, String.SetWith, String.SwapWith
+//	SET                  SetManyWith, String.CompareAndSwap, String.CompareAndSwapExpire, String.Set, String.SetFor, String.SetWith, String.SwapWith
 //	SETBIT               Bitmap.SetBit, String.SetBit
 //	SETEX                String.SetFor, String.SetWith
 //	SETNX                String.SetWith

@@ -66,7 +66,7 @@ func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) 
 //
 //	err := types.SetManyWith(ctx, s, types.JSON[User]{}, types.After(time.Hour), pairs...)
 //
-// Redis: MSET, SET
+// Redis: MSET, MSETEX, SET
 func SetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], e Expiry, pairs ...Pair[string, T]) error {
 	return setMany(db, custom, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) error {
 		a.TTL = e.ttl

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -175,4 +176,36 @@ func TestCounterOfFloats(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, ok)
 	require.InDelta(t, 1.5, sum, 0)
+}
+
+func TestCompareAndSwap(t *testing.T) {
+	ctx, s := t.Context(), openStore(t, store.Options{})
+	h := types.NewString[map[string]int](s, "k")
+	one, two := map[string]int{"a": 1, "b": 1, "c": 1}, map[string]int{"a": 2}
+	expires := func() bool {
+		_, ok, err := h.TTL(ctx)
+		require.NoError(t, err)
+		return ok
+	}
+	returns(t, false)(h.CompareAndSwap(ctx, nil, one))
+	returns(t, false)(h.CompareAndDelete(ctx, nil))
+
+	require.NoError(t, h.Set(ctx, one))
+	returns(t, false)(h.CompareAndSwapExpire(ctx, two, two, types.After(time.Hour)))
+	require.False(t, expires())
+	returns(t, true)(h.CompareAndSwapExpire(ctx, one, two, types.After(time.Hour)))
+	returns(t, true)(h.CompareAndSwapExpire(ctx, two, one, types.KeepTTL()))
+	require.True(t, expires())
+	returns(t, true)(h.CompareAndSwap(ctx, one, two))
+	require.False(t, expires())
+
+	returns(t, false)(h.CompareAndDelete(ctx, one))
+	returns(t, true)(h.CompareAndDelete(ctx, two))
+	returns(t, false)(h.Exists(ctx))
+
+	returns(t, int64(1))(types.NewList[int](s, "k").PushBack(ctx, 1))
+	_, err := h.CompareAndSwap(ctx, one, two)
+	require.ErrorIs(t, err, store.ErrWrongType)
+	_, err = h.CompareAndDelete(ctx, one)
+	require.ErrorIs(t, err, store.ErrWrongType)
 }

@@ -11,6 +11,9 @@ import (
 // reply.
 
 func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
+	if a.Cond == IfEqual {
+		return a.remoteIfEqual(c)
+	}
 	c.ReturnsOld = a.Get
 	v, err := c.addSelf(a).do()
 	if !a.Get {
@@ -20,20 +23,53 @@ func (a *SetArgs) remote(c *remoteCall) (SetResult, error) {
 	return SetResult{Written: a.Cond == Always || v.NotNull() == (a.Cond == ifPresent), Old: v.Text}, err
 }
 
+// ifEqualScript runs a command on KEYS[1] if that key holds the string ARGV[1], and returns 1 if it did. ARGV[2] is
+// the name of the command, and the rest are its arguments after the key. Few servers have SET IFEQ and DELIFEQ.
+var ifEqualScript = NewLua(`local v = redis.pcall('get', KEYS[1])
+if type(v) == 'table' then return v end
+if v ~= ARGV[1] then return 0 end
+v = redis.pcall(ARGV[2], KEYS[1], unpack(ARGV, 3))
+if type(v) == 'table' and v.err then return v end
+return 1`)
+
+// remoteIfEqual runs SET with IFEQ on a remote server. The typed API never combines IFEQ with GET.
+func (a *SetArgs) remoteIfEqual(c *remoteCall) (SetResult, error) {
+	option, err := a.TTL.setOption()
+	if err != nil {
+		return SetResult{}, err
+	}
+	v, err := c.eval(ifEqualScript, append([][]byte{a.Match, bytesOf("set"), a.Value}, option...)...)
+	return SetResult{Written: v.N == 1}, err
+}
+
+func (a *DelIfEqArgs) remote(c *remoteCall) (bool, error) {
+	v, err := c.eval(ifEqualScript, a.Match, bytesOf("del"))
+	return v.N == 1, err
+}
+
+// setOption returns t as arguments of SET, or the error with which SET rejects a time that is not positive.
+func (t TTL) setOption() ([][]byte, error) {
+	switch {
+	case t.Unit == NoTTL:
+		return nil, nil
+	case t.Unit == Keep:
+		return [][]byte{bytesOf("KEEPTTL")}, nil
+	case t.Value <= 0:
+		return nil, badExpiry("set")
+	}
+	return [][]byte{bytesOf(ttlTokens[t.Unit-1]), formatInt(t.Value)}, nil
+}
+
 // remote runs MSET on a remote server. MSET has no TTL option, so with a TTL it sends a transaction with one SET for
 // each key.
 func (a *MSetArgs) remote(c *remoteCall) (r reply.None, err error) {
-	var option [][]byte
-	switch {
-	case a.TTL.Unit == NoTTL:
+	if a.TTL.Unit == NoTTL {
 		_, err = c.addSelf(a).do()
 		return r, err
-	case a.TTL.Unit == Keep:
-		option = [][]byte{bytesOf("KEEPTTL")}
-	case a.TTL.Value <= 0:
-		return r, badExpiry("set")
-	default:
-		option = [][]byte{bytesOf(ttlTokens[a.TTL.Unit-1]), formatInt(a.TTL.Value)}
+	}
+	option, err := a.TTL.setOption()
+	if err != nil {
+		return r, err
 	}
 	for _, p := range a.Pairs {
 		c.add("set", append([][]byte{p.Key.B, p.Value}, option...)...)

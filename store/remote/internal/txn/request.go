@@ -13,8 +13,8 @@ func overwrites(q *command.Request) bool {
 	switch q.Info.Name {
 	case "mset": // with a TTL it is sent as SETs
 		return nameOf(q.Commands[0]) == "mset" || index(q.Commands[0][3:], "KEEPTTL") < 0
-	case "set":
-		return !slices.ContainsFunc([]string{"NX", "XX", "GET", "KEEPTTL"}, func(option string) bool {
+	case "set": // with IFEQ it is sent as a script
+		return q.Script == nil && !slices.ContainsFunc([]string{"NX", "XX", "GET", "KEEPTTL"}, func(option string) bool {
 			return index(q.Commands[0][3:], option) >= 0
 		})
 	}
@@ -28,8 +28,9 @@ func sourcesOf(q *command.Request, keys []*key) []*key {
 	case "exists", "type", "touch", "del", "unlink", "rename", "renamenx", "restore", "mset", "msetnx",
 		"pexpire", "pexpireat", "persist", "ttl", "pttl", "pexpiretime":
 		return nil
-	case "set":
-		if index(q.Commands[0][3:], "GET") < 0 {
+	case "set", "delifeq":
+		compares := q.Script != nil
+		if compares && keys[0].kind != "string" || !compares && index(q.Commands[0][3:], "GET") < 0 {
 			return nil
 		}
 	case "copy":
