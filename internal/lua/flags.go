@@ -37,6 +37,13 @@ func flagOf(name string) (f Flags, ok bool) {
 	return 0, false
 }
 
+// DeclaredFlags returns the flags in the shebang line of a script, without compiling the script. It returns no
+// flags if the line is missing or invalid.
+func DeclaredFlags(source []byte) Flags {
+	flags, _, _ := scriptShebang(stringOf(source))
+	return flags
+}
+
 // scriptShebang parses the first line of a script, such as "#!lua flags=no-writes". It returns the flags and the
 // rest of the source, starting with the newline so that line numbers are preserved.
 func scriptShebang(source string) (flags Flags, rest string, err error) {

@@ -109,7 +109,7 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		return arg.Errf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", cmd.Meta().Name)
 	}
 	if err == nil && c.srv.pause.on.Load() {
-		if !c.srv.pause.wait(c, flags) {
+		if !c.srv.pause.wait(c, cmd, argv) {
 			return errDisconnected
 		}
 		err = c.mayStart(cmd) // the state may have changed during the pause

@@ -8,6 +8,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/lua"
 )
 
 // pause implements CLIENT PAUSE. During a pause, affected commands wait until it ends, and no key expires or is
@@ -99,12 +100,11 @@ func (p *pause) waitChan(writes bool) <-chan struct{} {
 	return p.over
 }
 
-// wait blocks c for as long as a pause applies to a command with the given flags. It reports false if the client
+// wait blocks c for as long as a pause applies to cmd, which argv calls. It reports false if the client
 // disconnected in the meantime. The caller must have copied the command's arguments, because wait keeps reading
 // into the network buffer.
-func (p *pause) wait(c *conn, flags command.Flags) bool {
-	const writing = command.Write | command.MayReplicate
-	writes := flags.Has(writing) || flags.Has(command.RunsQueue) && c.multi != nil && c.multi.flags.Has(writing)
+func (p *pause) wait(c *conn, cmd *command.Named, argv [][]byte) bool {
+	writes := c.mayChangeData(cmd, argv[cmd.Meta().NameLen():])
 	for over := p.waitChan(writes); over != nil; over = p.waitChan(writes) {
 		if !c.flush() || !c.postpone(over) {
 			c.quit = true
@@ -112,6 +112,18 @@ func (p *pause) wait(c *conn, flags command.Flags) bool {
 		}
 	}
 	return true
+}
+
+// mayChangeData reports whether a pause of writes applies to cmd. args are the arguments after the command's name.
+func (c *conn) mayChangeData(cmd *command.Named, args [][]byte) bool {
+	switch flags := cmd.Meta().Flags; {
+	case flags.Has(command.RunsQueue) && c.multi != nil:
+		return slices.ContainsFunc(c.multi.queue, func(q queued) bool { return c.mayChangeData(q.cmd, q.argv) })
+	case flags.Has(command.RunsScript):
+		return !flags.Has(command.ReadOnly) && c.srv.declaredFlags(cmd, args[0])&lua.NoWrites == 0
+	default:
+		return flags.Has(command.Write | command.MayReplicate)
+	}
 }
 
 // postpone makes a paused client wait until done is closed, and reports false if the client disconnects first. The

@@ -125,3 +125,21 @@ func (c *conn) callFunction(a fcallArgs, readOnly bool) (r reply.None, err error
 		}
 	}
 }
+
+// declaredFlags returns the flags of the script or function that cmd would run, or none if there is no such script
+// or function. code is the command's first argument: a source, a digest or a name.
+func (s *Server) declaredFlags(cmd *command.Named, code []byte) lua.Flags {
+	switch cmd.Meta().Name {
+	case "eval", "eval_ro":
+		return lua.DeclaredFlags(code)
+	case "evalsha", "evalsha_ro":
+		if script := s.scripts.Cache.Lookup(code); script != nil {
+			return script.Flags
+		}
+	case "fcall", "fcall_ro":
+		if f := s.scripts.Catalog().Lookup(code); f != nil {
+			return f.Flags
+		}
+	}
+	return 0
+}
