@@ -31,6 +31,7 @@ type Options struct {
 	// strings over 1 KiB, is shifting, the process can use about 4 times MaxMemory, because Go does not move
 	// objects and its heap fragments.
 	//
+	// A limit that is too low for any key, such as 1, rejects every write that adds data, even to an empty store.
 	// The default is no limit.
 	MaxMemory int64
 	// Eviction selects the keys to evict when MaxMemory is reached. The default is NoEviction.

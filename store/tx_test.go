@@ -269,7 +269,7 @@ func TestUpdateUnderMaxMemory(t *testing.T) {
 	})
 	require.ErrorIs(t, err, store.ErrNoMemory)
 	require.Equal(t, "a", value(t, s, "a"))
-	s.SetMaxMemory(1, store.AllKeysRandom)
+	s.SetMaxMemory(s.Stats().Memory-1, store.AllKeysRandom)
 	require.NoError(t, types.NewString[string](s, "b").Set(ctx, "x"))
 	require.EqualValues(t, 1, s.Stats().Evicted)
 }

@@ -28,6 +28,7 @@ type Config struct {
 	Limits       Limits
 	Notify       event.Classes // event classes that are published as keyspace notifications
 
+	ceiling     int64               // the most memory that is within MaxMemory; -1 if MaxMemory is too low for any key
 	frequencies []tinylfu.Frequency // per stripe; nil unless the policy is TinyLFU
 }
 
@@ -63,6 +64,9 @@ func (e *Engine) ScriptMemory() int64 {
 	return e.DefaultBudget()
 }
 
+// minEntrySize is the least memory that is accounted to a key: its word in the hash table and the smallest block.
+const minEntrySize = wordSize + 8
+
 // Configure calls change with a copy of the configuration, and makes that copy current.
 func (e *Engine) Configure(change func(*Config)) {
 	e.configMu.Lock()
@@ -70,6 +74,9 @@ func (e *Engine) Configure(change func(*Config)) {
 	c := *e.config.Load()
 	was := c.Notify
 	change(&c)
+	if c.ceiling = c.MaxMemory; c.MaxMemory < minEntrySize {
+		c.ceiling = -1 // even an empty store is full, as in Redis, whose used memory is never zero
+	}
 	switch {
 	case !c.Policy.tinyLFU():
 		c.frequencies = nil

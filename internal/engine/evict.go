@@ -70,7 +70,7 @@ func (e *Engine) evict() (leased *stripe, err error) {
 // overLimit reports whether the entries exceed MaxMemory. It reports false if there is no limit or eviction is
 // paused.
 func (e *Engine) overLimit(c *Config) bool {
-	return c.MaxMemory != 0 && e.Memory() > c.MaxMemory && e.expiryPaused.Load() == 0
+	return c.MaxMemory != 0 && e.Memory() > c.ceiling && e.expiryPaused.Load() == 0
 }
 
 // canEvict reports whether the engine evicts keys when it reaches MaxMemory.
@@ -79,7 +79,7 @@ func (e *Engine) canEvict(c *Config) bool { return c.Policy != NoEviction && !e.
 // withinLimit reports whether the entries fit in MaxMemory, or there is no limit.
 func (e *Engine) withinLimit() bool {
 	c := e.config.Load()
-	return c.MaxMemory == 0 || e.Memory() <= c.MaxMemory
+	return c.MaxMemory == 0 || e.Memory() <= c.ceiling
 }
 
 // slackDivisor sets the fraction of MaxMemory by which a write that already holds its locks may find the limit
@@ -98,7 +98,7 @@ func (tx *Tx) OverLimit() bool {
 	if c.MaxMemory == 0 || tx.eng.expiryPaused.Load() > 0 {
 		return false
 	}
-	limit := c.MaxMemory
+	limit := c.ceiling
 	if tx.eng.canEvict(c) {
 		limit += limit/slackDivisor + tx.eng.evictor.overdraft.allowed(c)
 	}
@@ -127,7 +127,7 @@ func (tx *Tx) AwaitMemory(ctx context.Context) (*Tx, error) {
 // Full reports whether the entries exceed MaxMemory under the NoEviction policy. O(1).
 func (e *Engine) Full() bool {
 	c := e.config.Load()
-	return c.MaxMemory != 0 && c.Policy == NoEviction && e.Memory() > c.MaxMemory
+	return c.MaxMemory != 0 && c.Policy == NoEviction && e.Memory() > c.ceiling
 }
 
 // evictor chooses the keys to evict as Redis does: it samples a few keys, and keeps the best candidates in a pool
@@ -162,7 +162,7 @@ const unknownDB = -1
 func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 	o := &v.overdraft
 	o.dropEnded()
-	for e.Memory()-o.allowed(c) > c.MaxMemory {
+	for e.Memory()-o.allowed(c) > c.ceiling {
 		if !o.exhausted(c) && v.evict(e, c) {
 			continue
 		}

@@ -93,7 +93,7 @@ func TestInfoUsedMemoryMatchesAccounting(t *testing.T) {
 	p.do("UNLINK l", ":1\r\n")
 	require.Zero(t, field("used_memory"))
 	require.Equal(t, full, field("used_memory_peak"))
-	p.do("SET k v", "+OK\r\n")
+	p.do("CONFIG SET maxmemory 1000\r\nSET k v", "+OK\r\n+OK\r\n")
 	if runtime.GOOS == "linux" {
 		require.Greater(t, field("total_system_memory"), field("used_memory_rss"))
 		require.Greater(t, field("used_memory_rss"), int64(1<<20))

@@ -271,8 +271,7 @@ func TestErrorConstantsMatchServer(t *testing.T) {
 	p := dial(t, s)
 	p.do("GET k", "-"+NoAuth+"\r\n")
 	p.do("AUTH p", "+OK\r\n")
-	p.do("SET k v", "+OK\r\n") // the store now exceeds MaxMemory
-	p.do("SET l v", "-"+OutOfMemory+"\r\n")
+	p.do("SET k v", "-"+OutOfMemory+"\r\n")
 }
 
 func TestSlot(t *testing.T) {
