@@ -22,12 +22,15 @@ type SortArgs struct {
 	Desc, Alpha                   bool
 	HasBy, HasLimit, HasDst, hasG bool
 	Dst                           engine.Key
+
+	inScript bool
 }
 
 func (a *SortArgs) ro(w *arg.Walker) { a.walk(w, false) }
 func (a *SortArgs) rw(w *arg.Walker) { a.walk(w, true) }
 
 func (a *SortArgs) walk(w *arg.Walker, store bool) {
+	a.inScript = w.InScript
 	w.Key(&a.Key, arg.RO|arg.Access)
 	w.UnknownKeys(arg.RO | arg.Access)
 	if store {
@@ -165,8 +168,8 @@ func (a *SortArgs) sorts() bool { return !a.HasBy || bytes.IndexByte(a.By, '*') 
 // sorted, these are all elements. If a BY pattern without "*" has disabled sorting, they are only those that LIMIT
 // selects.
 //
-// A set has no defined order, so storing it unsorted could give a replica a different list. For a set with STORE
-// and sorting disabled, elements therefore changes a to sort alphabetically.
+// A set has no defined order, so storing it unsorted could give a replica a different list. If sorting is
+// disabled for a set, elements therefore changes a to sort alphabetically with STORE and, as Redis does, in a script.
 func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	if e == nil {
 		return nil, nil
@@ -175,7 +178,7 @@ func (a *SortArgs) elements(e *engine.Entry) (items []sortItem, err error) {
 	if kind != engine.List && kind != engine.Set && kind != engine.ZSet {
 		return nil, engine.WrongType(e, engine.List, engine.Set, engine.ZSet)
 	}
-	if kind == engine.Set && !a.sorts() && a.HasDst {
+	if kind == engine.Set && !a.sorts() && (a.HasDst || a.inScript) {
 		a.HasBy, a.Alpha = false, true
 	}
 	skip, n := 0, e.Collection().Len()

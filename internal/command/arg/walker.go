@@ -22,6 +22,7 @@ const (
 type Walker struct {
 	Keys      []engine.Key // the decoded keys, in argument order
 	Prehashed Hashed       // optional precomputed hash, usually of the first key
+	InScript  bool         // the commands are called by a Lua script
 
 	mode  mode
 	db    int

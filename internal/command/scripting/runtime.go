@@ -117,6 +117,7 @@ func (r *Runtime) Acquire(c *Client, s Session, j Job, result *wire.Writer) (e *
 		e.out.Limit = e.replyLimit
 	}
 	e.Context, e.rt, e.client, e.session, e.job, e.result = r.ctx, r, c, s, j, result
+	e.walker.InScript = true
 	e.in.ShareRandom(&r.random)
 	e.in.SetMemory(int(r.eng.ScriptMemory()))
 	c.state.begin(j.Function != nil)
