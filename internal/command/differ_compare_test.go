@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -165,6 +166,9 @@ func deviates(line []string, oracle, subject oracle.Value) bool {
 	if hasArg(line[:min(2, len(line))], "GETKEYSANDFLAGS") && oracle.Kind == '*' && len(oracle.Elems[0].Elems[1].Elems) == 0 {
 		return true // with numkeys "1.5", 7.0 finds one key but no flags for it
 	}
+	if strings.HasPrefix(oracle.Text, "ERR Unbalanced XREAD") && strings.HasPrefix(subject.Text, "ERR Unbalanced 'x") {
+		return true // 7.2 names the command
+	}
 	if name := strings.ToLower(line[0]); (name == "xinfo" || name == "xgroup" || name == "pubsub") && oracle.Kind == '-' && strings.EqualFold(oracle.Text, subject.Text) {
 		return true // 7.0 echoes the subcommand in the client's case
 	}
@@ -197,12 +201,19 @@ func skipReason(line []string) string {
 		return "an option of 7.4"
 	case name == "set" && hasArg(line, "IFEQ"), name == "zscan" && hasArg(line, "NOSCORES"):
 		return "an option of Valkey"
+	case hasArg(line, "BLOCK") && slices.ContainsFunc(line, exceedsMaxTimeout):
+		return "7.0 takes a timeout that overflows"
 	case strings.HasPrefix(name, "xread") && slices.Contains(line, "+"):
 		return "an ID of 7.4"
 	case at == 0 && len(line) > 1 && opaque(line[1]), at > 0 && len(line) > 2 && opaque(line[2]):
 		return "a cursor means something only to the server that gave it"
 	}
 	return ""
+}
+
+func exceedsMaxTimeout(w string) bool {
+	n, err := strconv.ParseInt(w, 10, 64)
+	return err == nil && n > arg.MaxTimeout
 }
 
 // overflows reports whether w is a BITFIELD "#" offset that may overflow when multiplied by the field width.

@@ -1,8 +1,6 @@
 package command
 
 import (
-	"math"
-
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -112,9 +110,9 @@ func timeout(w *arg.Walker, seconds *float64) {
 	switch {
 	case !w.Decoding():
 	case *seconds < 0:
-		w.Fail(arg.Errf("timeout is negative"))
-	case *seconds*1000 >= math.MaxInt64:
-		w.Fail(arg.Errf("timeout is out of range"))
+		w.Fail(arg.ErrTimeoutNegative)
+	case *seconds*1000 > arg.MaxTimeout:
+		w.Fail(arg.ErrTimeoutRange)
 	}
 }
 

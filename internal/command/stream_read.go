@@ -20,14 +20,16 @@ type XReadArgs struct {
 	IDs      [][]byte // the ID to read after, per key; "$" means the stream's last ID, and "+" selects its last entry
 }
 
+const unbalancedFormat = "Unbalanced '%s' list of streams: for each stream key an ID or '%c' must be specified."
+
 // Errors of XREAD and XREADGROUP.
 var (
-	errBlockNumber = arg.Errf("timeout is not an integer or out of range")
-	errBlockSign   = arg.Errf("timeout is negative")
-	errReadGroup   = arg.Errf("The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
-	errReadNoAck   = arg.Errf("The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
-	errReadNew     = arg.Errf("The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
-	errUnbalanced  = arg.Errf("Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.")
+	errReadGroup = arg.Errf("The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadNoAck = arg.Errf("The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadNew   = arg.Errf("The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
+
+	errUnbalanced      = arg.Errf(unbalancedFormat, "xread", '$')
+	errUnbalancedGroup = arg.Errf(unbalancedFormat, "xreadgroup", '>')
 )
 
 func (a *XReadArgs) walk(w *arg.Walker) {
@@ -48,10 +50,7 @@ func (a *XReadArgs) option(w *arg.Walker) {
 		w.Int("count", &a.Count)
 	}
 	if w.Option("BLOCK", &a.HasBlock) {
-		w.IntOr("milliseconds", &a.Block, errBlockNumber)
-		if w.Decoding() && a.Block < 0 {
-			w.Fail(errBlockSign)
-		}
+		w.Timeout("milliseconds", &a.Block)
 	}
 }
 

@@ -72,7 +72,7 @@ func (a *XReadGroupArgs) names(w *arg.Walker) {
 }
 
 func (a *XReadGroupArgs) streams(w *arg.Walker) {
-	w.Streams(&a.Keys, &a.IDs, arg.RO|arg.Access, 4, errUnbalanced)
+	w.Streams(&a.Keys, &a.IDs, arg.RO|arg.Access, 4, errUnbalancedGroup)
 }
 
 func (a *XReadGroupArgs) waitFor() *Wait {

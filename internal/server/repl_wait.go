@@ -21,8 +21,6 @@ func waitDefs() []command.Command {
 var (
 	errLocal       = arg.Errf("value is out of range, value must between 0 and 1")
 	errPositive    = arg.Errf("value is out of range, must be positive")
-	errTimeout     = arg.Errf("timeout is not an integer or out of range")
-	errNegative    = arg.Errf("timeout is negative")
 	errWaitsForLog = arg.Errf("WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
 	errWaits       = arg.Errf("WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable " +
 		"(which is not the default) writes to replicas are just local and are not propagated.")
@@ -36,14 +34,7 @@ type waitArgs struct {
 
 func (a *waitArgs) walk(w *arg.Walker) {
 	w.IntOr("numreplicas", &a.replicas, arg.ErrNotInt)
-	walkTimeout(w, &a.timeout)
-}
-
-func walkTimeout(w *arg.Walker, millis *int64) {
-	w.IntOr("timeout", millis, errTimeout)
-	if w.Decoding() && *millis < 0 {
-		w.Fail(errNegative)
-	}
+	w.Timeout("timeout", &a.timeout)
 }
 
 // wait implements WAIT. It returns the number of replicas that have acknowledged the client's last write. Followers
@@ -78,7 +69,7 @@ func (a *waitaofArgs) walk(w *arg.Walker) {
 	if w.Decoding() && a.replicas < 0 {
 		w.Fail(errPositive)
 	}
-	walkTimeout(w, &a.timeout)
+	w.Timeout("timeout", &a.timeout)
 }
 
 // waitaof implements WAITAOF. It never counts replicas that have no log, or stores that follow this one through
