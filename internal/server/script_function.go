@@ -29,7 +29,7 @@ func functionDefs() []command.Command {
 		command.DefineSession(info("dump", command.NoScript, "Returns all libraries in the form that FUNCTION RESTORE takes."), (*command.NoArgs).Walk, (*conn).dumpFunctions, &reply.Bulk),
 		command.DefineSession(info("restore", writes|command.DenyOOM, "Restores libraries from the output of FUNCTION DUMP."), (*restoreFunctionsArgs).walk, (*conn).restoreFunctions, &reply.OK),
 		command.DefineSession(info("list", command.NoScript, "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &noReply),
-		command.DefineSession(info("stats", command.NoScript|command.AllowBusy, "Returns the busy function, if any, and the number of functions."), (*command.NoArgs).Walk,
+		command.DefineSession(info("stats", command.NoScript|command.AllowBusy, "Returns the running function, if any, and the number of functions."), (*command.NoArgs).Walk,
 			(*conn).functionStats, &noReply),
 		command.DefineSession(info("kill", command.NoScript|command.AllowBusy, "Kills a long-running function."), (*command.NoArgs).Walk,
 			func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.srv.killScripts(true) }, &reply.OK),
@@ -246,10 +246,13 @@ func (c *conn) showFunction(f *lua.Function) {
 	}
 }
 
-// functionStats implements FUNCTION STATS. It reports a running function only once it has exceeded
-// busy-reply-threshold.
+// functionStats implements FUNCTION STATS. If several functions are running, it reports the oldest call.
 func (c *conn) functionStats(command.NoArgs) (r reply.None, err error) {
-	busy, err := c.srv.scripts.BusyFunction()
+	var clients []*scripting.Client
+	for _, other := range c.srv.clients() {
+		clients = append(clients, &other.script)
+	}
+	busy, err := c.srv.scripts.RunningFunction(clients)
 	if err != nil {
 		return r, err
 	}

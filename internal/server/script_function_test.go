@@ -40,6 +40,21 @@ func TestEndlessFunctionIsBusyUntilKilled(t *testing.T) {
 	require.Contains(t, a.read(), "Script killed")
 }
 
+// TestFunctionStatsNamesFunctionBeforeItIsBusy checks that FUNCTION STATS does not deny that a function is running.
+// Redis would answer only after busy-reply-threshold, and name the function then.
+func TestFunctionStatsNamesFunctionBeforeItIsBusy(t *testing.T) {
+	_, addr := start(t, Options{})
+	a, b := dial(t, addr), dial(t, addr)
+	b.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
+	b.do(loops, "$3\r\nlib\r\n")
+	a.send("FCALL loop 1 k x\r\n")
+	const running = `["running_script" ["name" "loop" "command" ["fcall" "loop" "1" "k" "x"] "duration_ms" :`
+	until(t, func() bool { return strings.HasPrefix(b.ask("FUNCTION STATS"), running) })
+	b.do("FUNCTION KILL", "+OK\r\n")
+	require.Contains(t, a.read(), "Script killed")
+	require.Contains(t, b.ask("FUNCTION STATS"), `["running_script" nil `)
+}
+
 // TestFcallDuringLibraryReplace checks that a concurrent FCALL runs either the old or the new function, and never
 // finds it missing.
 func TestFcallDuringLibraryReplace(t *testing.T) {

@@ -161,7 +161,7 @@ func (r *Runtime) UntilBusy(c *Client) context.Context {
 	return r.notBusy
 }
 
-// A BusyCall describes a function call that has exceeded busy-reply-threshold.
+// A BusyCall describes a running function call.
 type BusyCall struct {
 	Name     string
 	Command  [][]byte

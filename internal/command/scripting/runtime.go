@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -74,6 +75,7 @@ type Client struct {
 	remote  bool  // the script runs in a remote transaction, whose engine has only some keys
 	lastErr error // the error of the last command that failed in a script
 	state   runState
+	call    runningCall
 }
 
 // AwaitMemory evicts keys to make room before a script that may write. It records any failure in c instead of
@@ -121,11 +123,17 @@ func (r *Runtime) Acquire(c *Client, s Session, j Job, result *wire.Writer) (e *
 	e.in.ShareRandom(&r.random)
 	e.in.SetMemory(int(r.eng.ScriptMemory()))
 	c.state.begin(j.Function != nil)
+	if j.Function != nil {
+		c.call.set(j, r.eng.Clock().Now())
+	}
 	return e, nil
 }
 
 // Release ends the script or function call that e was acquired for, and keeps e's interpreter for reuse.
 func (r *Runtime) Release(e *Evaluator) {
+	if e.job.Function != nil {
+		e.client.call.set(Job{}, time.Time{})
+	}
 	e.client.state.end()
 	if e.busy {
 		r.unmarkBusy(e)
