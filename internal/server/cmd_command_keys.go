@@ -35,7 +35,7 @@ func (c *conn) commandKeys(argv [][]byte, flags bool) (replyFunc, error) {
 		return nil, errKeysArity
 	}
 	keys := c.keysIn(n, argv)
-	if len(keys) == 0 {
+	if len(keys) == 0 && !n.Meta().Flags.Has(command.NoMandatoryKeys) {
 		return nil, errKeysArgs
 	}
 	return func(w *wire.Writer) {
