@@ -55,6 +55,8 @@ func (a *GeoSearchArgs) options(w *arg.Walker, mayStore bool) {
 
 // store decodes or encodes the STORE and STOREDIST options. The last one wins.
 func (a *GeoSearchArgs) store(w *arg.Walker) {
+	w.Begin("store", "oneof")
+	defer w.End()
 	for i, word := range [...]string{"STORE", "STOREDIST"} {
 		byDistance := i == 1
 		if w.KeyOption(word, &a.Dst, arg.OW|arg.Update, a.Stores && a.ByDistance == byDistance) {

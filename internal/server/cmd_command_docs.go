@@ -74,8 +74,8 @@ func putArgument(w *wire.Writer, a *arg.Argument) {
 	if a.MultipleToken {
 		flags = append(flags, "multiple_token")
 	}
-	fields := 2
-	for _, there := range []bool{a.NamesKeys(), a.Token != "", len(flags) > 0, len(a.Arguments) > 0} {
+	fields, hasToken := 2, a.Token != "" || a.Type == "pure-token"
+	for _, there := range []bool{a.NamesKeys(), hasToken, len(flags) > 0, len(a.Arguments) > 0} {
 		if there {
 			fields++
 		}
@@ -89,7 +89,7 @@ func putArgument(w *wire.Writer, a *arg.Argument) {
 		w.BulkString("key_spec_index")
 		w.Int(int64(a.KeySpec))
 	}
-	if a.Token != "" {
+	if hasToken {
 		w.BulkString("token")
 		w.BulkString(a.Token)
 	}

@@ -31,7 +31,10 @@ var docsDeviations = map[string]string{
 	"replicaof":               "NO ONE is told as a host and a port",
 	"slaveof":                 "NO ONE is told as a host and a port",
 	"failover":                "FORCE is told beside TO, as it may stand anywhere",
-	"migrate":                 "the empty key is told as a key, and AUTH beside AUTH2",
+	"migrate":                 "7.0 marks AUTH and AUTH2 as optional within their group",
+	"georadius":               "7.2 makes STORE and STOREDIST alternatives",
+	"georadiusbymember":       "7.2 makes STORE and STOREDIST alternatives",
+	"module|loadex":           "it is refused, so its options are not parsed",
 	"config|get":              "a block of one word is told as the word",
 }
 
@@ -64,6 +67,7 @@ func TestArgumentsEqualOracle(t *testing.T) {
 // TestNewerArgumentsEqualOtherServers is like TestArgumentsEqualOracle for commands that have changed since 7.0.
 func TestNewerArgumentsEqualOtherServers(t *testing.T) {
 	for server, names := range map[string]string{
+		"redis-8.0":  "georadius georadiusbymember migrate",
 		"valkey-9.1": "set delifeq msetex zscan",
 	} {
 		t.Run(server, func(t *testing.T) {

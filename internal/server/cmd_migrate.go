@@ -44,20 +44,30 @@ type migrateArgs struct {
 func (a *migrateArgs) walk(w *arg.Walker) {
 	const moved = arg.RW | arg.Access | arg.Delete
 	w.Bytes("host", &a.host)
+	w.As("integer")
 	w.Bytes("port", &a.port)
+	w.Begin("key-selector", "oneof")
 	w.Key(&a.key, moved)
+	if w.Describing() {
+		w.EmptyToken("empty-string")
+	}
+	w.End()
 	w.LateInt("destination-db", &a.db)
 	w.LateInt("timeout", &a.timeout)
 	for w.Options() {
 		w.Flag("COPY", &a.keepSource)
 		w.Flag("REPLACE", &a.replace)
+		w.Begin("authentication", "oneof")
 		if w.OptionN("AUTH", 1, &a.auth) {
 			w.Bytes("password", &a.password)
 		}
 		if w.OptionN("AUTH2", 2, &a.auth2) {
+			w.Begin("auth2", "block")
 			w.Bytes("username", &a.username)
 			w.Bytes("password", &a.password)
+			w.End()
 		}
+		w.End()
 		if w.KeysOption("KEYS", &a.keys, moved|arg.Incomplete, &a.many) && len(a.key.B) > 0 {
 			w.Fail(errMigrateKey)
 		}

@@ -211,6 +211,10 @@ func (w *Walker) As(typ string) {
 	}
 }
 
+// EmptyToken declares, for COMMAND DOCS, an argument that is the empty string. It must be used only in describing
+// mode.
+func (w *Walker) EmptyToken(name string) { w.add(Argument{Name: name, Type: "pure-token"}) }
+
 // AsKeyPattern declares, for COMMAND DOCS, that the next argument is a pattern for key names, as in SORT BY. The
 // command must already have called UnknownKeys: COMMAND DOCS reports the key spec from the first such call as the
 // one that covers this argument.
