@@ -75,6 +75,8 @@ type Engine struct {
 	sharedTxPool sync.Pool    // of *sharedTx
 	rngCount     atomic.Int64 // random number generators created for shared transactions
 
+	waitedKeys, waitedKeysOnDelete atomic.Int64 // see BlockingKeys
+
 	waiting       atomic.Int64              // parked waiters
 	expiryPaused  atomic.Int64              // active calls of PauseExpiry
 	panics        atomic.Int64              // see Recovered

@@ -1,5 +1,7 @@
 package engine
 
+import "sync/atomic"
+
 // waitQueue is the waiters for one key, in the order of their arrival. Adding, removing and serving a waiter cost
 // the same however long the queue is.
 type waitQueue struct {
@@ -74,13 +76,29 @@ func (q *waitQueue) remove(n *waitNode) {
 }
 
 func (q *waitQueue) count(n *waitNode, by int) {
-	q.len += by
+	e := n.stripe.eng
+	addWaiters(&q.len, by, &e.waitedKeys)
 	if n.w.WakeOnDelete {
-		q.wakeOnDelete += by
+		addWaiters(&q.wakeOnDelete, by, &e.waitedKeysOnDelete)
 	}
 	if q.needs != nil {
-		q.needs.count(n.stripe.eng, n.w, by)
+		q.needs.count(e, n.w, by)
 	}
+}
+
+// addWaiters adds by, which is 1 or -1, to a queue's count of waiters. It updates queues, the number of queues in
+// which that count is not zero.
+func addWaiters(waiters *int, by int, queues *atomic.Int64) {
+	if *waiters == 0 || *waiters+by == 0 {
+		queues.Add(int64(by))
+	}
+	*waiters += by
+}
+
+// BlockingKeys returns the number of keys that have a waiter, and the number of those that have a waiter with
+// WakeOnDelete. O(1).
+func (e *Engine) BlockingKeys() (all, wakeOnDelete int64) {
+	return e.waitedKeys.Load(), e.waitedKeysOnDelete.Load()
 }
 
 // lockWaiterKeys locks every key that the commands blocked on k can touch, so that they can run at commit. It must

@@ -69,6 +69,9 @@ func infoClients(r *report) {
 	r.line("blocked_clients", blocked)
 	r.line("tracking_clients", r.store.TrackStats().Clients)
 	r.line("clients_in_timeout_table", 0)
+	keys, onNoKey := s.eng.BlockingKeys()
+	r.line("total_blocking_keys", keys)
+	r.line("total_blocking_keys_on_nokey", onNoKey)
 }
 
 // humanBytes formats a size as Redis does, for example "1.50M".

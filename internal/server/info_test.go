@@ -45,6 +45,7 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 // subfields of command and error statistics. Reside adds a few fields.
 func TestInfoHasRedisFields(t *testing.T) {
 	own := []string{"reside_version", "go_version", "reside_panics"}
+	own = append(own, "total_blocking_keys", "total_blocking_keys_on_nokey") // added in Redis 7.2
 	redis, err := oracle.Dial(oracle.StartRedis(t), 3)
 	require.NoError(t, err)
 	defer redis.Close()
@@ -157,3 +158,34 @@ func fieldsOf(info string) (names []string) {
 }
 
 var partName = regexp.MustCompile(`\w+=`)
+
+// TestInfoCountsBlockingKeys checks the counts of keys that clients wait for, which Redis 7.2 added.
+func TestInfoCountsBlockingKeys(t *testing.T) {
+	check := func(t *testing.T, addr string) {
+		admin := dial(t, addr)
+		counts := func(clients, keys, onNoKey int) {
+			t.Helper()
+			until(t, func() bool {
+				return strings.Contains(admin.ask("INFO clients"), fmt.Sprintf(`blocked_clients:%d\r`, clients))
+			})
+			want := fmt.Sprintf(`total_blocking_keys:%d\r\ntotal_blocking_keys_on_nokey:%d\r`, keys, onNoKey)
+			require.Contains(t, admin.ask("INFO clients"), want)
+		}
+		counts(0, 0, 0)
+		admin.do("XGROUP CREATE s g 0 MKSTREAM", "+OK\r\n")
+		for _, line := range []string{"BLPOP a b a 0", "BLPOP b 0", "XREAD BLOCK 0 STREAMS s $",
+			"XREADGROUP GROUP g one BLOCK 0 STREAMS s >", "XREADGROUP GROUP g two BLOCK 0 STREAMS s >"} {
+			dial(t, addr).send(line + "\r\n")
+		}
+		counts(5, 3, 1)
+		admin.do("DEL s\r\nRPUSH a x", ":1\r\n:1\r\n")
+		counts(2, 2, 0)
+		admin.ask("CLIENT KILL TYPE normal")
+		counts(0, 0, 0)
+	}
+	t.Run("redis-8.0", func(t *testing.T) { check(t, oracle.StartOther(t, "redis-8.0")) })
+	t.Run("reside", func(t *testing.T) {
+		_, addr := start(t, Options{})
+		check(t, addr)
+	})
+}
