@@ -57,8 +57,7 @@ var before80 = map[string]string{
 // unimplemented lists the Redis commands that are not in the command table, by feature.
 var unimplemented = map[string]string{
 	"users":       "acl",
-	"monitoring":  "latency lolwut monitor slowlog",
-	"others":      "module",
+	"monitoring":  "latency monitor slowlog",
 	"vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrem vsetattr vsim",
 }
 

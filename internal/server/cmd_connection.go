@@ -122,10 +122,10 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 }
 
 func timeDefs() []command.Command {
-	return []command.Command{
+	return append(moduleDefs(),
 		command.DefineSession(command.Info{Name: "time", Group: "server", Since: "2.6.0", Flags: command.Loading | command.Stale | command.Fast,
 			Summary: "Returns the Unix time in seconds and microseconds."}, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),
-	}
+	)
 }
 
 // time implements TIME. Within a transaction the clock is frozen, so all calls return the same value. The

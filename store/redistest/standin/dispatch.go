@@ -33,7 +33,7 @@ var overridable = []string{
 	"HPEXPIRETIME", "LASTSAVE", "LCS", "MIGRATE", "PFDEBUG", "PFSELFTEST", "PSYNC", "READONLY", "READWRITE", "REPLCONF", "REPLICAOF",
 	"RESET", "RESTORE-ASKING", "ROLE", "SAVE", "SHUTDOWN", "SLAVEOF", "SORT", "SORT_RO", "SPUBLISH", "SSUBSCRIBE", "SUBSTR",
 	"SUNSUBSCRIBE", "SYNC", "WAITAOF", "XSETID", "ZDIFF", "ZDIFFSTORE", "ZINTERCARD", "ZRANGESTORE",
-	"DELIFEQ", "MSETEX",
+	"DELIFEQ", "LOLWUT", "MODULE", "MSETEX",
 }
 
 // SetPreHook sets the hook that is called before each command. A nil h removes it.
