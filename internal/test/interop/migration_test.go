@@ -140,6 +140,9 @@ func TestMigrationPageKnowsTheCommands(t *testing.T) {
 
 // withList replaces the rest of the line of text that starts with begin by list.
 func withList(t *testing.T, text, begin, list string) string {
+	if list == "" {
+		list = "none"
+	}
 	before, rest, ok := strings.Cut(text, "\n"+begin)
 	require.True(t, ok, begin)
 	_, after, _ := strings.Cut(rest, "\n")
