@@ -50,7 +50,7 @@ func TestEvictedKeyRegainsFrequency(t *testing.T) {
 	e := newTinyLFUEngine(t, 1)
 	k := key("key0000")
 	use(t, e, k, 6)
-	e.Configure(func(c *Config) { c.MaxMemory = 1 })
+	e.Configure(func(c *Config) { c.MaxMemory = minEntrySize })
 	require.NoError(t, e.Evict())
 	require.False(t, exists(t, e, k))
 	e.Configure(func(c *Config) { c.MaxMemory = 0 })
