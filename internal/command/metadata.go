@@ -78,8 +78,8 @@ var tips = map[string]string{
 		"xinfo|consumers xpending xtrim zrandmember zscan " +
 		"cluster|bumpepoch cluster|count-failure-reports cluster|getkeysinslot cluster|info cluster|links cluster|myshardid " +
 		"cluster|nodes cluster|replicas cluster|shards cluster|slaves cluster|slots",
-	"nondeterministic_output_order": "command command|docs command|info command|list function|list hgetall hkeys hvals keys sdiff sinter smembers sunion " +
-		"module|list",
+	"nondeterministic_output_order": "command command|docs command|info command|list function|list hgetall " +
+		"hkeys hvals keys module|list sdiff sinter smembers sunion",
 	"request_policy:all_nodes": "client|setinfo client|setname config|resetstat config|rewrite config|set script|flush script|load",
 	"request_policy:all_shards": "dbsize flushall flushdb info keys memory|doctor memory|malloc-stats memory|purge memory|stats ping randomkey wait " +
 		"script|exists script|kill waitaof function|delete function|flush function|kill function|load function|restore function|stats",

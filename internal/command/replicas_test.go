@@ -25,7 +25,9 @@ var (
 )
 
 // commandsUpTo maps each server to the exclusive upper bound of the Redis versions whose commands it supports.
-var commandsUpTo = map[string]string{"reside": "9.2", "redis-6.0": "6.1", "redis-7.0": "7.1", "redis-8.0": "8.1", "valkey-8.1": "7.3"}
+var commandsUpTo = map[string]string{
+	"reside": "9.2", "redis-6.0": "6.1", "redis-7.0": "7.1", "redis-8.0": "8.1", "valkey-8.1": "7.3",
+}
 
 // TestReplicasAfterCuts sends random write commands to the head of a replication chain and breaks the links at
 // random byte offsets. It checks that all nodes converge and that no disconnect causes a full sync.

@@ -161,9 +161,10 @@ func withoutDimension() map[string]string {
 			client|getname client|setname client|setinfo client|no-evict client|no-touch client|reply client|caching
 			config|resetstat script|kill script|debug function|kill replconf`,
 		"depends only on the table of commands or settings": `command|count command|list config|set config|rewrite`,
-		"does a fixed amount of work":                       `pfselftest lolwut module|list module|load module|loadex module|unload`,
-		"is the work of Go's runtime":                       `memory|purge memory|malloc-stats`,
-		"shares its code with a command that has a case":    `fcall_ro function|restore restore-asking`,
+		"does a fixed amount of work": `pfselftest lolwut module|list
+			module|load module|loadex module|unload`,
+		"is the work of Go's runtime":                    `memory|purge memory|malloc-stats`,
+		"shares its code with a command that has a case": `fcall_ro function|restore restore-asking`,
 		"takes the time of a disk or of another server": `save bgsave bgrewriteaof shutdown wait waitaof replicaof
 			slaveof psync sync failover migrate`,
 		"exists only in the small clusters of package redistest": `cluster|slots cluster|shards cluster|nodes cluster|info

@@ -29,7 +29,7 @@ func moduleDefs() []command.Command {
 			(*moduleArgs).unload, refuseModule, &reply.OK),
 		command.DefineSession(info("module|help", "5.0.0", command.Loading|command.Stale, "Lists the subcommands."),
 			(*command.NoArgs).Walk, moduleHelp, &reply.Lines),
-		command.DefineSession(info("lolwut", "5.0.0", command.ReadOnly|command.Fast, "Returns a picture and the version."),
+		command.DefineSession(info("lolwut", "5.0.0", command.ReadOnly|command.Fast, "Draws a picture."),
 			(*lolwutArgs).walk, lolwut, &verbatim),
 	}
 }

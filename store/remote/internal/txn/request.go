@@ -14,7 +14,8 @@ func overwrites(q *command.Request) bool {
 	case "mset": // with a TTL it is sent as SETs
 		return nameOf(q.Commands[0]) == "mset" || index(q.Commands[0][3:], "KEEPTTL") < 0
 	case "set": // with IFEQ it is sent as a script
-		return q.Script == nil && !slices.ContainsFunc([]string{"NX", "XX", "GET", "KEEPTTL"}, func(option string) bool {
+		reading := []string{"NX", "XX", "GET", "KEEPTTL"}
+		return q.Script == nil && !slices.ContainsFunc(reading, func(option string) bool {
 			return index(q.Commands[0][3:], option) >= 0
 		})
 	}
