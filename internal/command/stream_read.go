@@ -17,17 +17,19 @@ type XReadArgs struct {
 	HasBlock bool
 	Block    int64 // in milliseconds; 0 blocks indefinitely
 	Keys     []engine.Key
-	IDs      [][]byte // the ID to read after, per key; "$" means the stream's last ID
+	IDs      [][]byte // the ID to read after, per key; "$" means the stream's last ID, and "+" selects its last entry
 }
+
+const unbalancedFormat = "Unbalanced '%s' list of streams: for each stream key an ID or '%c' must be specified."
 
 // Errors of XREAD and XREADGROUP.
 var (
-	errBlockNumber = arg.Errf("timeout is not an integer or out of range")
-	errBlockSign   = arg.Errf("timeout is negative")
-	errReadGroup   = arg.Errf("The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
-	errReadNoAck   = arg.Errf("The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
-	errReadNew     = arg.Errf("The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
-	errUnbalanced  = arg.Errf("Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.")
+	errReadGroup = arg.Errf("The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadNoAck = arg.Errf("The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
+	errReadNew   = arg.Errf("The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
+
+	errUnbalanced      = arg.Errf(unbalancedFormat, "xread", '$')
+	errUnbalancedGroup = arg.Errf(unbalancedFormat, "xreadgroup", '>')
 )
 
 func (a *XReadArgs) walk(w *arg.Walker) {
@@ -48,10 +50,7 @@ func (a *XReadArgs) option(w *arg.Walker) {
 		w.Int("count", &a.Count)
 	}
 	if w.Option("BLOCK", &a.HasBlock) {
-		w.IntOr("milliseconds", &a.Block, errBlockNumber)
-		if w.Decoding() && a.Block < 0 {
-			w.Fail(errBlockSign)
-		}
+		w.Timeout("milliseconds", &a.Block)
 	}
 }
 
@@ -74,7 +73,8 @@ func (a *XReadArgs) waitFor() *Wait {
 	}}
 }
 
-// startAfter returns the ID after which to read stream i, resolving "$" to the stream's last ID.
+// startAfter returns the ID after which to read stream i, resolving "$" to the stream's last ID and "+" to the
+// ID just before its last entry.
 func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	s, err := findStream(tx, a.Keys[i])
 	if err != nil {
@@ -84,6 +84,14 @@ func (a *XReadArgs) startAfter(tx *engine.Tx, i int) (id stream.ID, err error) {
 	case "$":
 		if s != nil {
 			id = s.State().Last
+		}
+		return id, nil
+	case "+":
+		if s != nil {
+			s.Backward(stream.ID{}, stream.Max, func(e *stream.Entry) bool {
+				id, _ = e.ID.Previous()
+				return false
+			})
 		}
 		return id, nil
 	case ">":

@@ -28,6 +28,7 @@ func sessionDimensions() []dimension {
 	}, {
 		name: "session arguments", size: 1000, setup: "SCRIPT LOAD return(1)",
 		linear: `
+			MSETEX $n {k$j v} EX 1000
 			WATCH {k$j}; UNWATCH
 			WATCH {k$j}; MULTI; EXEC
 			MULTI; {SET k$j v;} DISCARD
@@ -165,7 +166,7 @@ func withoutDimension() map[string]string {
 		"depends on the users and the clients, not on the data": `acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|save
 			acl|setuser acl|users`,
 		"depends only on the table of commands or settings": `command|count command|list config|set config|rewrite acl|cat latency|histogram`,
-		"does a fixed amount of work":                       `pfselftest`,
+		"does a fixed amount of work":                       `pfselftest lolwut module|list module|load module|loadex module|unload`,
 		"is the work of Go's runtime":                       `memory|purge memory|malloc-stats`,
 		"shares its code with a command that has a case":    `fcall_ro function|restore restore-asking`,
 		"takes the time of a disk or of another server": `save bgsave bgrewriteaof shutdown wait waitaof replicaof

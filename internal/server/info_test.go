@@ -44,8 +44,10 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 // TestInfoHasRedisFields checks that INFO and MEMORY STATS have Redis's fields in Redis's order, including the
 // subfields of command and error statistics. Reside adds a few fields.
 func TestInfoHasRedisFields(t *testing.T) {
-	own := []string{"reside_version", "go_version", "reside_panics",
-		"acl_access_denied_auth", "acl_access_denied_cmd", "acl_access_denied_key", "acl_access_denied_channel"} // since 7.2
+	own := []string{"reside_version", "go_version", "reside_panics"}
+	own = append(own, strings.Fields(`total_blocking_keys total_blocking_keys_on_nokey acl_access_denied_auth acl_access_denied_cmd
+		acl_access_denied_key acl_access_denied_channel eventloop_cycles eventloop_duration_sum eventloop_duration_cmd_sum
+		instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec`)...) // added in Redis 7.2
 	redis, err := oracle.Dial(oracle.StartRedis(t), 3)
 	require.NoError(t, err)
 	defer redis.Close()
@@ -94,7 +96,7 @@ func TestInfoUsedMemoryMatchesAccounting(t *testing.T) {
 	p.do("UNLINK l", ":1\r\n")
 	require.Zero(t, field("used_memory"))
 	require.Equal(t, full, field("used_memory_peak"))
-	p.do("SET k v", "+OK\r\n")
+	p.do("CONFIG SET maxmemory 1000\r\nSET k v", "+OK\r\n+OK\r\n")
 	if runtime.GOOS == "linux" {
 		require.Greater(t, field("total_system_memory"), field("used_memory_rss"))
 		require.Greater(t, field("used_memory_rss"), int64(1<<20))
@@ -158,3 +160,34 @@ func fieldsOf(info string) (names []string) {
 }
 
 var partName = regexp.MustCompile(`\w+=`)
+
+// TestInfoCountsBlockingKeys checks the counts of keys that clients wait for, which Redis 7.2 added.
+func TestInfoCountsBlockingKeys(t *testing.T) {
+	check := func(t *testing.T, addr string) {
+		admin := dial(t, addr)
+		counts := func(clients, keys, onNoKey int) {
+			t.Helper()
+			until(t, func() bool {
+				return strings.Contains(admin.ask("INFO clients"), fmt.Sprintf(`blocked_clients:%d\r`, clients))
+			})
+			want := fmt.Sprintf(`total_blocking_keys:%d\r\ntotal_blocking_keys_on_nokey:%d\r`, keys, onNoKey)
+			require.Contains(t, admin.ask("INFO clients"), want)
+		}
+		counts(0, 0, 0)
+		admin.do("XGROUP CREATE s g 0 MKSTREAM", "+OK\r\n")
+		for _, line := range []string{"BLPOP a b a 0", "BLPOP b 0", "XREAD BLOCK 0 STREAMS s $",
+			"XREADGROUP GROUP g one BLOCK 0 STREAMS s >", "XREADGROUP GROUP g two BLOCK 0 STREAMS s >"} {
+			dial(t, addr).send(line + "\r\n")
+		}
+		counts(5, 3, 1)
+		admin.do("DEL s\r\nRPUSH a x", ":1\r\n:1\r\n")
+		counts(2, 2, 0)
+		admin.ask("CLIENT KILL TYPE normal")
+		counts(0, 0, 0)
+	}
+	t.Run("redis-8.0", func(t *testing.T) { check(t, oracle.StartOther(t, "redis-8.0")) })
+	t.Run("reside", func(t *testing.T) {
+		_, addr := start(t, Options{})
+		check(t, addr)
+	})
+}

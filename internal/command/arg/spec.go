@@ -71,10 +71,10 @@ func (k *KeySpec) Find(argv [][]byte) (at []int, ok bool) {
 			return nil, false
 		}
 		n, isInt := ParseInt(argv[k.Begin])
-		if !isInt || n < 1 || n >= int64(len(argv)-k.Begin) {
+		if !isInt || n < 1 || n > int64((len(argv)-k.Begin-1)/k.Step) {
 			return nil, false
 		}
-		first, last = k.Begin+1, k.Begin+int(n)
+		first, last = k.Begin+1, k.Begin+int(n)*k.Step
 	case last < 0:
 		last += len(argv)
 	}
@@ -211,6 +211,10 @@ func (w *Walker) As(typ string) {
 	}
 }
 
+// EmptyToken declares, for COMMAND DOCS, an argument that is the empty string. It must be used only in describing
+// mode.
+func (w *Walker) EmptyToken(name string) { w.add(Argument{Name: name, Type: "pure-token"}) }
+
 // AsKeyPattern declares, for COMMAND DOCS, that the next argument is a pattern for key names, as in SORT BY. The
 // command must already have called UnknownKeys: COMMAND DOCS reports the key spec from the first such call as the
 // one that covers this argument.
@@ -304,6 +308,6 @@ func (s *Spec) keyRange(last, step int, f KeyFlags) {
 	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Last: last, Step: step})
 }
 
-func (s *Spec) keyNum(f KeyFlags) {
-	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Num: true, Step: 1})
+func (s *Spec) keyNum(step int, f KeyFlags) {
+	s.Keys = append(s.Keys, KeySpec{Flags: f, Begin: s.nameLen + s.min, Num: true, Step: step})
 }
