@@ -182,6 +182,9 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 		return r, abortedBy(err)
 	}
 	c.addCommitPoint(done)
+	if m.flags.Has(command.Admin) {
+		c.srv.eng.TryEvict() // CONFIG SET cannot evict inside the transaction
+	}
 	c.trimTracked()
 	return r, nil
 }

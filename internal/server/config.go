@@ -98,6 +98,9 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 		c.sock.HandOver()
 	}
 	defer srv.trimTracked(c.tracker)
+	if c.tx == nil {
+		defer srv.eng.TryEvict() // maxmemory or its policy may have changed
+	}
 	return r, srv.applyConfig(d, c.tx != nil)
 }
 
