@@ -273,6 +273,7 @@ func (c *conn) trackKeys(tx *engine.Tx, flags command.Flags, keys []engine.Key) 
 		return
 	}
 	if !c.pushes.unsentReads.Load() {
+		c.pushes.readSeq.Store(c.srv.invalidations.last.Load())
 		c.pushes.unsentReads.Store(true)
 	}
 	if c.tracking.caches() {

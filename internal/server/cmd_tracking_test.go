@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/oracle"
 )
 
@@ -208,6 +209,22 @@ func TestNoLoopInvalidatesExpiredKeys(t *testing.T) {
 
 // TestOverlapOfSecondPrefix checks a deviation from Redis. If an overlap does not involve the first prefix, Redis
 // replies with both an error and OK, and enables tracking.
+// TestEvictionInvalidatesOnce checks that a key that is evicted just before the client's own read is invalidated
+// only once.
+func TestEvictionInvalidatesOnce(t *testing.T) {
+	s, addr := start(t, Options{})
+	c := dial3(t, addr, "NOLOOP")
+	for range 20 {
+		s.eng.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = 0, engine.AllKeysRandom })
+		c.do("SET k v\r\nGET k", "+OK\r\n$1\r\nv\r\n")
+		c.do("PING", "+PONG\r\n")
+		s.eng.Configure(func(c *engine.Config) { c.MaxMemory = 1 })
+		require.Equal(t, pushOf("k"), c.ask("GET other"))
+		require.Equal(t, "nil", c.read())
+		require.Equal(t, "+PONG", c.ask("PING"))
+	}
+}
+
 func TestOverlapOfSecondPrefix(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial3(t, addr, "")

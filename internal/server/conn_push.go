@@ -18,6 +18,7 @@ type pushes struct {
 	waiting     atomic.Bool  // out is not empty
 	unsentReads atomic.Bool  // unsent replies contain values that were read from keys
 	lastSeq     atomic.Int64 // sequence number of the client's last invalidation
+	readSeq     atomic.Int64 // sequence number of the engine's last invalidation when unsentReads was set
 	pushed      int64        // bytes of push messages that may still be in the socket's send queue
 
 	staged   [lanes]staged // used only by pushQueue.send
@@ -64,7 +65,7 @@ func (c *conn) push(own bool, lane pushLane, f func(*wire.Writer)) bool {
 //
 // Because the write is immediate, a CLIENT TRACKING invalidation may overtake an unsent reply that holds the old
 // value, which the client would then cache. If there may be such a reply, notify arranges for the invalidation to
-// be sent again after it.
+// be sent again after it. A reply cannot hold the old value if the invalidation was queued before the read.
 //
 // Messages caused by serving the client's own blocking command are an exception: they are sent only after that
 // command's reply.
@@ -77,7 +78,7 @@ func (c *conn) notify(messages []byte, lane pushLane) {
 	}
 	held := p.held.Load()
 	later := held == heldFirst || lane == served && held != 0
-	if later || lane == direct && p.unsentReads.Load() {
+	if later || lane == direct && p.unsentReads.Load() && p.lastSeq.Load() > p.readSeq.Load() {
 		p.hold(messages)
 	}
 	if !later {
