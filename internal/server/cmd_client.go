@@ -185,7 +185,10 @@ func (a *pauseArgs) walk(w *arg.Walker) {
 		w.WordOr("mode", &a.mode, arg.Errf("CLIENT PAUSE mode must be WRITE or ALL"), "WRITE", "ALL")
 	}
 	if w.Decoding() && a.millis < 0 {
-		w.Late(arg.Errf("timeout is negative"))
+		w.Late(arg.ErrTimeoutNegative)
+	}
+	if w.Decoding() && a.millis > arg.MaxTimeout {
+		w.Late(arg.ErrTimeoutRange)
 	}
 }
 
