@@ -108,7 +108,7 @@ func (a *TopicsArgs) walkAs(w *arg.Walker, name string) {
 		w.Bytes("pattern", &a.Pattern)
 	}
 	if w.Decoding() && w.Rest() > 0 {
-		w.Fail(arg.Errf("unknown subcommand or wrong number of arguments for '%s'. Try PUBSUB HELP.", name))
+		w.Fail(arg.ErrSubcommand("PUBSUB", name))
 	}
 }
 

@@ -59,7 +59,7 @@ func (a *XGroupArgs) walk(w *arg.Walker, f arg.KeyFlags, create bool) {
 	if create {
 		name, limit = "CREATE", 3
 	}
-	bad := arg.Errf("unknown subcommand or wrong number of arguments for '%s'. Try XGROUP HELP.", name)
+	bad := arg.ErrSubcommand("XGROUP", name)
 	if w.Decoding() && w.Rest() > limit {
 		a.argErr = bad
 	}

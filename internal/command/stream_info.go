@@ -23,7 +23,7 @@ type XInfoStreamArgs struct {
 	argErr error // deferred error in the arguments after the key
 }
 
-var errInfoStream = arg.Errf("unknown subcommand or wrong number of arguments for 'STREAM'. Try XINFO HELP.")
+var errInfoStream = arg.ErrSubcommand("XINFO", "STREAM")
 
 func (a *XInfoStreamArgs) walk(w *arg.Walker) {
 	w.Key(&a.Key, arg.RO|arg.Access)

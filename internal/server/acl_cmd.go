@@ -62,7 +62,7 @@ type categoryArgs struct {
 }
 
 func (a *categoryArgs) walk(w *arg.Walker) {
-	limitArgs(w, 1, "ACL", "cat")
+	limitArgs(w, 1, "ACL", "CAT")
 	if w.Maybe(&a.has) {
 		w.Bytes("category", &a.name)
 	}
@@ -203,7 +203,7 @@ type genPassArgs struct {
 }
 
 func (a *genPassArgs) walk(w *arg.Walker) {
-	limitArgs(w, 1, "ACL", "genpass")
+	limitArgs(w, 1, "ACL", "GENPASS")
 	if w.Maybe(&a.has) {
 		w.Int("bits", &a.bits)
 	}
@@ -254,7 +254,7 @@ type aclLogArgs struct {
 }
 
 func (a *aclLogArgs) walk(w *arg.Walker) {
-	limitArgs(w, 1, "ACL", "log")
+	limitArgs(w, 1, "ACL", "LOG")
 	if !w.Maybe(&a.has) {
 		return
 	}

@@ -240,7 +240,7 @@ func (c *conn) runQueue(tx *engine.Tx, m *multi) error {
 			return err
 		}
 		if err != nil {
-			c.fail(q.cmd, err)
+			c.fail(q.cmd, arg.AsTyped(err, q.argv))
 		}
 		if grouped {
 			c.counter.count(q.cmd.ID)

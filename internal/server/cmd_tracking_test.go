@@ -207,8 +207,6 @@ func TestNoLoopInvalidatesExpiredKeys(t *testing.T) {
 	require.Equal(t, pushOf("k"), c.read())
 }
 
-// TestOverlapOfSecondPrefix checks a deviation from Redis. If an overlap does not involve the first prefix, Redis
-// replies with both an error and OK, and enables tracking.
 // TestEvictionInvalidatesOnce checks that a key that is evicted just before the client's own read is invalidated
 // only once.
 func TestEvictionInvalidatesOnce(t *testing.T) {
@@ -225,6 +223,8 @@ func TestEvictionInvalidatesOnce(t *testing.T) {
 	}
 }
 
+// TestOverlapOfSecondPrefix checks a deviation from Redis. If an overlap does not involve the first prefix, Redis
+// replies with both an error and OK, and enables tracking.
 func TestOverlapOfSecondPrefix(t *testing.T) {
 	_, addr := start(t, Options{})
 	c := dial3(t, addr, "")

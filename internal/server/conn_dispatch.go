@@ -80,7 +80,7 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 	if err := c.run(cmd, argv, rest); c.out.Overflowed() {
 		c.dropReply()
 	} else if err != nil {
-		c.fail(cmd, err)
+		c.fail(cmd, arg.AsTyped(err, argv))
 	}
 }
 

@@ -118,7 +118,7 @@ func (p *pause) wait(c *conn, cmd *command.Named, argv [][]byte) bool {
 func (c *conn) mayChangeData(cmd *command.Named, args [][]byte) bool {
 	switch flags := cmd.Meta().Flags; {
 	case flags.Has(command.RunsQueue) && c.multi != nil:
-		return slices.ContainsFunc(c.multi.queue, func(q queued) bool { return c.mayChangeData(q.cmd, q.argv) })
+		return slices.ContainsFunc(c.multi.queue, func(q queued) bool { return c.mayChangeData(q.cmd, q.args()) })
 	case flags.Has(command.RunsScript):
 		return !flags.Has(command.ReadOnly) && c.srv.declaredFlags(cmd, args[0])&lua.NoWrites == 0
 	default:

@@ -127,7 +127,7 @@ type slowGetArgs struct {
 var errSlowCount = arg.Errf("count should be greater than or equal to -1")
 
 func (a *slowGetArgs) walk(w *arg.Walker) {
-	limitArgs(w, 1, "SLOWLOG", "get")
+	limitArgs(w, 1, "SLOWLOG", "GET")
 	if w.Maybe(&a.has) {
 		w.IntOr("count", &a.count, errSlowCount)
 	}
@@ -139,7 +139,7 @@ func (a *slowGetArgs) walk(w *arg.Walker) {
 // limitArgs makes decoding fail with Redis's error if a subcommand has more than n arguments.
 func limitArgs(w *arg.Walker, n int, container, subcommand string) {
 	if w.Decoding() && w.Rest() > n {
-		w.Fail(arg.Errf("unknown subcommand or wrong number of arguments for '%s'. Try %s HELP.", subcommand, container))
+		w.Fail(arg.ErrSubcommand(container, subcommand))
 	}
 }
 

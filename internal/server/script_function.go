@@ -100,7 +100,7 @@ type flushFunctionsArgs struct {
 
 func (a *flushFunctionsArgs) walk(w *arg.Walker) {
 	if w.Decoding() && w.Rest() > 1 {
-		w.Fail(arg.Errf("unknown subcommand or wrong number of arguments for 'FLUSH'. Try FUNCTION HELP."))
+		w.Fail(arg.ErrSubcommand("FUNCTION", "FLUSH"))
 	}
 	if w.Maybe(&a.has) {
 		w.WordOr("flush-type", &a.mode, arg.Errf("FUNCTION FLUSH only supports SYNC|ASYNC option"), "ASYNC", "SYNC")
@@ -128,7 +128,7 @@ type restoreFunctionsArgs struct {
 func (a *restoreFunctionsArgs) walk(w *arg.Walker) {
 	w.Payload("serialized-value", &a.payload)
 	if w.Decoding() && w.Rest() > 1 {
-		w.Fail(arg.Errf("unknown subcommand or wrong number of arguments for 'RESTORE'. Try FUNCTION HELP."))
+		w.Fail(arg.ErrSubcommand("FUNCTION", "RESTORE"))
 	}
 	if w.Maybe(&a.has) {
 		w.WordOr("policy", &a.policy, arg.Errf("Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."), "FLUSH", "APPEND", "REPLACE")

@@ -2,6 +2,7 @@ package arg
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 )
 
@@ -45,6 +46,26 @@ var (
 // ErrArity returns the "wrong number of arguments" error for the named command.
 func ErrArity(name string) error {
 	return Errf("wrong number of arguments for '%s' command", name)
+}
+
+// ErrSubcommand returns the error for invalid arguments of a subcommand. Both names are in upper case.
+func ErrSubcommand(container, name string) error {
+	text := fmt.Sprintf("unknown subcommand or wrong number of arguments for '%s'. Try %s HELP.", name, container)
+	return Error{Code: "ERR", Text: text, Kind: subcommandError(container)}
+}
+
+// subcommandError is the Kind of an ErrSubcommand. It holds the name of the container command.
+type subcommandError string
+
+func (e subcommandError) Error() string { return "invalid arguments for a subcommand of " + string(e) }
+
+// AsTyped returns err. If err is from ErrSubcommand, the result spells the subcommand as the command line argv does.
+func AsTyped(err error, argv [][]byte) error {
+	var container subcommandError
+	if len(argv) > 1 && errors.As(err, &container) {
+		return ErrSubcommand(string(container), string(argv[1]))
+	}
+	return err
 }
 
 // CString returns b truncated at the first zero byte and to at most n bytes, as C's printf prints it with "%.*s".

@@ -221,7 +221,7 @@ func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 	}
 	if err != nil {
 		e.out.Buf = e.out.Buf[:0]
-		text := command.ErrorText(err)
+		text := command.ErrorText(arg.AsTyped(err, argv))
 		e.client.lastErr = err
 		e.session.CountError(cmd, ran, text)
 		e.out.Error(text)
