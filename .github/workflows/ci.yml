@@ -38,5 +38,5 @@ jobs:
             ~/go/pkg/mod
             .bin
           key: ${{ matrix.parts }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers') }}
-      - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel
+      - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter
       - run: .ci/run ${{ github.event_name == 'schedule' && '-full' || '' }} ${{ matrix.parts }}

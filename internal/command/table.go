@@ -12,9 +12,10 @@ import (
 
 // A Table is a command table. It looks up commands by name.
 type Table struct {
-	names  map[string]*Named // by original name
-	called map[string]*Named // by the name that clients use
-	list   []*Named
+	names    map[string]*Named // by original name
+	called   map[string]*Named // by the name that clients use
+	disabled map[string]bool   // by original name
+	list     []*Named
 }
 
 // Named is an entry of a Table.
@@ -70,6 +71,7 @@ func (t *Table) Renamed(renames map[string]string) (*Table, error) {
 	if len(renames) == 0 {
 		return t, nil
 	}
+	disabled := map[string]bool{}
 	called, old := maps.Clone(t.names), slices.Sorted(maps.Keys(renames))
 	for _, name := range old {
 		if called[lowerString(name)] == nil {
@@ -83,11 +85,13 @@ func (t *Table) Renamed(renames map[string]string) (*Table, error) {
 			return nil, fmt.Errorf("cannot rename %q: the new name already exists", name)
 		case len(to) > maxNameLen:
 			return nil, fmt.Errorf("cannot rename %q: the new name is longer than %d bytes", name, maxNameLen)
-		case to != "":
+		case to == "":
+			disabled[lowerString(name)] = true
+		default:
 			called[to] = t.names[lowerString(name)]
 		}
 	}
-	return &Table{names: t.names, called: called, list: t.list}, nil
+	return &Table{names: t.names, called: called, disabled: disabled, list: t.list}, nil
 }
 
 func lowerString(s string) string {
@@ -107,6 +111,15 @@ func (t *Table) All() []*Named { return t.list }
 // Top returns the top-level commands that clients can call, in definition order.
 func (t *Table) Top() []*Named {
 	return slices.SortedFunc(maps.Values(t.called), func(a, b *Named) int { return a.ID - b.ID })
+}
+
+// Enabled reports whether n is a command that clients can call under some name, or a subcommand of one. n may be nil.
+func (t *Table) Enabled(n *Named) bool {
+	if n == nil {
+		return false
+	}
+	parent, _, _ := strings.Cut(n.base.Name, "|")
+	return !t.disabled[parent]
 }
 
 // Subcommands returns the subcommands of n, sorted by name.

@@ -69,7 +69,7 @@ func (c *conn) describeCommands(names [][]byte) replyFunc {
 		}
 		w.Array(len(names))
 		for _, name := range names {
-			if n := c.srv.table.Find(lower(name)); n != nil {
+			if n := c.srv.table.Find(lower(name)); c.srv.table.Enabled(n) {
 				putCommand(w, n)
 			} else {
 				w.Null()
@@ -208,7 +208,7 @@ func (a *filterArgs) fits(m *command.Info) bool {
 func (c *conn) listCommands(a filterArgs) ([][]byte, error) {
 	names := [][]byte{}
 	for _, n := range c.srv.table.All() {
-		if m := n.Meta(); a.fits(m) {
+		if m := n.Meta(); a.fits(m) && c.srv.table.Enabled(n) {
 			names = append(names, []byte(m.Name))
 		}
 	}

@@ -13,7 +13,7 @@ func (c *conn) documentCommands(names [][]byte) replyFunc {
 	if len(names) > 0 {
 		list = nil
 		for _, name := range names {
-			if n := c.srv.table.Find(lower(name)); n != nil {
+			if n := c.srv.table.Find(lower(name)); c.srv.table.Enabled(n) {
 				list = append(list, n)
 			}
 		}

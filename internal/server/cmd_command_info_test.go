@@ -81,7 +81,7 @@ func TestCommandInfoMatchesRedis(t *testing.T) {
 					assert.NotEqual(t, want, defFacts(t, n), "%s: no different any more", m.Name)
 				case known && (!newer || since72[m.Name] != "" || m.Since >= "7.2"):
 					assert.Equal(t, want, defFacts(t, n), m.Name)
-				case newer && m.Since < "8.1":
+				case newer && m.Since < "8.1" && m.Name != "client|capa":
 					assert.True(t, known, "%s is no command of Redis", m.Name)
 				}
 			}
@@ -96,7 +96,7 @@ func TestCommandInfoMatchesRedis(t *testing.T) {
 // TestCommandInfoMatchesValkey is like TestCommandInfoMatchesRedis for the commands that are taken from Valkey.
 func TestCommandInfoMatchesValkey(t *testing.T) {
 	table, told := newTable(), commandsOf(t, oracle.StartOther(t, "valkey-9.1"))
-	for _, name := range []string{"delifeq", "msetex"} {
+	for _, name := range []string{"delifeq", "msetex", "client|capa"} {
 		assert.Equal(t, told[name], defFacts(t, table.Find(name)), name)
 	}
 }

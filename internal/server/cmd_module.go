@@ -13,7 +13,7 @@ func moduleDefs() []command.Command {
 	}
 	const (
 		admin   = command.Admin | command.NoScript
-		changes = admin | command.NoAsyncLoading
+		changes = admin | command.NoAsyncLoading | command.Protected
 		refused = "Fails, because modules are not supported."
 	)
 	return []command.Command{

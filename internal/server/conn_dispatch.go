@@ -96,6 +96,8 @@ func fromBrowser(word []byte) bool {
 func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	flags := cmd.Meta().Flags
 	switch {
+	case flags.Has(command.Protected) && cmd.Meta().Name != "debug":
+		return errModulesOff
 	case flags.Has(command.Protected) && !c.srv.opt.Debug:
 		return errDebugOff
 	case (!c.authed || c.guest != nil) && !c.authenticated() && !flags.Has(command.NoAuth):

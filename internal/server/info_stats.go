@@ -14,8 +14,9 @@ import (
 func infoStats(r *report) {
 	st, e, t := &r.c.srv.stats, r.store.Stats(), r.store.TrackStats()
 	calls := st.total(func(c *commandStats) *atomic.Int64 { return &c.calls }) + r.c.srv.repl.Commands.Total()
+	nanos := st.total(func(c *commandStats) *atomic.Int64 { return &c.nanos })
 	repl := r.c.srv.repl.Status()
-	rate := st.rates.sample(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent})
+	rate := st.rates.sample(r.c.srv.eng.Now(), [...]int64{calls, st.received.Load(), st.sent.Load(), repl.Received, repl.Sent, st.reads.Load(), nanos})
 	zero := func(names ...string) {
 		for _, name := range names {
 			r.line(name, 0)
@@ -60,6 +61,12 @@ func infoStats(r *report) {
 	r.line("total_reads_processed", st.reads.Load())
 	r.line("total_writes_processed", st.writes.Load())
 	zero("io_threaded_reads_processed", "io_threaded_writes_processed", "reply_buffer_shrinks", "reply_buffer_expands")
+	// A read from a client stands for a cycle of Redis's event loop, and only the time spent in commands is measured.
+	r.line("eventloop_cycles", st.reads.Load())
+	r.line("eventloop_duration_sum", nanos/1000)
+	r.line("eventloop_duration_cmd_sum", nanos/1000)
+	r.line("instantaneous_eventloop_cycles_per_sec", int64(rate[5]))
+	r.line("instantaneous_eventloop_duration_usec", int64(rate[6]/1000/max(rate[5], 1)))
 	r.line("acl_access_denied_auth", st.denied[acl.DeniedAuth].Load())
 	r.line("acl_access_denied_cmd", st.denied[acl.DeniedCommand].Load())
 	r.line("acl_access_denied_key", st.denied[acl.DeniedKey].Load())
@@ -73,14 +80,14 @@ func kilobytes(bytes float64) string { return fmt.Sprintf("%.2f", bytes/1024) }
 type rateMeter struct {
 	mu     sync.Mutex
 	at     int64 // unix ms
-	counts [5]int64
-	rates  [5]float64
+	counts [7]int64
+	rates  [7]float64
 }
 
 // minSampleMillis is the shortest interval over which a rate is averaged.
 const minSampleMillis = 100
 
-func (p *rateMeter) sample(ms int64, counts [5]int64) [5]float64 {
+func (p *rateMeter) sample(ms int64, counts [7]int64) [7]float64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if took := ms - p.at; took >= minSampleMillis || took < 0 {
