@@ -119,14 +119,14 @@ func (in *input) atEnd() bool {
 	return false
 }
 
-// expectEnd records an error if data follows the end of the RDB file. It allows two kinds of trailing data: the
-// 40-hex-digit EOF marker of diskless replication, and zeros that pad the last page.
+// expectEnd records an error if data follows the end of the RDB file. It allows the 40-hex-digit EOF marker of
+// diskless replication, zeros that pad the last page, and white space, which shells and editors append.
 func (in *input) expectEnd() {
 	const digits = 40
 	at, mark := in.offset(), 0
 	for ; mark < digits && in.next(isHexDigit); mark++ {
 	}
-	for in.next(isZero) {
+	for in.next(isPadding) {
 	}
 	switch {
 	case in.next(isCommand):
@@ -145,8 +145,8 @@ func (in *input) next(is func(c byte) bool) bool {
 	return true
 }
 
-func isZero(c byte) bool     { return c == 0 }
-func isCommand(c byte) bool  { return c == '*' }
+func isPadding(c byte) bool  { return c == 0 || c == ' ' || c == '\t' || c == '\r' || c == '\n' }
+func isCommand(c byte) bool  { return c == '*' || c == '#' } // or an annotation
 func isHexDigit(c byte) bool { return c >= '0' && c <= '9' || c >= 'a' && c <= 'f' }
 
 // take consumes and returns the next n bytes, or nil on error. The result is valid until the next read.

@@ -181,6 +181,8 @@ func (r *Reader) item() (end bool) {
 		case op == opEnterpriseUse && !r.valkey:
 			r.in.count()
 			r.report.Uses++
+		case op == opEnterpriseSlot && !r.valkey:
+			r.in.count()
 		case op >= opSlotInfo || op == opSlotImport && r.valkey:
 			r.readOpcode(op)
 			return false
@@ -266,7 +268,13 @@ func (r *Reader) unsupported(description string, canSkip bool) bool {
 
 // beginKey reads a key name and the start of its value, which has type t.
 func (r *Reader) beginKey(t valueType) {
-	at := r.in.offset() - 1
+	how := readings[t]
+	if how == nil {
+		if what, _ := unsupportedType(t); what == "" { // it may be an opcode, so a key name need not follow
+			r.in.corruptAt(r.in.offset()-1, fmt.Sprintf("unknown value type %d", byte(t)))
+			return
+		}
+	}
 	due := int64(0)
 	if r.hasExpiry {
 		due = r.expiry
@@ -277,27 +285,15 @@ func (r *Reader) beginKey(t valueType) {
 	if r.in.err != nil {
 		return
 	}
-	how := readings[t]
 	if how == nil {
-		r.unsupportedValue(t, at)
+		if r.unsupported(unsupportedType(t)) {
+			r.in.skipValue()
+		}
 		return
 	}
 	made := effect.KeyInfo{DB: r.db, Key: r.key, Deadline: due}
 	r.value.begin(&r.in, how, made, r.sink(how.kind, due))
 	r.inside = true
-}
-
-// unsupportedValue skips or rejects a value of type t, for which there is no decoder. at is the offset of the type
-// byte.
-func (r *Reader) unsupportedValue(t valueType, at int64) {
-	what, canSkip := unsupportedType(t)
-	if what == "" {
-		r.in.corruptAt(at, fmt.Sprintf("unknown value type %d", byte(t)))
-		return
-	}
-	if r.unsupported(what, canSkip) {
-		r.in.skipValue()
-	}
 }
 
 // sink returns the destination for the decoded value of the current key, whose type is kind and whose expiration

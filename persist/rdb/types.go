@@ -8,20 +8,21 @@ import (
 
 // Opcodes that may appear before a key or in place of one.
 const (
-	opEnterpriseUse = 107 // Redis Enterprise only
-	opSlotImport    = 243 // Valkey only
-	opSlotInfo      = 244
-	opFunction2     = 245
-	opFunctionPre   = 246 // release candidates only
-	opModuleAux     = 247
-	opIdle          = 248
-	opFreq          = 249
-	opAux           = 250
-	opResizeDB      = 251
-	opExpiryMs      = 252
-	opExpiry        = 253
-	opSelectDB      = 254
-	opEOF           = 255
+	opEnterpriseUse  = 107 // Redis Enterprise only
+	opEnterpriseSlot = 121 // Redis Enterprise only: the hash slot of the next key
+	opSlotImport     = 243 // Valkey only
+	opSlotInfo       = 244
+	opFunction2      = 245
+	opFunctionPre    = 246 // release candidates only
+	opModuleAux      = 247
+	opIdle           = 248
+	opFreq           = 249
+	opAux            = 250
+	opResizeDB       = 251
+	opExpiryMs       = 252
+	opExpiry         = 253
+	opSelectDB       = 254
+	opEOF            = 255
 )
 
 // valueType identifies the encoding of a value: its RDB type byte, combined with ofValkey for Valkey's own types.
