@@ -44,6 +44,8 @@ type AOFReport struct {
 	Keys    int64 // selected keys that have not expired, including those counted in Kept
 	Left    int64 // keys that Selection excluded
 	Kept    int64 // keys that were not imported because they already existed
+	// FailedScripts counts the scripts that raised an error. As in Redis, their earlier writes remain.
+	FailedScripts int64
 }
 
 // ImportAOF replays Redis append-only files and adds the resulting keys to the store. The path names the
@@ -59,6 +61,11 @@ type AOFReport struct {
 // a *persist.CorruptionError with the file and offset. A command that is unsupported, that fails, or that selects a
 // database which the store lacks is reported as an *aof.CommandError with its name, file and offset, but without
 // its values.
+//
+// Files of Redis 6 and older may contain Lua scripts. To keep other programs small, this package does not link the
+// Lua interpreter. A program that imports neither store/resp nor store/script needs this line to run the scripts:
+//
+//	import _ "github.com/residedb/reside/store/script"
 func (s *Store) ImportAOF(ctx context.Context, path string, o AOFOptions) (AOFReport, error) {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return AOFReport{}, err
@@ -101,7 +108,7 @@ type aofImport struct {
 // run loads the files into a temporary engine that is configured like e.
 func (i *aofImport) run(e *engine.Engine) error {
 	err := i.loadPreamble(e)
-	r := newAOFLoader(i.temp, i.o.Skip)
+	r := newAOFLoader(i.ctx, i.temp, i.o.Skip)
 	for n := 0; err == nil; n++ {
 		var commands []aof.Command
 		if commands, err = i.in.Next(); err == nil {
@@ -112,7 +119,7 @@ func (i *aofImport) run(e *engine.Engine) error {
 			i.reportProgress(n)
 		}
 	}
-	i.report.Report, i.report.Skipped = i.in.Report(), r.skipped
+	i.report.Report, i.report.Skipped, i.report.FailedScripts = i.in.Report(), r.skipped, r.failedScripts
 	if err != io.EOF {
 		return err
 	}

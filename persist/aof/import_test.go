@@ -32,7 +32,11 @@ func TestImportStopsAtFailingCommand(t *testing.T) {
 		is   error
 	}{
 		{"JSON.SET", []string{"json.set", "secret", "*", "secret", "secret"}, aof.ErrUnknown},
-		{"EVAL", []string{"EVAL", "secret", "0"}, aof.ErrUnknown},
+		{"EVAL", []string{"EVAL", "secret", "0"}, nil},
+		{"EVAL", []string{"EVAL", "redis.pcall('json.set', 'secret')", "0"}, aof.ErrUnknown},
+		{"EVAL", []string{"EVAL", "return 'secret'", "1"}, nil},
+		{"EVALSHA", []string{"EVALSHA", "secret", "0"}, nil},
+		{"SCRIPT|SECRET", []string{"SCRIPT", "secret"}, aof.ErrUnknown},
 		{"FUNCTION|LOAD", []string{"FUNCTION", "LOAD", "secret"}, nil},
 		{"FUNCTION|RESTORE", []string{"FUNCTION", "RESTORE", "secret"}, rdb.ErrPayload},
 		{"FUNCTION|SECRET", []string{"FUNCTION", "secret"}, aof.ErrUnknown},

@@ -31,6 +31,9 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 	for _, skipped := range report.Skipped {
 		o.Notef("left out: %s, %d times, at first at offset %d of %s", skipped.Name, skipped.Times, skipped.First.Offset, skipped.First.File)
 	}
+	if n := report.FailedScripts; n > 0 {
+		o.Notef("%d scripts raised an error; as in Redis, their earlier writes remain", n)
+	}
 	if report.Cut != nil {
 		o.Notef("left out: %v", report.Cut)
 	}

@@ -65,7 +65,8 @@ func (r *Runner) Do(tx *engine.Tx, argv [][]byte) error {
 		return err
 	}
 	now := NoExpiry
-	if m := cmd.Meta(); hasRelativeTTL(m.Name, argv) || m.Group == "stream" { // stream commands need the real time, or delivery times would appear to be in the future
+	// Stream commands need the real time, or delivery times would appear to be in the future. Only scripts call TTL.
+	if m := cmd.Meta(); hasRelativeTTL(m.Name, argv) || m.Group == "stream" || m.Name == "ttl" || m.Name == "pttl" {
 		now = r.eng.Now()
 	}
 	if tx != nil {
@@ -86,7 +87,8 @@ func Is(token []byte, name string) bool {
 
 // Name returns the name of the command in argv for errors and reports, such as "XGROUP|CREATE".
 func (r *Runner) Name(argv [][]byte) string {
-	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || len(argv) > 1 && (Is(argv[0], "function") || Is(argv[0], "cluster")) {
+	container := Is(argv[0], "function") || Is(argv[0], "cluster") || Is(argv[0], "script")
+	if _, nameLen := r.table.FindCalled(argv); nameLen == 2 || len(argv) > 1 && container {
 		return aof.NameOf(argv[0]) + "|" + aof.NameOf(argv[1])
 	}
 	return aof.NameOf(argv[0])

@@ -149,7 +149,7 @@ func (c *follower) apply(ctx context.Context, tx *engine.Tx, argv [][]byte) (key
 	case err != nil, own == nil:
 		return key, err
 	case isCommand(own, "eval"):
-		return nil, c.scripts.eval(ctx, tx, own)
+		return nil, c.scripts.Eval(ctx, tx, own)
 	}
 	return nil, c.run.Do(tx, own)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/replay"
+	"github.com/residedb/reside/internal/command/replay/eval"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
 )
@@ -43,7 +44,7 @@ func filterCommand(part *repl.Part, run *replay.Runner, argv [][]byte) (own [][]
 // keysOf returns the name of the command argv and its keys, each with its database.
 func keysOf(run *replay.Runner, argv [][]byte) (name string, keys []engine.Key, err error) {
 	if isCommand(argv, "eval") {
-		names, _, err := splitEval(argv)
+		names, _, err := eval.Split(argv)
 		for _, name := range names {
 			keys = append(keys, engine.Key{B: name, DB: run.DB()})
 		}

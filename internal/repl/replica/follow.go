@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/command/replay"
+	"github.com/residedb/reside/internal/command/replay/eval"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
 )
@@ -40,7 +41,7 @@ type follower struct {
 	link    *repl.Link
 	eng     *engine.Engine
 	run     *replay.Runner
-	scripts scripts
+	scripts *eval.Scripts
 	in      *stream // input of the current connection
 	begun   bool    // beginApply has been called for the buffered commands
 
@@ -123,7 +124,7 @@ func (c *follower) end(err error, unapplied *CommandError) {
 
 func newFollower(l *repl.Link, o Options) *follower {
 	c := &follower{Options: o, link: l, address: l.Address, eng: l.Engine(), run: replay.New(l.Engine())}
-	c.run.Before, c.scripts.run = c.beginApply, c.run
+	c.run.Before, c.scripts = c.beginApply, eval.New(c.run)
 	c.tally.counts = l.Commands()
 	return c
 }
@@ -154,7 +155,7 @@ func (c *follower) connectContained(ctx context.Context) (followed bool, err err
 	})
 	if errors.Is(err, asynclog.ErrInternal) {
 		c.link.MarkDiverged()
-		c.needFullSync, c.scripts = true, scripts{run: c.run}
+		c.needFullSync, c.scripts = true, eval.New(c.run)
 		return false, cmp.Or(c.eng.Err(), err)
 	}
 	return followed, err
