@@ -44,7 +44,7 @@ func Check(ctx context.Context, c *console.Console, path string) (err error) {
 	var r Result
 	if datadir.IsStore(path) {
 		r, err = checkStore(ctx, c, path)
-	} else {
+	} else if err = datadir.CheckAOF(path); err == nil {
 		err = withPlainFile(c, path, func(path string) error {
 			r, err = checkRedis(ctx, c, path, time.Time{})
 			return err
@@ -59,7 +59,9 @@ func Fix(ctx context.Context, c *console.Console, path string, until time.Time) 
 	var r Result
 	switch {
 	case !datadir.IsStore(path):
-		r, err = fixRedis(ctx, c, path, until)
+		if err = datadir.CheckAOF(path); err == nil {
+			r, err = fixRedis(ctx, c, path, until)
+		}
 	case until.IsZero():
 		r, err = fixStore(ctx, c, path)
 	default:

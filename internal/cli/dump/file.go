@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -21,15 +21,18 @@ import (
 // Load reads a file or a directory into an in-memory store. Unless the input is a pipe, the store has only as many
 // databases as it needs.
 func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
-	switch {
-	case datadir.IsStore(name) || datadir.Has(name, datadir.LockName):
+	if datadir.IsStore(name) || datadir.Has(name, datadir.LockName) {
 		v, err := datadir.Open(ctx, name, o.Console)
 		if err != nil {
 			return nil, err
 		}
 		defer v.Close()
 		return v.Load(ctx, datadir.Now())
-	case o.Databases > 0 || file.IsPipe(name):
+	}
+	if err := datadir.CheckAOF(name); err != nil {
+		return nil, err
+	}
+	if o.Databases > 0 || file.IsPipe(name) {
 		return o.load(ctx, name, cmp.Or(o.Databases, file.MaxDatabases))
 	}
 	return file.OpenSized(ctx, func(databases int) (*store.Store, error) {
@@ -69,7 +72,7 @@ func (o *Options) Read(ctx context.Context, s *store.Store, name string) error {
 // isLog reports whether the input is a Redis AOF, judging by its name or its first bytes.
 func isLog(name string, in *file.Input) bool {
 	head, _ := in.Peek(1 << 10)
-	if slices.Contains([]string{".aof", ".manifest"}, filepath.Ext(file.TrimCompressionExt(name))) || bytes.HasPrefix(head, []byte("*")) || bytes.HasPrefix(head, []byte("#TS:")) {
+	if ext := filepath.Ext(file.TrimCompressionExt(name)); ext == ".aof" || ext == ".manifest" || isCommand(head) {
 		return true
 	}
 	r, err := rdb.NewReader(bytes.NewReader(head), rdb.Options{Follows: true})
@@ -98,9 +101,44 @@ func (o *Options) readFile(ctx context.Context, s *store.Store, name string) err
 	case string(begin) == "RSNAP\n":
 		return s.Restore(ctx, in)
 	case bytes.HasPrefix(begin, []byte("REDIS")), string(begin) == "VALKEY":
-		return o.importDump(ctx, s, in)
+		err := o.importDump(ctx, s, in)
+		if at := new(persist.CorruptionError); errors.As(err, &at) && hasCommandAt(name, at.Offset) {
+			return o.rereadAsLog(ctx, s, name)
+		}
+		return err
 	}
 	return o.readText(ctx, s, in)
+}
+
+// hasCommandAt reports whether an AOF command or annotation begins at the given offset of the named file, after
+// decompression. It reports false for a pipe, which cannot be read again.
+func hasCommandAt(name string, offset int64) bool {
+	if file.IsPipe(name) {
+		return false
+	}
+	in, err := file.Open(name, nil)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = in.Close() }()
+	_, _ = io.CopyN(io.Discard, in, offset) // after an error, Peek returns nothing
+	head, _ := in.Peek(len("#TS:"))
+	return isCommand(head)
+}
+
+// isCommand reports whether head is the beginning of an AOF command or annotation.
+func isCommand(head []byte) bool {
+	return bytes.HasPrefix(head, []byte("*")) || bytes.HasPrefix(head, []byte("#TS:"))
+}
+
+// rereadAsLog reads the named file, whose RDB data has turned out to be the preamble of an AOF, into s.
+func (o *Options) rereadAsLog(ctx context.Context, s *store.Store, name string) error {
+	in, err := file.Open(name, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = in.Close() }()
+	return in.OnDisk(name, func(path string) error { return o.importLog(ctx, s, path) })
 }
 
 // errEmpty is returned for an empty input. That usually means that the program which wrote it failed, because even

@@ -10,8 +10,9 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-// Get prints the value of key in database db of inFile. It prints a string unchanged and other types as JSON.
-func (o *Options) Get(ctx context.Context, inFile string, db int, key string) error {
+// Get prints the value of key in database db of inFile. It prints a string unchanged and other types as JSON. If
+// structs is true, it prints MessagePack maps and arrays as JSON too.
+func (o *Options) Get(ctx context.Context, inFile string, db int, key string, structs bool) error {
 	s, err := o.Load(ctx, inFile)
 	if err != nil {
 		return err
@@ -24,6 +25,9 @@ func (o *Options) Get(ctx context.Context, inFile string, db int, key string) er
 	l, ok, err := readRecord(ctx, db, s.Select(db), key)
 	if !ok {
 		return cmp.Or(err, missing)
+	}
+	if structs {
+		l.Value = decodeMessagePack(l.Value)
 	}
 	return o.PrintRaw(l)
 }

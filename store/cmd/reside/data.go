@@ -42,9 +42,13 @@ func rdbVersionFlag(to *int) cli.Flag {
 func (a *app) get() *cli.Command {
 	var o dump.Options
 	var db int
+	var structs bool
+	decode := &cli.BoolFlag{Name: "decode", Usage: "show MessagePack values, such as Go structs, as JSON",
+		Destination: &structs, DefaultText: "true for text on a terminal"}
 	return a.dataCommand(&o, "get DATA KEY", "show a value of a store or a file", func(ctx context.Context, args []string) error {
-		return o.Get(ctx, args[0], db, args[1])
-	}, dbFlag(&db))
+		structs = structs || !decode.IsSet() && !a.JSON && console.IsTerminal(a.Out)
+		return o.Get(ctx, args[0], db, args[1], structs)
+	}, dbFlag(&db), decode)
 }
 
 func (a *app) keys() *cli.Command {

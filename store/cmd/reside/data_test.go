@@ -104,3 +104,41 @@ func TestMerge(t *testing.T) {
 		require.Equal(t, want, merged.do("GET s")+merged.do("FCALL f 0"))
 	}
 }
+
+// TestAOFWithPreambleUnderAnyName checks that commands after RDB data are read, although neither the file's name nor
+// its header says that it is an AOF.
+func TestAOFWithPreambleUnderAnyName(t *testing.T) {
+	sh := newShell(t)
+	const dump = "REDIS0009\xfe\x00\x00\x01a\x01b\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	for name, rest := range map[string]string{"old.bak": "", "old.gz": "#TS:1700000000\r\n"} {
+		require.NoError(t, file.Save(sh.path(name), nil, func(w io.Writer) error {
+			_, err := io.WriteString(w, dump+rest+commands("SET k v"))
+			return err
+		}))
+		require.Equal(t, "a\nk\n", sh.ok("keys "+name))
+	}
+	sh.write("junk.rdb", dump+"junk")
+	sh.requireOutput(exitFailure, "keys junk.rdb", "unexpected data after the end")
+}
+
+func TestDirectoryWithoutData(t *testing.T) {
+	sh := newShell(t)
+	sh.write("notes/todo.txt", "milk")
+	sh.write("redis/dump.rdb", "REDIS0003\xff")
+	sh.write("redis/appendonlydir/appendonly.aof.manifest", "")
+	for _, command := range []string{"keys", "summary", "check", "fix"} {
+		sh.requireOutput(exitFailure, command+" notes", "notes: the directory has neither a Reside store nor")
+		sh.requireOutput(exitFailure, command+" redis", "did you mean redis/appendonlydir or redis/dump.rdb?")
+	}
+}
+
+func TestGetDecodesMessagePack(t *testing.T) {
+	sh := newShell(t)
+	const user = `"\x82\xa4Name\xa3Ada\xa4Tags\x81\x07\xc3"`
+	sh.write("a.aof", commands("SET s "+user, `RPUSH l `+user+` "\x82\xa4cut" "\xff" text`))
+	const decoded = `{"Name":"Ada","Tags":{"7":true}}`
+	require.Equal(t, words(user)[0]+"\n", sh.ok("get a.aof s"))
+	require.Equal(t, decoded+"\n", sh.ok("get a.aof s --decode"))
+	require.Equal(t, `{"key":"s","type":"string","value":`+decoded+"}\n", sh.ok("get a.aof s --decode --json"))
+	require.Equal(t, "["+decoded+`,{"base64":"gqRjdXQ="},{"base64":"/w=="},"text"]`+"\n", sh.ok("get a.aof l --decode"))
+}

@@ -80,3 +80,11 @@ func TestEscapingKeepsData(t *testing.T) {
 	cmd.Stdout = null
 	require.NoError(t, cmd.Run())
 }
+
+func TestGetDecodesMessagePackOnTerminal(t *testing.T) {
+	sh := newShell(t)
+	sh.write("a.aof", commands(`SET s "\x81\xa4Name\xa2A\x1b"`))
+	require.Contains(t, sh.onTerminal("get a.aof s"), `{"Name":"A\u001b"}`)
+	require.Contains(t, sh.onTerminal("get a.aof s --json"), "base64")
+	require.NotContains(t, sh.onTerminal("get a.aof s --decode=false"), "{")
+}
