@@ -129,7 +129,7 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
-	s.persistence.manager.Dir = dir
+	s.persistence.manager.Dir, s.persistence.manager.NoMappedTail = dir, o.Durability.NoMappedTail
 	return s, nil
 }
 

@@ -71,6 +71,8 @@ var (
 // A Manager persists an engine in snapshots and an append log.
 type Manager struct {
 	Dir string // data directory, or "" if there is none; must be set before concurrent use
+	// NoMappedTail reports that the log in Dir was opened without its memory-mapped tail. It is set like Dir.
+	NoMappedTail bool
 
 	eng     *engine.Engine
 	snaps   persist.Snapshotter

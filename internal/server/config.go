@@ -47,7 +47,9 @@ func (c *conn) configGet(a configGetArgs) ([][]byte, error) {
 	d := c.srv.config.draft()
 	for i := range params {
 		p := &params[i]
-		fits := func(pattern []byte) bool { return glob.MatchFold(pattern, []byte(p.name)) }
+		fits := func(pattern []byte) bool {
+			return glob.MatchFold(pattern, []byte(p.name)) && (!p.hidden || strings.EqualFold(p.name, string(pattern)))
+		}
 		if at := slices.IndexFunc(a.patterns, fits); at >= 0 {
 			name := []byte(p.name)
 			if strings.EqualFold(p.name, string(a.patterns[at])) {
@@ -84,26 +86,37 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	srv := c.srv.config
 	srv.configMu.Lock()
 	defer srv.configMu.Unlock()
-	chosen, err := chooseParams(a.pairs)
+	d := srv.draft()
+	old := *d
+	chosen, err := d.chooseParams(a.pairs)
 	if err != nil {
 		return r, err
 	}
-	d := srv.draft()
 	for i, p := range chosen {
 		if err := p.set(d, string(a.pairs[2*i+1])); err != nil {
 			return r, badParam(p.name, err.Error())
 		}
 	}
-	if d.persistence.logOn != srv.persistenceConfig().logOn && c.tx == nil {
+	if (d.persistence.logOn != old.persistence.logOn || d.settings.process != nil) && c.tx == nil {
 		c.sock.HandOver()
 	}
+	if err := d.reconfigureProcess(chosen); err != nil {
+		return r, err
+	}
 	defer srv.trimTracked(c.tracker)
-	return r, srv.applyConfig(d, c.tx != nil)
+	if err = srv.applyConfig(d, c.tx != nil); err != nil { // the log could not be started
+		_ = old.reconfigureProcess(chosen)
+		_ = srv.applyConfig(&old, c.tx != nil)
+	}
+	return r, err
 }
 
 // applyConfig makes d, a modified copy of the configuration, the current one. inTx reports whether the caller is in
 // a transaction.
 func (s *Server) applyConfig(d *draft, inTx bool) error {
+	if v := d.settings.stored[compressionParam]; s.persist != nil && v != s.settings.Load().stored[compressionParam] {
+		s.persist.SetCompression(v != "no")
+	}
 	s.configure(func(s *settings) { *s = d.settings })
 	s.eng.Configure(func(e *engine.Config) { *e = d.engine })
 	s.repl.Configure(d.repl)
@@ -120,7 +133,7 @@ func findParam(name string) *param {
 
 // chooseParams returns the parameter for each name-value pair of CONFIG SET. It returns an error for an unknown,
 // immutable or duplicate name.
-func chooseParams(pairs [][]byte) ([]*param, error) {
+func (d *draft) chooseParams(pairs [][]byte) ([]*param, error) {
 	var chosen []*param
 	for i := 0; i < len(pairs); i += 2 {
 		p := findParam(lower(pairs[i]))
@@ -129,6 +142,8 @@ func chooseParams(pairs [][]byte) ([]*param, error) {
 			return nil, arg.Errf("Unknown option or number of arguments for CONFIG SET - '%s'", pairs[i])
 		case p.set == nil:
 			return nil, badParam(p.name, cmp.Or(p.readOnlyErr, "can't set immutable config"))
+		case !p.mutable(d):
+			return nil, badParam(p.name, embeddedErr)
 		case slices.Contains(chosen, p):
 			return nil, badParam(p.name, "duplicate parameter")
 		}

@@ -35,10 +35,12 @@ func readConfig(path string) (lines []configLine, err error) {
 	}
 	for i, text := range redisconf.SplitLines(string(b)) {
 		d, ok := redisconf.Parse(text)
+		l := configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args}
 		if !ok || len(d.Args) == 0 && d.Name != "" {
-			return nil, fmt.Errorf("%s:%d: invalid directive: missing value or unbalanced quotes", path, i+1)
+			l.name = ""
+			err = errors.Join(err, fmt.Errorf("%s:%d: invalid directive: missing value or unbalanced quotes", path, i+1))
 		}
-		lines = append(lines, configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args})
+		lines = append(lines, l)
 	}
 	return lines, err
 }
@@ -46,7 +48,7 @@ func readConfig(path string) (lines []configLine, err error) {
 // paramName returns the name of a directive, with aliases resolved.
 func paramName(d redisconf.Directive) string {
 	if p := findParam(d.Name); p != nil {
-		return cmp.Or(p.aliasOf, p.name)
+		return p.canonicalName()
 	}
 	return d.Name
 }
@@ -84,9 +86,12 @@ func (s *Server) loadConfig() error {
 			rules = orElse(value == "", "", rules+" "+value)
 			value = rules
 		}
-		if err := d.load(l.name, value); err != nil {
-			return fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, err)
+		if why := d.load(l.name, value); why != nil {
+			err = errors.Join(err, fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, why))
 		}
+	}
+	if err != nil {
+		return err
 	}
 	return s.applyConfig(d, false)
 }
@@ -95,9 +100,9 @@ func (d *draft) load(name, value string) error {
 	switch p := findParam(name); {
 	case name == "" || name == "replicaof":
 		return nil
-	case p == nil || p.set == nil && p.get(d) != value:
+	case p == nil || !p.mutable(d) && p.get(d) != value:
 		return errors.New("unknown or read-only parameter")
-	case p.set != nil:
+	case p.mutable(d):
 		return p.set(d, value)
 	}
 	return nil
@@ -144,7 +149,7 @@ func (s *Server) rewritten(lines []configLine) string {
 			continue
 		}
 		role := p.name == "replicaof"
-		if listed[p.name] && (p.set != nil || role) || p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != "" {
+		if listed[p.name] && (p.mutable(d) || role) || p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != "" {
 			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
@@ -157,29 +162,38 @@ func fileValue(p *param, d *draft) string {
 	switch {
 	case p.name == "replicaof":
 		return cmp.Or(v, "no one")
-	case v != "" && (p.name == "save" || p.name == "client-output-buffer-limit"):
+	case v != "" && IsMultiArg(p.name) && !strings.ContainsAny(v, `"'\`+"\x00\r\n"):
 		return v
 	}
 	return redisconf.Quote(v)
 }
 
-// Settable maps each name that CONFIG SET accepts to the canonical name of its parameter.
+// IsMultiArg reports whether the named parameter may have several arguments in a configuration file.
+func IsMultiArg(name string) bool {
+	return slices.Contains([]string{
+		"bind", "client-output-buffer-limit", "latency-tracking-info-percentiles", "oom-score-adj-values", "replicaof",
+		"save", "shutdown-on-sigint", "shutdown-on-sigterm",
+	}, name)
+}
+
+// Settable maps each name that SetParam accepts to the canonical name of its parameter.
 func Settable() map[string]string {
 	all := map[string]string{}
 	for _, p := range params {
-		if p.set != nil {
-			all[p.name] = cmp.Or(p.aliasOf, p.name)
+		if p.set != nil || p.init != nil {
+			all[p.name] = p.canonicalName()
 		}
 	}
 	return all
 }
 
-// SetParam sets a parameter as CONFIG SET does. The name must be a key of Settable.
+// SetParam sets a parameter at startup. Unlike CONFIG SET, it can set some immutable parameters, and it does not
+// notify the Process. The name must be a key of Settable.
 func (s *Server) SetParam(name, value string) error {
 	s.configMu.Lock()
 	defer s.configMu.Unlock()
-	d := s.draft()
-	if err := d.load(name, value); err != nil {
+	d, p := s.draft(), findParam(name)
+	if err := orElse(p.set != nil, p.set, p.init)(d, value); err != nil {
 		return err
 	}
 	return s.applyConfig(d, false)
@@ -189,7 +203,7 @@ func (s *Server) SetParam(name, value string) error {
 func (s *Server) Params() map[string]string {
 	all, d := map[string]string{}, s.draft()
 	for _, p := range params {
-		if p.aliasOf == "" && p.set != nil || p.name == "replicaof" {
+		if p.aliasOf == "" && p.mutable(d) || p.name == "replicaof" {
 			all[p.name] = fileValue(&p, d)
 		}
 	}

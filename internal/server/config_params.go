@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -20,6 +21,17 @@ type param struct {
 	set         func(d *draft, value string) error // nil if the parameter is immutable
 	readOnlyErr string                             // error text if set is nil; "" for Redis's usual text
 	aliasOf     string                             // canonical name if this is an alias, otherwise ""
+
+	init         func(d *draft, value string) error // sets an immutable parameter at startup; may be nil
+	hidden       bool                               // CONFIG GET reports it only if it is named exactly
+	needsProcess bool                               // it is immutable without a Process
+}
+
+func (p *param) canonicalName() string { return cmp.Or(p.aliasOf, p.name) }
+
+// mutable reports whether CONFIG SET can change p on the server that d belongs to.
+func (p *param) mutable(d *draft) bool {
+	return p.set != nil && (!p.needsProcess || d.settings.process != nil)
 }
 
 // alias returns a copy of p under the given legacy name.
@@ -59,7 +71,6 @@ func buildParams() []param {
 			d.engine.Notify, err = event.ParseClasses(v)
 			return err
 		}},
-		intParam("list-compress-depth", 0, math.MaxInt32, func(d *draft) *int { return &d.settings.compressDepth }),
 	}
 	all = append(all, packedParams("list", "size", math.MinInt32, math.MaxInt32, func(d *draft) *int { return &d.engine.Limits.List.Size })...)
 	all = append(all, packedParams("hash", "entries", 0, math.MaxInt64, func(d *draft) *int { return &d.engine.Limits.Hash.Packed })...)
@@ -68,29 +79,22 @@ func buildParams() []param {
 	all = append(all, packedParams("zset", "value", 0, math.MaxInt64, func(d *draft) *int { return &d.engine.Limits.ZSet.MaxSize })...)
 	all = append(all, memoryParam("stream-node-max-bytes", 0, func(d *draft) *int64 { return &d.engine.Limits.Stream.Bytes }),
 		intParam("stream-node-max-entries", 0, math.MaxInt64, func(d *draft) *int64 { return &d.engine.Limits.Stream.Entries }))
-	for i, name := range lazyFree {
-		all = append(all, yesParam(name, func(d *draft) *bool { return &d.settings.lazyFree[i] }))
-	}
-	return slices.Concat(all, persistenceParams(), replicationParams(), monitoringParams(), accessParams(), fixedParams())
+	return slices.Concat(all, persistenceParams(), replicationParams(), monitoringParams(), accessParams(), fixedParams(),
+		processParams(), unsupportedParams(), inertParams())
 }
 
-// lazyFree lists the parameters that select which memory Redis frees in the background. They are stored only for
-// CONFIG GET, because the garbage collector frees all memory in the background.
-var lazyFree = [...]string{"lazyfree-lazy-eviction", "lazyfree-lazy-expire", "lazyfree-lazy-server-del", "lazyfree-lazy-user-del", "lazyfree-lazy-user-flush"}
-
-// fixedParams returns the read-only parameters that clients commonly query.
+// fixedParams returns the read-only parameters that describe the store and the options.
 func fixedParams() []param {
-	fixed := func(name, value string) param { return param{name: name, get: func(*draft) string { return value }} }
 	return []param{
 		{name: "databases", get: func(d *draft) string { return strconv.Itoa(d.srv.eng.Databases()) }},
 		{name: "enable-debug-command", get: func(d *draft) string { return yesNo(d.srv.opt.Debug) }},
-		{name: "port", get: func(d *draft) string { return strconv.Itoa(d.srv.ports().plain) }},
-		{name: "tls-port", get: func(d *draft) string { return strconv.Itoa(d.srv.ports().tls) }},
 		{name: "unixsocket", get: func(d *draft) string { return d.srv.ports().path }},
-		{name: "bind", get: func(d *draft) string { return strings.Join(d.srv.ports().hosts, " ") }},
 		{name: "cluster-enabled", get: func(d *draft) string { return yesNo(d.srv.node != nil) }},
 		{name: "cluster-require-full-coverage", get: func(d *draft) string { return yesNo(d.srv.node == nil || !d.srv.node.partial) }},
-		fixed("hz", "10"), fixed("io-threads", "1"),
+		{name: "log-scripts", get: func(d *draft) string {
+			log := d.srv.eng.Log()
+			return yesNo(log != nil && log.Scripts)
+		}},
 	}
 }
 
@@ -168,12 +172,16 @@ func wholeSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / 
 // "mb".
 func memoryParam[N int | int64](name string, low int64, at func(*draft) *N) param {
 	return param{name: name, get: func(d *draft) string { return strconv.FormatInt(int64(*at(d)), 10) }, set: func(d *draft, v string) error {
-		n, ok := ParseMemory(v)
-		if !ok {
-			return errors.New("argument must be a memory value")
-		}
-		return inRange(at(d), n, low, math.MaxInt64)
+		return setMemory(at(d), v, low)
 	}}
+}
+
+func setMemory[N int | int64](to *N, v string, low int64) error {
+	n, ok := ParseMemory(cmp.Or(v, "0")) // as in Redis
+	if !ok {
+		return errors.New("argument must be a memory value")
+	}
+	return inRange(to, n, low, math.MaxInt64)
 }
 
 // memoryUnits are Redis's size suffixes: powers of 1024 with a "b", and powers of 1000 without.

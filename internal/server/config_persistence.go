@@ -16,8 +16,6 @@ type persistenceConfig struct {
 	policy durable.Policy
 	logOn  bool
 	dir    string
-
-	noSyncOnRewrite bool // only reported: a rewrite never delays an fsync here
 }
 
 // persistenceConfig returns the current persistence configuration, or the defaults for an in-memory store.
@@ -26,7 +24,6 @@ func (s *Server) persistenceConfig() (k persistenceConfig) {
 	if s.persist != nil {
 		k.Config, k.policy, k.logOn, k.dir = s.persist.Config(), s.persist.Policy(), s.persist.LogOn(), s.persist.Dir
 	}
-	k.noSyncOnRewrite = s.settings.Load().noSyncOnRewrite
 	return k
 }
 
@@ -60,12 +57,14 @@ func sameConfig(a, b durable.Config) bool {
 	return rulesText(a.Rules) == rulesText(b.Rules) && a.IgnoreSaveErrors == b.IgnoreSaveErrors && a.GrowthPercent == b.GrowthPercent && a.GrowthMinSize == b.GrowthMinSize
 }
 
+// compressionParam is the parameter that turns the compression of snapshots on and off.
+const compressionParam = "rdbcompression"
+
 // persistenceParams returns the parameters for snapshots and the log.
 func persistenceParams() []param {
-	fixed := func(name, value, why string) param {
-		return param{name: name, get: func(*draft) string { return value }, readOnlyErr: why}
-	}
 	const protected = "can't set protected config"
+	dump := storedParam("dbfilename", "dump.rdb", anyText).immutable()
+	dump.readOnlyErr = protected
 	return []param{
 		{name: "save", get: func(d *draft) string { return rulesText(d.persistence.Rules) }, set: setRules},
 		{name: "appendonly", get: func(d *draft) string { return yesNo(d.persistence.logOn) }, set: setLogged},
@@ -73,11 +72,15 @@ func persistenceParams() []param {
 		noParam("stop-writes-on-bgsave-error", func(d *draft) *bool { return &d.persistence.IgnoreSaveErrors }),
 		intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(d *draft) *int { return &d.persistence.GrowthPercent }),
 		memoryParam("auto-aof-rewrite-min-size", 0, func(d *draft) *int64 { return &d.persistence.GrowthMinSize }),
-		yesParam("no-appendfsync-on-rewrite", func(d *draft) *bool { return &d.settings.noSyncOnRewrite }),
-		fixed("aof-load-truncated", "yes", ""), fixed("aof-use-rdb-preamble", "yes", ""), fixed("aof-timestamp-enabled", "yes", ""),
-		fixed("rdbcompression", "yes", ""), fixed("rdbchecksum", "yes", ""),
-		{name: "dir", get: func(d *draft) string { return d.persistence.dir }, readOnlyErr: protected}, fixed("dbfilename", "dump.rdb", protected),
-		fixed("appendfilename", "appendonly.aof", ""), fixed("appenddirname", "appendonlydir", ""),
+		storedParam(compressionParam, "yes", boolean),
+		{name: "aof-mapped-tail", get: func(d *draft) string {
+			return yesNo(d.srv.persist == nil || !d.srv.persist.NoMappedTail)
+		}},
+		{name: "dir", get: func(d *draft) string { return d.persistence.dir }, readOnlyErr: protected},
+		// These name the Redis files that reside serve imports.
+		dump,
+		storedParam("appendfilename", "appendonly.aof", anyText).immutable(),
+		storedParam("appenddirname", "appendonlydir", anyText).immutable(),
 	}
 }
 

@@ -54,7 +54,6 @@ func replicationParams() []param {
 		param{name: "repl-guard", get: func(d *draft) string { return guardModes[d.repl.Guard] }, set: setGuard},
 		textParam("masteruser", nil, func(d *draft) *string { return &d.settings.primaryUser }),
 		textParam("masterauth", nil, func(d *draft) *string { return &d.settings.primaryPassword }),
-		yesParam("tls-replication", func(d *draft) *bool { return &d.settings.replicationTLS }),
 		secondsParam("shutdown-timeout", 0, func(d *draft) *time.Duration { return &d.settings.shutdownTimeout }),
 	)
 }

@@ -31,10 +31,8 @@ type settings struct {
 	monitoringSettings
 	accessSettings
 
-	// These are only reported by CONFIG GET, and have no effect.
-	noSyncOnRewrite bool
-	compressDepth   int
-	lazyFree        [len(lazyFree)]bool
+	stored  map[string]string // the values of storedParams that have been set; replaced, never modified
+	process Process           // nil in an embedding program
 }
 
 // outputLimit is the output buffer limit of a client class. A client is disconnected as soon as its unsent output

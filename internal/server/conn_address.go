@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"net"
 	"slices"
+	"strconv"
 )
 
 // addr returns the client's address as Redis formats it. A UNIX socket client has no address, so the socket's own
@@ -30,8 +32,20 @@ func addrString(a net.Addr) string {
 	return a.String()
 }
 
-// port returns the TCP port that the client connected to, or 0 for other transports.
-func (c *conn) port() int { return portOf(c.net.LocalAddr()) }
+// port returns the port that INFO reports. That is the configured one if there is a Process, and otherwise the TCP
+// port that the client connected to, or 0 for other transports.
+func (c *conn) port() int {
+	if set := c.srv.settings.Load(); set.process != nil {
+		return cmp.Or(set.storedInt("port"), set.storedInt("tls-port"))
+	}
+	return portOf(c.net.LocalAddr())
+}
+
+// storedInt returns the value of a stored integer parameter, or 0 if it has not been set.
+func (s *settings) storedInt(name string) int {
+	n, _ := strconv.Atoi(s.stored[name])
+	return n
+}
 
 func portOf(a net.Addr) int {
 	if a, ok := a.(*net.TCPAddr); ok {
@@ -41,7 +55,7 @@ func portOf(a net.Addr) int {
 }
 
 // ports describes where the server listens: one plain or TLS port on some hosts, and one UNIX socket. Unused fields
-// are zero.
+// are zero. If a Process listens on both ports, only the one for replication is set.
 type ports struct {
 	plain, tls int
 	hosts      []string
@@ -64,6 +78,12 @@ func (s *Server) ports() (p ports) {
 				*at = max(*at, a.Port)
 				p.hosts = append(p.hosts, a.IP.String())
 			}
+		}
+	}
+	if set := s.settings.Load(); set.process != nil {
+		p.plain, p.tls = set.storedInt("port"), set.storedInt("tls-port")
+		if p.plain != 0 && set.stored["tls-replication"] != "yes" {
+			p.tls = 0
 		}
 	}
 	slices.Sort(p.hosts)

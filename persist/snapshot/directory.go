@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
@@ -17,6 +18,8 @@ import (
 type Directory struct {
 	files *snapio.Files
 	o     Options
+
+	uncompressed atomic.Bool // replaces o.Uncompressed
 
 	// refused and last are guarded by the lock on files.
 	refused map[string]bool // names whose Commit failed; true if the complete file could not be removed
@@ -40,8 +43,14 @@ func Dir(d vfs.FS, o Options) *Directory {
 		n, ok := parseName(name)
 		return ok && n.unfinished || refused[name]
 	}
-	return &Directory{files: snapio.NewFiles(d, left), o: o, refused: refused}
+	dir := &Directory{files: snapio.NewFiles(d, left), o: o, refused: refused}
+	dir.uncompressed.Store(o.Uncompressed)
+	return dir
 }
+
+// SetCompression turns compression on or off for the snapshots that are created afterwards. It overrides
+// Options.Uncompressed.
+func (d *Directory) SetCompression(on bool) { d.uncompressed.Store(!on) }
 
 // File describes a snapshot file, based on its name and size.
 type File struct {
@@ -56,12 +65,14 @@ type File struct {
 func (d *Directory) Create(ctx context.Context, about persist.Snapshot) (persist.SnapshotWriter, error) {
 	var w FileWriter
 	var err error
+	o := d.o
+	o.Uncompressed = d.uncompressed.Load()
 	w.file, err = d.files.Create(ctx, snapio.Plan{
 		Name: func(names []string) string {
 			return fileName{d.next(parseNames(names)), max(about.Position, 0), true}.String()
 		},
 		Begin: func(to io.Writer) (snapio.Stream, *snapio.Sink, error) {
-			if w.stream, err = NewWriter(to, about, d.o); err != nil {
+			if w.stream, err = NewWriter(to, about, o); err != nil {
 				return nil, nil, err
 			}
 			return w.stream, w.stream.out, nil
