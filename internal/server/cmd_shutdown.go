@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -100,12 +102,15 @@ func (s *Server) persistFinalState(a shutdownArgs) error {
 // ErrShutdownAborted is returned by Terminate after SHUTDOWN ABORT or a failed snapshot. The server keeps serving.
 var ErrShutdownAborted = errors.New("server: shutdown aborted; the server keeps serving")
 
-// Terminate shuts the server down the way Redis does on SIGTERM. First it waits up to shutdown-timeout for the
+// Terminate shuts the server down the way Redis does on the signal sig. First it waits up to shutdown-timeout for the
 // replicas to catch up, and meanwhile serves reads but pauses writes. Then it takes a final snapshot, if the store
 // has save rules and no log. After that snapshot, or if a replica has not caught up in time, it closes all
 // connections at once. Otherwise it gives clients the grace period to read their last replies.
-func (s *Server) Terminate(grace time.Duration) error {
-	if s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
+//
+// The parameters shutdown-on-sigint and shutdown-on-sigterm add the options of SHUTDOWN.
+func (s *Server) Terminate(sig os.Signal, grace time.Duration) error {
+	a := s.signalArgs(sig)
+	if !a.now && s.hasReplicas() && s.settings.Load().shutdownTimeout > 0 {
 		p, first := s.stopping.begin(s.ctx, s.settings.Load().shutdownTimeout)
 		if !first {
 			if <-p.done; p.failed {
@@ -114,8 +119,8 @@ func (s *Server) Terminate(grace time.Duration) error {
 			return s.Close()
 		}
 		resumeWrites, err := s.drainReplicas(p)
-		if lagging := err == context.DeadlineExceeded; err != ErrShutdownAborted {
-			if err = s.saveAndClose(); err == nil && lagging {
+		if lagging := err != nil; err != ErrShutdownAborted {
+			if err = s.saveAndClose(a); err == nil && lagging {
 				_ = s.Close() // paused writes would not reach the replica, so they must not run
 			}
 		}
@@ -123,8 +128,10 @@ func (s *Server) Terminate(grace time.Duration) error {
 		if s.stopping.end(p, err != nil); p.failed {
 			return err
 		}
-	} else if err := s.saveAndClose(); err != nil {
+	} else if err := s.saveAndClose(a); err != nil {
 		return err
+	} else if a.now {
+		return s.Close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
@@ -132,15 +139,41 @@ func (s *Server) Terminate(grace time.Duration) error {
 	return nil
 }
 
-// saveAndClose takes the final snapshot and closes the server, if snapshots are the store's only persistence.
-// Otherwise it does nothing. If the snapshot fails, the server keeps serving, and the error wraps ErrShutdownAborted.
-func (s *Server) saveAndClose() error {
-	if s.persist == nil || s.persist.LogOn() || !s.persist.HasSaveRules() {
+// signalArgs returns the options of SHUTDOWN that are configured for sig.
+func (s *Server) signalArgs(sig os.Signal) (a shutdownArgs) {
+	name := orElse(sig == os.Interrupt, "shutdown-on-sigint", "shutdown-on-sigterm")
+	for option := range strings.FieldsSeq(s.settings.Load().stored[name]) {
+		switch option {
+		case "save":
+			a.save = doSave
+		case "nosave":
+			a.save = noSave
+		case "now":
+			a.now = true
+		case "force":
+			a.force = true
+		}
+	}
+	return a
+}
+
+// SkipReplicaWait makes a shutdown that is waiting for replicas proceed as if shutdown-timeout had elapsed.
+func (s *Server) SkipReplicaWait() {
+	if p := s.stopping.pending(); p != nil {
+		p.cancel()
+	}
+}
+
+// saveAndClose persists the final state and closes the server, if snapshots are the store's only persistence or a
+// says whether to save. Otherwise it does nothing. If the snapshot fails, the server keeps serving, and the error
+// wraps ErrShutdownAborted.
+func (s *Server) saveAndClose(a shutdownArgs) error {
+	if s.persist == nil || a.save == 0 && (s.persist.LogOn() || !s.persist.HasSaveRules()) {
 		return nil
 	}
 	// A script that never ends would block the snapshot. Close stops the script, and closing the store then saves.
 	stop := context.AfterFunc(s.scripts.UntilBusy(nil), func() { _ = s.Close() })
-	err := s.persistFinalState(shutdownArgs{})
+	err := s.persistFinalState(a)
 	if stop() && err != nil && !s.eng.Closed() {
 		return fmt.Errorf("%w: cannot take the final snapshot: %w", ErrShutdownAborted, err)
 	}
@@ -149,8 +182,8 @@ func (s *Server) saveAndClose() error {
 
 // drainReplicas pauses writes and waits for the replicas to catch up, for the shutdown p. Writes stay paused, and
 // the replication stream does not advance, until the caller calls resumeWrites, which it must do even after an
-// error. The error is ErrShutdownAborted if the shutdown was aborted, and context.DeadlineExceeded if a replica
-// still lags at the timeout.
+// error. The error is ErrShutdownAborted if the shutdown was aborted, and that of p.ctx if a replica still lags
+// when the wait ends.
 func (s *Server) drainReplicas(p *pendingShutdown) (resumeWrites func(), err error) {
 	unpause, resume := s.pause.hold(), s.repl.Quiesce()
 	err = s.repl.Drain(p.ctx)

@@ -43,7 +43,7 @@ func (r Result) String() string {
 func Check(ctx context.Context, c *console.Console, path string) (err error) {
 	var r Result
 	if datadir.IsStore(path) {
-		r, err = checkStore(ctx, c, path)
+		r, err = Store(ctx, c, path)
 	} else if err = datadir.CheckAOF(path); err == nil {
 		err = withPlainFile(c, path, func(path string) error {
 			r, err = checkRedis(ctx, c, path, time.Time{})

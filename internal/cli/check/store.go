@@ -14,7 +14,8 @@ import (
 	"github.com/residedb/reside/store"
 )
 
-func checkStore(ctx context.Context, c *console.Console, dir string) (r Result, err error) {
+// Store checks the snapshots and the log of the store in dir.
+func Store(ctx context.Context, c *console.Console, dir string) (r Result, err error) {
 	v, err := datadir.Open(ctx, dir, c)
 	if err != nil {
 		return r, err
@@ -51,7 +52,7 @@ func fixStore(ctx context.Context, c *console.Console, dir string) (Result, erro
 	}
 	const pattern = "log-*.damaged*"
 	before := datadir.Find(dir, pattern)
-	r, err := checkStore(ctx, c, dir)
+	r, err := Store(ctx, c, dir)
 	if err == nil && r.File != "" {
 		err = r.saveTornTail(dir)
 	}

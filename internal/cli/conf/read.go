@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/base/redisconf"
@@ -34,6 +35,9 @@ type Config struct {
 	File  string // the file's absolute path; empty if there is none
 	Dir   string // the value of the dir directive; empty if there is none
 	Lines []Line // in order, excluding include and dir
+
+	invalid   []error  // one for each line that Read rejects
+	including []string // the files that are being read
 }
 
 // Path resolves a relative path against Dir, which is the working directory of redis-server.
@@ -44,27 +48,31 @@ func (c *Config) Path(name string) string {
 	return filepath.Join(c.Dir, name)
 }
 
-// maxDepth limits the nesting of include directives, to detect cycles.
+// maxDepth limits the nesting of include directives. It ends a cycle in which a file has several names.
 const maxDepth = 16
 
 // Read parses the arguments of redis-server: an optional file name or "-", followed by flags of the form "--name
-// arg ...".
+// arg ...". If only some lines are invalid, it returns the others, with an error that names each invalid one.
 func Read(args []string, stdin io.Reader) (c *Config, err error) {
 	c = new(Config)
 	if len(args) > 0 && (args[0] == "-" || !strings.HasPrefix(args[0], "-")) {
 		if !file.IsPipe(args[0]) {
 			c.File, err = filepath.Abs(args[0])
 		}
+		c.including = []string{filepath.Clean(args[0])}
 		if err := cmp.Or(err, c.read(args[0], stdin, 0)); err != nil {
 			return nil, err
 		}
-		args = args[1:]
+		args, c.including = args[1:], nil
 	}
 	lines, err := flags(args)
-	for _, l := range lines {
-		err = cmp.Or(err, c.add(l, 0))
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	for _, l := range lines {
+		c.add(l, 0)
+	}
+	return c, errors.Join(c.invalid...)
 }
 
 // flags converts command-line flags, such as "--port 7000", to configuration directives. As in Redis, the word
@@ -105,6 +113,7 @@ func readLines(name string, stdin io.Reader) ([]string, error) {
 	return redisconf.SplitLines(string(text)), err
 }
 
+// read adds the lines of the named file to c. It returns an error only if the file cannot be read as text.
 func (c *Config) read(name string, stdin io.Reader, depth int) error {
 	lines, err := readLines(name, stdin)
 	if err != nil {
@@ -112,45 +121,50 @@ func (c *Config) read(name string, stdin io.Reader, depth int) error {
 	}
 	for i, text := range lines {
 		l, ok := parse(text)
-		if l.Location = fmt.Sprintf("%s:%d", name, i+1); !ok {
-			return console.Usagef("%s: unbalanced quotes, or not a text file", l.Location)
-		}
-		if err := c.add(l, depth); err != nil {
-			return err
+		switch l.Location = fmt.Sprintf("%s:%d", name, i+1); {
+		case ok:
+			c.add(l, depth)
+		case strings.ContainsRune(text, 0):
+			return console.Usagef("%s: not a text file", l.Location)
+		default:
+			c.invalid = append(c.invalid, console.Usagef("%s: unbalanced quotes", l.Location))
 		}
 	}
 	return nil
 }
 
-func (c *Config) add(l Line, depth int) error {
+func (c *Config) add(l Line, depth int) {
+	var why error
 	switch {
 	case l.Name == "":
 	case l.Name != "dir" && l.Name != "include":
 		c.Lines = append(c.Lines, l)
 	case len(l.Args) != 1 || l.Args[0] == "" || l.Args[0] == "-":
-		return l.Invalid("requires exactly one path")
+		why = errors.New("requires exactly one path")
 	case l.Name == "dir":
 		c.Dir = c.Path(l.Args[0])
-	case depth == maxDepth:
-		return l.Invalid("include cycle, or includes nested too deeply")
 	default:
-		return c.include(l, depth+1)
+		why = c.include(l.Args[0], depth+1)
 	}
-	return nil
+	if why != nil {
+		c.invalid = append(c.invalid, l.Invalid(why))
+	}
 }
 
-// include reads the files named by the include directive l. Its argument may be a glob pattern, which need not
-// match any file.
-func (c *Config) include(l Line, depth int) (err error) {
-	names := []string{c.Path(l.Args[0])}
-	if strings.ContainsAny(l.Args[0], "*?[") {
+// include reads the files that an include directive names. pattern may be a glob pattern, which need not match any
+// file.
+func (c *Config) include(pattern string, depth int) (err error) {
+	names := []string{c.Path(pattern)}
+	if strings.ContainsAny(pattern, "*?[") {
 		names, err = filepath.Glob(names[0])
 	}
-	for i := 0; i < len(names) && err == nil; i++ {
-		err = c.read(names[i], nil, depth)
-	}
-	if err != nil && !errors.As(err, new(console.UsageError)) {
-		return l.Invalid(err)
+	for _, name := range names {
+		if depth > maxDepth || slices.Contains(c.including, name) {
+			return errors.New("include cycle, or includes nested too deeply")
+		}
+		c.including = append(c.including, name)
+		err = errors.Join(err, c.read(name, nil, depth))
+		c.including = c.including[:len(c.including)-1]
 	}
 	return err
 }

@@ -19,6 +19,7 @@ type Options struct {
 	Match      string // selects keys by a glob pattern
 	Type       string // selects keys by type
 	Skip       bool   // skip unsupported data instead of failing
+	Strict     bool   // fail if an AOF ends in an incomplete command
 	As         string // the output format; by default the file name determines it
 	RDBVersion int    // the version of an RDB output file; 0 for the default of store.ExportOptions
 	Databases  int    // 0 for as many as needed

@@ -21,7 +21,9 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 			m.Set(p.Done)
 		}
 	}
-	report, err := s.ImportAOF(ctx, path, store.AOFOptions{Options: aof.Options{Skip: o.Skip}, Selection: o.selection(), Replace: true, Progress: progress})
+	report, err := s.ImportAOF(ctx, path, store.AOFOptions{
+		Options: aof.Options{Skip: o.Skip, Strict: o.Strict}, Selection: o.selection(), Replace: true, Progress: progress,
+	})
 	if err != nil {
 		return err
 	}

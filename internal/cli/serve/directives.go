@@ -1,8 +1,6 @@
 package serve
 
 import (
-	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,12 +20,9 @@ import (
 // A directive applies the value of a configuration line.
 type directive func(value string) error
 
-// directives returns the handlers of the directives that are needed before the server starts. All others are passed
-// to the server, as by CONFIG SET.
+// directives returns the handlers of the directives that the program implements, or needs before the server starts.
 func (p *Plan) directives() map[string]directive {
-	return map[string]directive{
-		"bind":           func(v string) error { p.hosts = strings.Fields(v); return nil },
-		"port":           number(&p.port, 0, math.MaxUint16),
+	all := map[string]directive{
 		"protected-mode": choice(&p.protected, yesNo),
 		"unixsocket":     p.path(&p.socket.Socket),
 		"unixsocketperm": func(v string) (err error) { p.socket.Perm, err = ParsePerm(v); return err },
@@ -37,33 +32,27 @@ func (p *Plan) directives() map[string]directive {
 
 		"enable-debug-command": choice(&p.Resp.Debug, map[string]bool{"yes": true, "local": true, "no": false}),
 
-		"tls-port":             number(&p.tlsPort, 0, math.MaxUint16),
-		"tls-cert-file":        p.path(&p.files.Cert),
-		"tls-key-file":         p.path(&p.files.Key),
-		"tls-ca-cert-file":     p.path(&p.files.CA),
-		"tls-client-cert-file": p.path(&p.clientFiles.Cert),
-		"tls-client-key-file":  p.path(&p.clientFiles.Key),
-		"tls-auth-clients":     choice(&p.files.Auth, map[string]string{"yes": "yes", "no": "no", "optional": "optional"}),
-		"tls-protocols":        p.protocols,
-
-		"databases":       number(&p.Store.Databases, 1, file.MaxDatabases),
-		"save":            p.save,
-		"appendonly":      choice(&p.appendOnly, yesNo),
-		"aof-mapped-tail": choice(&p.Store.Durability.NoMappedTail, map[string]bool{"yes": false, "no": true}),
-		"dbfilename":      text(&p.dumpName),
-		"appendfilename":  text(&p.aofName),
-		"appenddirname":   text(&p.aofDir),
+		"databases":          number(&p.Store.Databases, 1, file.MaxDatabases),
+		"save":               p.save,
+		"appendonly":         choice(&p.appendOnly, yesNo),
+		"aof-mapped-tail":    choice(&p.Store.Durability.NoMappedTail, map[string]bool{"yes": false, "no": true}),
+		"aof-load-truncated": choice(&p.loadTruncated, yesNo),
+		"dbfilename":         text(&p.dumpName),
+		"appendfilename":     text(&p.aofName),
+		"appenddirname":      text(&p.aofDir),
 
 		"pidfile":     p.path(&p.pidFile),
 		"logfile":     p.path(&p.logFile),
-		"loglevel":    choice(&p.level, levels),
+		"loglevel":    p.logLevel,
 		"log-scripts": choice(&p.Store.LogScripts, yesNo),
-		"supervised":  choice(&p.supervised, map[string]bool{"systemd": true, "auto": true, "no": false}),
+		"supervised":  choice(&p.supervised, map[string]bool{"systemd": true, "auto": true, "upstart": false, "no": false}),
 	}
+	maps.Copy(all, p.networkDirectives(&p.network))
+	return all
 }
 
-// multiArg lists the directives that may take more than one argument.
-var multiArg = []string{"bind", "save", "replicaof", "tls-protocols", "client-output-buffer-limit"}
+// viaOptions lists the server's parameters whose directives reach it through options instead of SetParam.
+var viaOptions = []string{"requirepass", "maxclients", "save", "appendonly", "protected-mode"}
 
 var (
 	yesNo  = map[string]bool{"yes": true, "no": false}
@@ -74,6 +63,7 @@ var (
 func Names() []string {
 	all := slices.AppendSeq([]string{"dir", "include"}, maps.Keys(new(Plan).directives()))
 	all = slices.AppendSeq(all, maps.Values(server.Settable()))
+	all = slices.DeleteFunc(all, func(name string) bool { return ignoreReason(name) != "" })
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -85,22 +75,32 @@ func (p *Plan) path(to *string) directive {
 }
 
 func number(to *int, low, high int) directive {
-	return func(v string) (err error) {
-		if *to, err = strconv.Atoi(v); err != nil || *to < low || *to > high {
+	return func(v string) error {
+		n, err := strconv.Atoi(v)
+		if err != nil || n < low || n > high {
 			return fmt.Errorf("must be a number from %d to %d", low, high)
 		}
+		*to = n
 		return nil
 	}
 }
 
 func choice[T any](to *T, of map[string]T) directive {
 	return func(v string) error {
-		var ok bool
-		if *to, ok = of[strings.ToLower(v)]; !ok {
+		chosen, ok := of[strings.ToLower(v)]
+		if !ok {
 			return errors.New("must be one of " + strings.Join(slices.Sorted(maps.Keys(of)), ", "))
 		}
+		*to = chosen
 		return nil
 	}
+}
+
+func (p *Plan) logLevel(v string) error {
+	var level slog.Level
+	err := choice(&level, levels)(v)
+	p.level.Set(level)
+	return err
 }
 
 // save applies the save directive: it adds snapshot rules, or removes all rules if v is empty.
@@ -124,13 +124,4 @@ func (p *Plan) replicaOf(v string) error {
 		p.Resp.ReplicaOf = net.JoinHostPort(words[0], words[1])
 	}
 	return nil
-}
-
-func (p *Plan) protocols(v string) (err error) {
-	words := strings.Fields(v)
-	p.versions = make([]uint16, len(words))
-	for i, w := range words {
-		err = cmp.Or(err, choice(&p.versions[i], map[string]uint16{"tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13})(w))
-	}
-	return err
 }

@@ -1,13 +1,10 @@
 package serve
 
 import (
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"strconv"
-	"syscall"
 
 	"github.com/residedb/reside/store/resp"
 )
@@ -18,9 +15,10 @@ type Endpoint struct {
 	Socket string      // a path, instead of Addr
 	Perm   fs.FileMode // permissions of the socket
 
-	network  string      // "tcp4" or "tcp6" to restrict the IP version
-	optional bool        // skip the address if it is unavailable
-	tls      *tls.Config // for the TLS port of a server that also has a plain port
+	network  string // "tcp4" or "tcp6" to restrict the IP version
+	optional bool   // skip the address if it is unavailable
+	loopback bool
+	tls      bool
 }
 
 func (d Endpoint) listen() (net.Listener, error) {
@@ -33,39 +31,10 @@ func (d Endpoint) listen() (net.Listener, error) {
 	return resp.Listen(d.Addr)
 }
 
-// listen opens a listener for each endpoint. The caller must close the returned listeners, even if there is an
-// error.
-func (o *Options) listen() (listeners []net.Listener, err error) {
-	for _, d := range o.Endpoints {
-		l, err := d.listen()
-		switch {
-		case err != nil && d.optional && !errors.Is(err, syscall.EADDRINUSE):
-			fmt.Fprintln(o.Out, "An optional address is left out:", err)
-		case err != nil:
-			return listeners, err
-		case d.tls != nil:
-			listeners = append(listeners, unadvertisedListener{tls.NewListener(l, d.tls)})
-		default:
-			listeners = append(listeners, l)
-		}
-	}
-	if len(listeners) == 0 {
-		return nil, errors.New("nowhere to listen: set a port or a UNIX socket")
-	}
-	return listeners, nil
-}
-
-// unadvertisedListener is a listener whose port the server does not announce to other servers.
-type unadvertisedListener struct{ net.Listener }
-
-// Addrs returns nil, which hides this listener's port from other servers. The server chooses the port that it
-// announces to them from the addresses that its listeners' Addrs methods return.
-func (unadvertisedListener) Addrs() []net.Addr { return nil }
-
-func closeAll(listeners []net.Listener) {
-	for _, l := range listeners {
-		_ = l.Close()
-	}
+// port returns the TCP port, or "" for a UNIX socket.
+func (d Endpoint) port() string {
+	_, port, _ := net.SplitHostPort(d.Addr)
+	return port
 }
 
 // ParsePerm parses octal file permissions.

@@ -3,10 +3,12 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
+	"github.com/residedb/reside/internal/cli/check"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/cli/file"
@@ -20,6 +22,9 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 	if len(left) == 0 || datadir.IsStore(p.Dir) {
 		for _, path := range left {
 			p.console.Notef("%s is not read: the directory has a Reside store, which takes precedence", path)
+		}
+		if err := p.checkTail(ctx); err != nil {
+			return nil, err
 		}
 		return p.Open(ctx)
 	}
@@ -40,6 +45,18 @@ func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 		return nil, err
 	}
 	return p.Open(ctx)
+}
+
+// checkTail returns an error if the store's log ends in an incomplete write, unless aof-load-truncated allows that.
+func (p *Plan) checkTail(ctx context.Context) error {
+	if p.loadTruncated || p.Dir == "" || !datadir.Has(p.Dir, datadir.Segments) {
+		return nil
+	}
+	r, err := check.Store(ctx, p.console, p.Dir)
+	if err == nil && !r.OK {
+		err = fmt.Errorf(`%s: %s; aof-load-truncated is "no", so repair the log with "reside fix"`, p.Dir, r.Problem)
+	}
+	return err
 }
 
 // redisFiles returns the paths of Redis's data files in the directory, starting with the one that Redis would load.
@@ -66,7 +83,7 @@ func (p *Plan) redisFiles() (paths []string) {
 }
 
 func (p *Plan) importFile(ctx context.Context, s *store.Store, path string) error {
-	if err := (&dump.Options{Console: p.console}).Read(ctx, s, path); err != nil {
+	if err := (&dump.Options{Console: p.console, Strict: !p.loadTruncated}).Read(ctx, s, path); err != nil {
 		return err
 	}
 	p.console.Notef("took over %d keys from %s, which stays as it is and is not kept up to date", file.Keys(s), path)

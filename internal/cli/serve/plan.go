@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/residedb/reside/internal/cli/conf"
 	"github.com/residedb/reside/internal/cli/console"
@@ -27,108 +30,163 @@ type Plan struct {
 	params   []conf.Line          // passed to the server, as by CONFIG SET
 	ignored  map[string][]string  // names of ignored directives, by reason
 
-	hosts              []string
-	port, tlsPort      int
-	socket             Endpoint
-	protected          bool
-	files, clientFiles TLSFiles
-	versions           []uint16 // allowed TLS versions
+	socket    Endpoint
+	protected bool
 
-	appendOnly                bool
+	appendOnly, loadTruncated bool
 	dumpName, aofName, aofDir string
 
 	pidFile, logFile string
-	level            slog.Level
+	level            slog.LevelVar
 	supervised       bool
+
+	mu        sync.Mutex // guards the fields below while the server runs
+	network   network
+	listeners listeners
 }
 
 // NewPlan parses and validates the arguments of redis-server. It warns of directives that have no effect, and
-// rejects those that Reside cannot honor. It modifies no file and opens no port.
+// rejects those that Reside cannot honor. The error names every invalid line. NewPlan modifies no file and opens no
+// port.
 func NewPlan(c *console.Console, args []string) (*Plan, error) {
 	config, err := conf.Read(args, c.In)
-	if err != nil {
+	if config == nil {
 		return nil, err
 	}
 	p := &Plan{
-		console: c, config: config, settable: server.Settable(), last: map[string]conf.Line{}, ignored: map[string][]string{},
-		hosts: []string{"localhost"}, port: 6379, protected: true, files: TLSFiles{Auth: "yes"},
+		console: c, config: config, settable: server.Settable(),
+		last: map[string]conf.Line{}, ignored: map[string][]string{},
+		network:   network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},
+		protected: true, loadTruncated: true,
 		dumpName: "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
 		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log continues to use it
+		params: []conf.Line{
+			{Name: "bind", Args: []string{"127.0.0.1", "-::1"}}, // equivalent to localhost
+			{Name: "port", Args: []string{"6379"}},
+			{Name: "tls-port", Args: []string{"0"}},
+		},
 	}
-	for _, l := range config.Lines {
-		err = errors.Join(err, p.applyLine(l))
-	}
-	if err = errors.Join(err, p.checkLimits(), p.tryParams()); err == nil {
-		err = p.planEndpoints()
-	}
-	if err != nil {
+	if err = errors.Join(err, p.applyLines(), p.planNetwork()); err != nil {
 		return nil, err
 	}
 	p.planStore()
-	for _, why := range slices.Sorted(maps.Keys(p.ignored)) {
-		c.Notef("ignored, as %s: %s", why, strings.Join(p.ignored[why], ", "))
-	}
+	p.warn()
 	return p, nil
 }
 
 // nameOf returns the canonical name of the directive on line l.
 func (p *Plan) nameOf(l conf.Line) string { return cmp.Or(aliases[l.Name], p.settable[l.Name], l.Name) }
 
-func (p *Plan) applyLine(l conf.Line) error {
-	l.Name = p.nameOf(l)
-	_, again := p.last[l.Name]
-	p.last[l.Name] = l
-	own, why := p.directives()[l.Name], ignoreReason(l.Name)
-	switch known := own != nil || p.settable[l.Name] != ""; {
-	case limits[l.Name].why != "" || l.Name == "user": // see checkLimits
-	case !known && why == "":
-		return l.Invalid("unknown directive")
-	case !known && !again:
-		p.ignored[why] = append(p.ignored[why], l.Name)
-	case !known:
-	case len(l.Args) == 0 && l.Name != "save":
-		return l.Invalid("missing value")
-	case len(l.Args) > 1 && !slices.Contains(multiArg, l.Name):
-		return l.Invalid("too many arguments: quote a value that has spaces, and put comments on their own line")
-	case own == nil:
-		p.params = append(p.params, l)
-	default:
-		if err := own(l.Value()); err != nil {
-			return l.Invalid(err)
+// applyLines applies all lines of the configuration. It validates the server's parameters on a temporary server.
+func (p *Plan) applyLines() (err error) {
+	s := store.New(store.Options{})
+	trial := newServer(s, resp.Options{})
+	lines, final := slices.Clone(p.config.Lines), map[string]int{}
+	for i := range lines {
+		lines[i].Name = p.nameOf(lines[i])
+		final[lines[i].Name] = i
+	}
+	for i, l := range lines {
+		p.last[l.Name] = l
+		why := p.applyLine(l, trial)
+		overridden := i != final[l.Name] && l.Name != "loadmodule"
+		if why != nil && !(overridden && errors.As(why, new(server.UnsupportedError))) {
+			err = errors.Join(err, l.Invalid(why))
 		}
 	}
-	return nil
-}
-
-// checkLimits rejects directives whose final value Reside does not support, and all ACL users but the default user.
-func (p *Plan) checkLimits() (err error) {
-	for _, name := range slices.Sorted(maps.Keys(limits)) {
-		if l, isSet := p.last[name]; isSet && !strings.EqualFold(l.Value(), limits[name].only) {
-			err = errors.Join(err, l.Invalid(limits[name].why))
-		}
-	}
-	for _, l := range p.config.Lines {
+	for _, l := range lines {
 		if l.Name == "user" && !isDefaultUser(l.Args, p.Resp.Password) {
 			err = errors.Join(err, l.Invalid(whyUsers))
 		}
 	}
-	return err
+	return errors.Join(err, trial.Close(), s.Close())
 }
 
-// tryParams validates p.params by applying them to a temporary server.
-func (p *Plan) tryParams() error {
-	s := store.New(store.Options{})
-	srv := newServer(s, resp.Options{})
-	return errors.Join(p.setParams(srv), srv.Close(), s.Close())
+func (p *Plan) applyLine(l conf.Line, trial *server.Server) error {
+	if limit, ok := limits[l.Name]; ok {
+		if !strings.EqualFold(l.Value(), limit.only) {
+			return server.UnsupportedError(limit.why)
+		}
+		return nil
+	}
+	if l.Name == "user" {
+		return nil
+	}
+	why := ignoreReason(l.Name)
+	if why == "" {
+		return p.applyValue(l, trial)
+	}
+	if !slices.Contains(p.ignored[why], l.Name) {
+		p.ignored[why] = append(p.ignored[why], l.Name)
+	}
+	if p.settable[l.Name] != "" {
+		_ = p.applyValue(l, trial) // only for CONFIG GET; other versions of Redis and Valkey allow other values
+	}
+	return nil
 }
 
-func (p *Plan) setParams(srv *server.Server) (err error) {
-	for _, l := range p.params {
-		if why := srv.SetParam(l.Name, l.Value()); why != nil {
-			err = errors.Join(err, l.Invalid(why))
+// applyValue passes the value on line l to the directive's handler, to the server, or to both.
+func (p *Plan) applyValue(l conf.Line, trial *server.Server) error {
+	own, isParam := p.directives()[l.Name], p.settable[l.Name] != "" && !slices.Contains(viaOptions, l.Name)
+	switch {
+	case own == nil && !isParam:
+		return errors.New("unknown directive")
+	case len(l.Args) == 0 && l.Name != "save":
+		return errors.New("missing value")
+	case len(l.Args) > 1 && !server.IsMultiArg(l.Name) && l.Name != "tls-protocols":
+		return errors.New("too many arguments: quote a value that has spaces, and put comments on their own line")
+	}
+	if own != nil {
+		if err := own(l.Value()); err != nil || !isParam {
+			return err
 		}
 	}
+	err := trial.SetParam(l.Name, l.Value())
+	if err == nil {
+		p.params = append(p.params, l)
+	}
 	return err
+}
+
+// planNetwork checks the addresses and loads the certificates.
+func (p *Plan) planNetwork() error {
+	p.socket.Perm = cmp.Or(p.socket.Perm, resp.SocketPerm)
+	configs, name, err := p.network.loadTLS()
+	if err != nil {
+		err = p.last[name].Invalid(err)
+	}
+	if name, why := p.checkExposure(&p.network); why != nil {
+		err = errors.Join(err, p.last[name].Invalid(why))
+	}
+	if len(p.endpoints(&p.network)) == 0 {
+		err = errors.Join(err, console.UsageError("nowhere to listen: no port, no tls-port and no unixsocket"))
+	}
+	p.listeners.configs.Store(configs)
+	if p.listeners.tlsOnly = p.network.port == 0 && p.network.tlsPort != 0; p.listeners.tlsOnly {
+		p.Resp.TLS = p.listeners.serverTLS()
+	}
+	return err
+}
+
+// checkExposure returns an error, and the directive that causes it, if listening as n says would be unsafe.
+func (p *Plan) checkExposure(n *network) (name string, err error) {
+	const debug = "enable-debug-command"
+	switch {
+	case !n.exposed():
+	case p.protected && p.Resp.Password == "":
+		return "bind", errors.New("0.0.0.0 would let other machines in without a password; set requirepass, or protected-mode no")
+	case strings.EqualFold(p.last[debug].Value(), "local"):
+		return debug, errors.New(`"local" requires binding only to loopback addresses, or other machines could run DEBUG`)
+	}
+	return "", nil
+}
+
+// endpoints returns the TCP endpoints of n and the UNIX socket.
+func (p *Plan) endpoints(n *network) []Endpoint {
+	if p.socket.Socket == "" {
+		return n.endpoints()
+	}
+	return append(n.endpoints(), p.socket)
 }
 
 // planStore sets the persistence options and the data directory in p. It plans an in-memory store, without a
@@ -144,6 +202,24 @@ func (p *Plan) planStore() {
 	}
 }
 
+// warn prints the ways in which the server will not do what Redis would do with the same configuration.
+func (p *Plan) warn() {
+	for _, why := range slices.Sorted(maps.Keys(p.ignored)) {
+		p.console.Notef("ignored, as %s: %s", why, strings.Join(p.ignored[why], ", "))
+	}
+	if strings.EqualFold(p.last["supervised"].Value(), "upstart") {
+		p.console.Notef("ignored, as only systemd is notified: supervised upstart")
+	}
+	if _, isSet := p.last["bind"]; !isSet && len(p.network.endpoints()) > 0 {
+		p.console.Notef(`warning: bind is not set, so clients on other machines or outside this container cannot ` +
+			`connect; to accept them, set "bind * -::*" and a password`)
+	}
+	if _, err := os.Stat(p.Dir); p.Dir != "" && errors.Is(err, fs.ErrNotExist) {
+		p.console.Notef("warning: the directory %s does not exist, so the server creates it and starts without "+
+			"data; if you expected data, check dir and that its volume is mounted", p.Dir)
+	}
+}
+
 // Outline summarizes a server's addresses and persistence settings.
 type Outline struct {
 	Listen     []string `json:"listen"`
@@ -153,21 +229,24 @@ type Outline struct {
 	SaveRules  int      `json:"save_rules"`
 }
 
-// Outline returns a summary of the plan.
+// Outline returns a summary of the plan. It must not be called while the server runs.
 func (p *Plan) Outline() Outline {
-	o := Outline{Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save)}
-	for _, d := range p.Endpoints {
+	o := Outline{
+		Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save),
+	}
+	for _, d := range p.endpoints(&p.network) {
 		o.Listen = append(o.Listen, d.Addr+d.Socket)
 	}
 	return o
 }
 
-// String describes the server in one sentence.
+// String describes the server on one line.
 func (o Outline) String() string {
 	with := map[bool]string{true: "with", false: "without"}
-	kept := "in memory only"
+	data := "Data is in memory only."
 	if o.Dir != "" {
-		kept = fmt.Sprintf("kept in %s, %s a log, by %d rules for snapshots", o.Dir, with[o.AppendOnly], o.SaveRules)
+		data = fmt.Sprintf("Data directory: %s (append-only log: %s, save rules: %d).",
+			o.Dir, map[bool]string{true: "on", false: "off"}[o.AppendOnly], o.SaveRules)
 	}
-	return fmt.Sprintf("A server on %s, %s a password, %s", strings.Join(o.Listen, " and "), with[o.Password], kept)
+	return fmt.Sprintf("The server listens on %s, %s a password. %s", strings.Join(o.Listen, " and "), with[o.Password], data)
 }

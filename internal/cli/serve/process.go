@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,24 +17,6 @@ import (
 	"github.com/residedb/reside/internal/vfs"
 )
 
-// Run runs the configured server until ctx is done or a client sends SHUTDOWN.
-func (p *Plan) Run(ctx context.Context) error {
-	handler, err := p.logHandler()
-	if err != nil {
-		return err
-	}
-	p.Store.Logger, p.Out = slog.New(handler), slog.NewLogLogger(handler, slog.LevelInfo).Writer()
-	fmt.Fprintln(p.Out, p.Outline())
-	removePID := func() {}
-	defer func() { removePID() }()
-	p.open, p.configure = p.openOrImport, p.prepare
-	p.ready = func() {
-		removePID = p.writePID()
-		p.notify()
-	}
-	return p.Options.Run(ctx)
-}
-
 func (p *Plan) logHandler() (slog.Handler, error) {
 	var to io.Writer = p.console
 	if p.logFile != "" {
@@ -48,7 +29,7 @@ func (p *Plan) logHandler() (slog.Handler, error) {
 		}
 	}
 	to = console.Escaping(to)
-	o := &slog.HandlerOptions{Level: p.level}
+	o := &slog.HandlerOptions{Level: &p.level}
 	if p.console.JSON {
 		return slog.NewJSONHandler(to, o), nil
 	}
@@ -71,8 +52,14 @@ func (a appender) Write(b []byte) (int, error) {
 // prepare applies the configured parameters to srv. If there is a configuration file, it also sets up CONFIG
 // REWRITE to update that file with the parameters that have changed since startup or the previous rewrite.
 func (p *Plan) prepare(srv *server.Server) error {
-	if err := p.setParams(srv); err != nil || p.config.File == "" {
-		return err
+	srv.SetProcess(p)
+	for _, l := range p.params {
+		if err := srv.SetParam(l.Name, l.Value()); err != nil {
+			return l.Invalid(err)
+		}
+	}
+	if p.config.File == "" {
+		return nil
 	}
 	about := func(l conf.Line) string {
 		if l.Name == "user" && isDefaultUser(l.Args, p.Resp.Password) {
@@ -109,18 +96,18 @@ func (p *Plan) writePID() (remove func()) {
 	}
 }
 
-// notify tells systemd that the server is ready.
-func (p *Plan) notify() {
+// notify sends a change of the server's state, such as "READY=1", to systemd.
+func (p *Plan) notify(state string) {
 	socket := os.Getenv("NOTIFY_SOCKET")
 	if !p.supervised || socket == "" {
 		return
 	}
 	c, err := net.Dial("unixgram", socket)
 	if err == nil {
-		_, err = io.WriteString(c, "READY=1\n")
+		_, err = io.WriteString(c, state+"\n")
 		err = errors.Join(err, c.Close())
 	}
 	if err != nil {
-		p.Store.Logger.Warn("systemd cannot be told of the start", "error", err)
+		p.Store.Logger.Warn("cannot notify systemd", "state", state, "error", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -19,88 +19,109 @@ import (
 	"github.com/residedb/reside/store/resp"
 )
 
-// Options configures the store and the addresses of a server.
+// Options configures the store and the server.
 type Options struct {
-	Endpoints []Endpoint
-	Dir       string // empty for an in-memory store
-	Store     store.Options
-	Resp      resp.Options
-	Out       io.Writer // receives human-readable status messages
-
-	// Hooks that a Plan sets. Each may be nil.
-	open      func(context.Context) (*store.Store, error) // replaces Open
-	configure func(*server.Server) error
-	ready     func()
+	Dir   string // empty for an in-memory store
+	Store store.Options
+	Resp  resp.Options
+	Out   io.Writer // receives human-readable status messages
 }
 
-// Run serves until ctx is done or a client sends SHUTDOWN.
-func (o *Options) Run(ctx context.Context) (err error) {
-	if err := o.Resp.Check(); err != nil {
-		return err
-	}
-	o.Store.Follower = o.Resp.Follows()
-	listeners, err := o.listen() // listen first, so that clients which connect during recovery wait
-	defer closeAll(listeners)
+// Run runs the configured server until a client sends SHUTDOWN or a signal arrives on stop. Canceling ctx
+// interrupts only the loading of the data.
+func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP) // never stopped, or SIGHUP could end the process during the final snapshot
+	handler, err := p.logHandler()
 	if err != nil {
 		return err
 	}
-	if o.open == nil {
-		o.open = o.Open
+	p.Store.Logger, p.Out = slog.New(handler), slog.NewLogLogger(handler, slog.LevelInfo).Writer()
+	fmt.Fprintln(p.Out, p.Outline())
+	if err := p.Resp.Check(); err != nil {
+		return err
 	}
-	s, err := o.open(ctx)
+	p.Store.Follower = p.Resp.Follows()
+	p.listeners.out, p.listeners.served = p.Out, make(chan error, 1)
+	// Listen first, so that clients which connect during recovery wait.
+	if err := p.listeners.update(p.endpoints(&p.network)); err != nil {
+		return err
+	}
+	defer func() { remove(p.listeners.open) }()
+	s, err := p.openOrImport(ctx)
 	if err != nil {
 		if ctx.Err() != nil { // a signal interrupted recovery
+			p.Store.Logger.Info("stopped while loading the data")
 			err = nil
 		}
 		return err
 	}
-	srv := newServer(s, o.Resp)
-	if err = srv.Start(new(net.Dialer).DialContext); err == nil && o.configure != nil {
-		err = o.configure(srv)
+	srv := newServer(s, p.Resp)
+	if err = srv.Start(p.listeners.dial); err == nil {
+		err = p.prepare(srv)
 	}
 	if err == nil {
-		err = o.serve(ctx, listeners, srv)
+		defer p.writePID()()
+		err = p.serve(srv, stop, hangup)
 	}
-	return errors.Join(err, srv.Close(), s.Close())
+	if err = errors.Join(err, srv.Close(), s.Close()); err == nil {
+		p.Store.Logger.Info("server stopped")
+	}
+	return err
 }
 
 func newServer(s *store.Store, o resp.Options) *server.Server {
 	return server.New(bridge.Engine(s), bridge.Persistence(s), server.Options(o))
 }
 
+func (p *Plan) serve(srv *server.Server, stop, hangup <-chan os.Signal) error {
+	if limit := srv.MaxClients(); limit < p.Resp.MaxClients {
+		fmt.Fprintf(p.Out, "No more than %d clients at a time, not %d: the system allows too few open files "+
+			"(ulimit -n)\n", limit, p.Resp.MaxClients)
+	}
+	p.notify("READY=1")
+	p.mu.Lock()
+	p.listeners.serve(srv)
+	p.mu.Unlock()
+	for {
+		select {
+		case err := <-p.listeners.served:
+			if errors.Is(err, resp.ErrServerClosed) {
+				p.Store.Logger.Info("shutting down", "reason", "SHUTDOWN command")
+				err = nil
+			}
+			p.notify("STOPPING=1")
+			return err
+		case <-hangup:
+			p.reloadTLS()
+		case sig := <-stop:
+			err := p.terminate(srv, sig, stop)
+			if !errors.Is(err, server.ErrShutdownAborted) {
+				return err
+			}
+			p.Store.Logger.Warn("shutdown aborted", "error", err)
+		}
+	}
+}
+
 // shutdownTimeout is how long clients may take to read their last replies.
 const shutdownTimeout = 5 * time.Second
 
-func (o *Options) serve(ctx context.Context, listeners []net.Listener, srv *server.Server) error {
-	if limit := srv.MaxClients(); limit < o.Resp.MaxClients {
-		fmt.Fprintf(o.Out, "No more than %d clients at a time, not %d: the system allows too few open files (ulimit -n)\n", limit, o.Resp.MaxClients)
-	}
-	if o.ready != nil {
-		o.ready()
-	}
-	served := make(chan error, len(listeners))
-	for _, l := range listeners {
-		go func() { served <- srv.Serve(l) }()
-		fmt.Fprintln(o.Out, "Reside accepts connections on", l.Addr())
-	}
-	stop := ctx.Done()
+// terminate shuts srv down because of sig. Meanwhile, an interrupt on stop ends the wait for replicas.
+func (p *Plan) terminate(srv *server.Server, sig os.Signal, stop <-chan os.Signal) error {
+	p.Store.Logger.Info("shutting down", "reason", "signal", "signal", sig.String())
+	p.notify("STOPPING=1")
+	done := make(chan error)
+	go func() { done <- srv.Terminate(sig, shutdownTimeout) }()
 	for {
 		select {
-		case err := <-served:
-			if errors.Is(err, resp.ErrServerClosed) { // a client sent SHUTDOWN
-				err = nil
+		case err := <-done:
+			return err
+		case again := <-stop:
+			if again == os.Interrupt {
+				p.Store.Logger.Warn("interrupted again; not waiting for replicas")
+				srv.SkipReplicaWait()
 			}
-			return err
-		case <-stop:
 		}
-		// ctx stays canceled, so after an aborted shutdown the next signal needs a new context.
-		next, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		defer release()
-		err := srv.Terminate(shutdownTimeout)
-		if !errors.Is(err, server.ErrShutdownAborted) {
-			return err
-		}
-		o.Store.Logger.Warn("shutdown aborted", "error", err)
-		stop = next.Done()
 	}
 }

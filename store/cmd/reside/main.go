@@ -32,15 +32,20 @@ func main() { os.Exit(run(os.Args)) }
 // app holds the state of one run of the program.
 type app struct {
 	*console.Console
-	argsValid         bool        // the command line was accepted
-	keepSignalHandler func() bool // prevents a second signal from killing the process
+	argsValid         bool           // the command line was accepted
+	keepSignalHandler func() bool    // prevents a second signal from killing the process
+	signals           chan os.Signal // receives every signal that cancels the context
 }
 
 func run(args []string) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	stop := func() { signal.Stop(signals); cancel() }
 	defer stop()
 	out := bufio.NewWriterSize(os.Stdout, 1<<16)
-	a := &app{Console: &console.Console{In: os.Stdin, Out: out, Err: os.Stderr}, keepSignalHandler: context.AfterFunc(ctx, stop)}
+	a := &app{Console: &console.Console{In: os.Stdin, Out: out, Err: os.Stderr}, signals: signals}
+	a.keepSignalHandler = context.AfterFunc(ctx, stop)
 	if console.IsTerminal(os.Stdout) {
 		a.Out = os.Stdout
 	}

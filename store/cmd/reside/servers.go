@@ -45,8 +45,8 @@ func (a *app) serve() *cli.Command {
 		}
 		a.Out = os.Stdout     // do not buffer the log
 		a.keepSignalHandler() // a second signal must not interrupt the final snapshot
-		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
-		return plan.Run(ctx)
+		signal.Ignore(syscall.SIGPIPE)
+		return plan.Run(ctx, a.signals)
 	}, &cli.BoolFlag{Name: "dry-run", Usage: "validate the configuration, print a summary and exit"})
 	c.SkipFlagParsing = true
 	c.Description = `Each line of a redis.conf can be a flag, and flags come after the file:
