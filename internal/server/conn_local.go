@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
@@ -47,14 +48,14 @@ func (l *Local) do(words ...string) []byte {
 }
 
 func (l *Local) run(argv [][]byte) error {
-	cmd, rest, err := l.c.find(argv)
+	cmd, _, err := l.c.find(argv)
 	if err != nil {
 		return err
 	}
 	if f := cmd.Meta().Flags; f.Has(command.NoScript) && !f.Has(command.RunsScript) {
 		return arg.Errf("'%s' is only available on a client connection", cmd.Meta().Name)
 	}
-	if err = l.c.runQueued(l.c.tx, queued{cmd, rest}); err == nil {
+	if err = l.c.runQueued(l.c.tx, queued{cmd, argv}); err == nil {
 		sortReply(cmd.Meta().Name, l.c.out.Buf)
 	}
 	return err
@@ -70,7 +71,7 @@ func (s *Server) LookupCommand(name string) (known, readOnly bool) {
 func unconnected(s *Server) *conn {
 	c := newClient(s)
 	c.sock = &transport.Conn{Conn: nullConn{}}
-	c.net = c.sock
+	c.net, c.user = c.sock, acl.Root
 	c.out.Limit = nil // the reply is a Go value, which only the memory limit of scripts bounds
 	return c
 }

@@ -90,6 +90,9 @@ func (c *conn) notify(messages []byte, lane pushLane) {
 		c.srv.stats.writes.Add(1)
 	}
 	c.enforcePushLimit(lane)
+	if c.sock.Buffered() > 0 {
+		c.enforceClientMemory()
+	}
 }
 
 // enforcePushLimit disconnects the client if too many push messages are unsent. Backpressure bounds replies but not
@@ -112,7 +115,7 @@ func (p *pushes) hold(messages []byte) {
 
 // send writes the buffered replies to the connection, followed by the push messages that were held back for them.
 func (c *conn) send() error {
-	if p := &c.pushes; (c.tracker != nil || c.subs != nil) && p.held.Load() != heldByServer {
+	if p := &c.pushes; (c.tracker != nil || c.subs != nil || c.everMonitor) && p.held.Load() != heldByServer {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.moveTo(&c.out)

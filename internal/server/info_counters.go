@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/residedb/reside/internal/acl"
 )
 
 // stats holds the server's counters for INFO.
@@ -12,13 +14,17 @@ type stats struct {
 	commands []commandStats // indexed by command ID
 
 	connections atomic.Int64 // accepted
-	rejected    atomic.Int64 // connections rejected by maxclients
+	rejected    atomic.Int64 // connections rejected by maxclients or protected mode
 	received    atomic.Int64 // bytes of commands
 	sent        atomic.Int64 // bytes of replies
 	reads       atomic.Int64 // from clients
 	writes      atomic.Int64 // to clients
 
-	rates rateMeter
+	evictedClients atomic.Int64
+	denied         [acl.DeniedAuth + 1]atomic.Int64 // by acl.Reason
+
+	histograms atomic.Bool // latency-tracking
+	rates      rateMeter
 
 	mu     sync.Mutex
 	errors map[string]int64 // error replies by error code
@@ -27,6 +33,8 @@ type stats struct {
 // commandStats holds the counters of one command.
 type commandStats struct {
 	calls, nanos, rejected, failed atomic.Int64
+
+	histogram atomic.Pointer[histogram] // nil until the first call
 }
 
 // maxErrorCodes limits the number of distinct error codes that are counted, because user code can produce arbitrary
@@ -72,9 +80,13 @@ func (s *stats) reset() {
 		for _, n := range []*atomic.Int64{&c.calls, &c.nanos, &c.rejected, &c.failed} {
 			n.Store(0)
 		}
+		c.histogram.Store(nil)
 	}
-	for _, n := range []*atomic.Int64{&s.connections, &s.rejected, &s.received, &s.sent, &s.reads, &s.writes} {
+	for _, n := range []*atomic.Int64{&s.connections, &s.rejected, &s.received, &s.sent, &s.reads, &s.writes, &s.evictedClients} {
 		n.Store(0)
+	}
+	for i := range s.denied {
+		s.denied[i].Store(0)
 	}
 	s.mu.Lock()
 	s.errors = nil
@@ -89,6 +101,7 @@ type callCounter struct {
 	calls   int64
 	inBatch bool
 	at      time.Duration // start of the first accumulated call, relative to epoch
+	batchAt time.Duration // start of the batch
 }
 
 // epoch is the origin of a callCounter's times. time.Since reads only the monotonic clock, so it costs half as much
@@ -98,15 +111,18 @@ var epoch = time.Now()
 // idle reports whether the connection is between batches of commands, so that no call is being timed.
 func (t *callCounter) idle() bool { return !t.inBatch }
 
-func (t *callCounter) start() { t.inBatch, t.at = true, time.Since(epoch) }
+func (t *callCounter) start() {
+	t.inBatch, t.at = true, time.Since(epoch)
+	t.batchAt = t.at
+}
 
 // begin records that the command with ID cmd is starting. If the previous command was a different one, begin first
 // adds its accumulated calls to the server's shared counters.
 func (t *callCounter) begin(cmd int) {
-	if cmd != t.cmd {
+	if cmd != t.cmd && t.calls > 0 {
 		t.flush()
-		t.cmd = cmd
 	}
+	t.cmd = cmd
 }
 
 // count records one completed call of the command with ID cmd.
@@ -115,23 +131,36 @@ func (t *callCounter) count(cmd int) {
 	t.calls++
 }
 
-// flush adds the accumulated calls and their duration to the shared counters.
-func (t *callCounter) flush() {
+// countFrom is like count, but also flushes the counter and returns the time since start. A call that has blocked
+// starts a new batch, so the time for which it was blocked is excluded.
+func (t *callCounter) countFrom(cmd int, start time.Duration) time.Duration {
+	t.count(cmd)
+	t.at = max(start, t.batchAt)
+	return t.flush()
+}
+
+// flush adds the accumulated calls and their duration to the shared counters, and returns that duration.
+func (t *callCounter) flush() (took time.Duration) {
 	now := time.Since(epoch)
+	if t.inBatch {
+		took = now - t.at
+	}
 	if t.calls > 0 {
 		c := &t.stats.commands[t.cmd]
 		c.calls.Add(t.calls)
-		if t.inBatch {
-			c.nanos.Add(int64(now - t.at))
+		c.nanos.Add(int64(took))
+		if t.stats.histograms.Load() {
+			c.record(took/time.Duration(t.calls), t.calls)
 		}
 	}
 	t.calls, t.at = 0, now
+	return took
 }
 
 // endBatch flushes the accumulated calls and ends the batch, if one is running.
 func (t *callCounter) endBatch() {
-	if !t.idle() {
+	if t.inBatch && t.calls > 0 {
 		t.flush()
-		t.inBatch = false
 	}
+	t.inBatch = false
 }
