@@ -79,8 +79,8 @@ func buildParams() []param {
 	all = append(all, packedParams("zset", "value", 0, math.MaxInt64, func(d *draft) *int { return &d.engine.Limits.ZSet.MaxSize })...)
 	all = append(all, memoryParam("stream-node-max-bytes", 0, func(d *draft) *int64 { return &d.engine.Limits.Stream.Bytes }),
 		intParam("stream-node-max-entries", 0, math.MaxInt64, func(d *draft) *int64 { return &d.engine.Limits.Stream.Entries }))
-	return slices.Concat(all, persistenceParams(), replicationParams(), monitoringParams(), accessParams(), fixedParams(),
-		processParams(), unsupportedParams(), inertParams())
+	return slices.Concat(all, persistenceParams(), replicationParams(), monitoringParams(), accessParams(),
+		fixedParams(), processParams(), unsupportedParams(), inertParams())
 }
 
 // fixedParams returns the read-only parameters that describe the store and the options.

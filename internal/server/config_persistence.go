@@ -18,11 +18,13 @@ type persistenceConfig struct {
 	dir    string
 }
 
-// persistenceConfig returns the current persistence configuration, or the defaults for an in-memory store.
+// persistenceConfig returns the current persistence configuration. For an in-memory store, it has no effect.
 func (s *Server) persistenceConfig() (k persistenceConfig) {
 	k.Config = durable.Config{GrowthPercent: 100, GrowthMinSize: 64 << 20}
 	if s.persist != nil {
 		k.Config, k.policy, k.logOn, k.dir = s.persist.Config(), s.persist.Policy(), s.persist.LogOn(), s.persist.Dir
+	} else if stored := s.settings.Load().unpersisted; stored != nil {
+		k = *stored
 	}
 	return k
 }
@@ -32,6 +34,7 @@ func (s *Server) persistenceConfig() (k persistenceConfig) {
 func (s *Server) applyPersistence(k persistenceConfig, inTx bool) error {
 	manager, old := s.persist, s.persistenceConfig()
 	if manager == nil {
+		s.configure(func(s *settings) { s.unpersisted = &k })
 		return nil
 	}
 	if k.policy != old.policy {

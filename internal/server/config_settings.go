@@ -31,8 +31,9 @@ type settings struct {
 	monitoringSettings
 	accessSettings
 
-	stored  map[string]string // the values of storedParams that have been set; replaced, never modified
-	process Process           // nil in an embedding program
+	stored      map[string]string  // the values of storedParams that have been set; replaced, never modified
+	unpersisted *persistenceConfig // what CONFIG SET has stored for an in-memory store, or nil
+	process     Process            // nil in an embedding program
 }
 
 // outputLimit is the output buffer limit of a client class. A client is disconnected as soon as its unsent output

@@ -213,7 +213,7 @@ func inertClusterParams() []param {
 			validity, validity.alias("cluster-slave-validity-factor"),
 			storedParam("cluster-announce-ip", "", anyText),
 			storedParam("cluster-announce-hostname", "", parseHostname),
-			storedParam("cluster-announce-human-nodename", "", anyText),
+			storedParam("cluster-announce-human-nodename", "", parseNodeName),
 			storedParam("cluster-announce-port", "0", port),
 			storedParam("cluster-announce-tls-port", "0", port),
 			storedParam("cluster-announce-bus-port", "0", port),
@@ -258,6 +258,13 @@ const titleVariable = `\{\{|\{(title|listen-addr|server-mode|config-file|port|tl
 func parseTitle(v string) (string, error) {
 	if strings.TrimSpace(v) == "" || strings.Contains(regexp.MustCompile(titleVariable).ReplaceAllString(v, ""), "{") {
 		return "", errors.New("template format is invalid or contains unknown variables")
+	}
+	return v, nil
+}
+
+func parseNodeName(v string) (string, error) {
+	if strings.ContainsAny(v, "!#$%&()*+:;<>?@[]^{|}~") {
+		return "", errors.New("Announced human node name contained invalid character")
 	}
 	return v, nil
 }
