@@ -38,7 +38,8 @@ func readConfig(path string) (lines []configLine, err error) {
 		l := configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args}
 		if !ok || len(d.Args) == 0 && d.Name != "" {
 			l.name = ""
-			err = errors.Join(err, fmt.Errorf("%s:%d: invalid directive: missing value or unbalanced quotes", path, i+1))
+			const why = "invalid directive: missing value or unbalanced quotes"
+			err = errors.Join(err, fmt.Errorf("%s:%d: %s", path, i+1, why))
 		}
 		lines = append(lines, l)
 	}
@@ -78,7 +79,8 @@ func (s *Server) loadConfig() error {
 	if err != nil || s.opt.ConfigFile == "" {
 		return err
 	}
-	s.unconfigured, s.rewrite = s.draft(), s.rewriteFile
+	inherited, access := newFileACL(s.opt.ACL).Users, newFileACL(s.opt.ACL)
+	s.unconfigured, s.rewrite = s.draft(), func() error { return s.rewriteFile(inherited) }
 	d, rules := s.draft(), ""
 	for i, l := range lines {
 		value := strings.Join(l.words, " ")
@@ -86,13 +88,19 @@ func (s *Server) loadConfig() error {
 			rules = orElse(value == "", "", rules+" "+value)
 			value = rules
 		}
-		if why := d.load(l.name, value); why != nil {
+		isAccess, why := access.load(l)
+		if !isAccess {
+			why = d.load(l.name, value)
+		}
+		if why != nil {
 			err = errors.Join(err, fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, why))
 		}
 	}
 	if err != nil {
 		return err
 	}
+	access.AllChannels = d.settings.allChannels
+	s.opt.ACL = &access.ACL // for startAccess
 	return s.applyConfig(d, false)
 }
 
@@ -123,13 +131,14 @@ func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-func (s *Server) rewriteFile() error {
+// rewriteFile rewrites Options.ConfigFile. inherited holds the users that the options define.
+func (s *Server) rewriteFile(inherited map[string]string) error {
 	lines, err := readConfig(s.opt.ConfigFile)
 	if err != nil {
 		return err
 	}
 	return vfs.ReplaceManagedFile(s.opt.ConfigFile, func(w io.Writer) error {
-		_, err := io.WriteString(w, s.rewritten(lines))
+		_, err := io.WriteString(w, s.rewritten(lines, s.UserSetting(inherited)))
 		return err
 	})
 }
@@ -137,7 +146,7 @@ func (s *Server) rewriteFile() error {
 // rewritten returns the new text of the configuration file for CONFIG REWRITE, given its present lines. It updates
 // the directives to the current values and preserves comments. It adds a line for each parameter whose value
 // differs from the one that the server would have without the file.
-func (s *Server) rewritten(lines []configLine) string {
+func (s *Server) rewritten(lines []configLine, users redisconf.Setting) string {
 	d, listed := s.draft(), map[string]bool{}
 	var texts []string
 	for _, l := range lines {
@@ -149,11 +158,12 @@ func (s *Server) rewritten(lines []configLine) string {
 			continue
 		}
 		role := p.name == "replicaof"
-		if listed[p.name] && (p.mutable(d) || role) || p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != "" {
+		changed := p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != ""
+		if changed || listed[p.name] && (p.mutable(d) || role) {
 			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
-	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, settings)
+	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, append(settings, users))
 }
 
 // fileValue returns the value of parameter p in the configuration d, formatted for the configuration file.

@@ -71,3 +71,23 @@ func TestGetCertificateRenewsCertificate(t *testing.T) {
 		}
 	}
 }
+
+// TestConfigFileKeepsUsers checks that users survive a restart after CONFIG REWRITE, and override the options.
+func TestConfigFileKeepsUsers(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "redis.conf")
+	require.NoError(t, os.WriteFile(path, []byte("user file on >a +@all\nacl-pubsub-default allchannels\n"), 0o600))
+	users := map[string]string{"same": "on >a", "changed": "on >a", "deleted": "on >a"}
+	o := Options{ConfigFile: path, ACL: &ACL{Users: users}}
+	_, addr := start(t, o)
+	p := dial(t, addr)
+	p.do("ACL SETUSER changed resetpass >b\r\nACL DELUSER deleted\r\nCONFIG REWRITE", "+OK\r\n:1\r\n+OK\r\n")
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.NotRegexp(t, "same|user default", string(text))
+	require.Len(t, users, 3)
+
+	_, addr = start(t, o)
+	p = dial(t, addr)
+	p.do("AUTH same a\r\nAUTH changed b\r\nAUTH file a\r\nPUBLISH c m", "+OK\r\n+OK\r\n+OK\r\n:0\r\n")
+	p.do("AUTH deleted a", "-WRONGPASS")
+}

@@ -72,6 +72,8 @@ func Quote(s string) string {
 type Setting struct {
 	Name  string
 	Value string // the arguments, already quoted
+	// Lines, if not nil, holds complete directives to write instead of Name and Value. It may be empty.
+	Lines []string
 }
 
 // A Rewriter changes directives in a file and preserves all other lines.
@@ -113,6 +115,9 @@ func (r Rewriter) Rewrite(lines []string, settings []Setting) string {
 		line := s.Name + " " + s.Value + eol
 		if s.Name == "save" && includes { // save directives accumulate, so reset the included ones
 			line = `save ""` + eol + line
+		}
+		if s.Lines != nil {
+			line = strings.Join(append(slices.Clone(s.Lines), ""), eol)
 		}
 		if i, ok := index[s.Name]; ok {
 			lines[i] = line

@@ -20,7 +20,8 @@ func TestRewrite(t *testing.T) {
 		{"save 5 5\ninclude x\n", "include x\nsave \"\"\nsave 1 2\n", true},
 	} {
 		r := Rewriter{Name: func(d Directive) string { return d.Name }, AtFirst: c.atFirst}
-		require.Equal(t, c.want, r.Rewrite(SplitLines(c.text), []Setting{{"save", "1 2"}}), "%q", c.text)
+		settings := []Setting{{Name: "save", Value: "1 2"}}
+		require.Equal(t, c.want, r.Rewrite(SplitLines(c.text), settings), "%q", c.text)
 	}
 }
 
