@@ -19,6 +19,7 @@ import (
 // Line is one directive with its arguments.
 type Line struct {
 	Location string // file and line number, or the command line
+	File     string // empty for the command line
 	Name     string // in lower case
 	Args     []string
 }
@@ -36,9 +37,13 @@ type Config struct {
 	Dir   string // the value of the dir directive; empty if there is none
 	Lines []Line // in order, excluding include and dir
 
+	main      string   // the name of the file, as given
 	invalid   []error  // one for each line that Read rejects
 	including []string // the files that are being read
 }
+
+// InMainFile reports whether l is in c.File, as opposed to an included file or the command line.
+func (c *Config) InMainFile(l Line) bool { return l.File != "" && l.File == c.main }
 
 // Path resolves a relative path against Dir, which is the working directory of redis-server.
 func (c *Config) Path(name string) string {
@@ -59,7 +64,7 @@ func Read(args []string, stdin io.Reader) (c *Config, err error) {
 		if !file.IsPipe(args[0]) {
 			c.File, err = filepath.Abs(args[0])
 		}
-		c.including = []string{filepath.Clean(args[0])}
+		c.main, c.including = args[0], []string{filepath.Clean(args[0])}
 		if err := cmp.Or(err, c.read(args[0], stdin, 0)); err != nil {
 			return nil, err
 		}
@@ -121,7 +126,7 @@ func (c *Config) read(name string, stdin io.Reader, depth int) error {
 	}
 	for i, text := range lines {
 		l, ok := parse(text)
-		switch l.Location = fmt.Sprintf("%s:%d", name, i+1); {
+		switch l.File, l.Location = name, fmt.Sprintf("%s:%d", name, i+1); {
 		case ok:
 			c.add(l, depth)
 		case strings.ContainsRune(text, 0):

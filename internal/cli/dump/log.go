@@ -22,7 +22,8 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 		}
 	}
 	report, err := s.ImportAOF(ctx, path, store.AOFOptions{
-		Options: aof.Options{Skip: o.Skip, Strict: o.Strict}, Selection: o.selection(), Replace: true, Progress: progress,
+		Options: aof.Options{Skip: o.Skip, Strict: o.Strict}, Selection: o.selection(),
+		Replace: true, Progress: progress,
 	})
 	if err != nil {
 		return err

@@ -23,13 +23,15 @@ type directive func(value string) error
 // directives returns the handlers of the directives that the program implements, or needs before the server starts.
 func (p *Plan) directives() map[string]directive {
 	all := map[string]directive{
-		"protected-mode": choice(&p.protected, yesNo),
+		"protected-mode": choice(&p.Resp.ProtectedMode, yesNo),
 		"unixsocket":     p.path(&p.socket.Socket),
 		"unixsocketperm": func(v string) (err error) { p.socket.Perm, err = ParsePerm(v); return err },
 		"requirepass":    text(&p.Resp.Password),
 		"maxclients":     number(&p.Resp.MaxClients, 1, math.MaxInt32),
 		"replicaof":      p.replicaOf,
 
+		"aclfile":              p.path(&p.Resp.ACL.File),
+		"acl-pubsub-default":   choice(&p.Resp.ACL.AllChannels, channelDefaults),
 		"enable-debug-command": choice(&p.Resp.Debug, map[string]bool{"yes": true, "local": true, "no": false}),
 
 		"databases":          number(&p.Store.Databases, 1, file.MaxDatabases),
@@ -45,7 +47,7 @@ func (p *Plan) directives() map[string]directive {
 		"logfile":     p.path(&p.logFile),
 		"loglevel":    p.logLevel,
 		"log-scripts": choice(&p.Store.LogScripts, yesNo),
-		"supervised":  choice(&p.supervised, map[string]bool{"systemd": true, "auto": true, "upstart": false, "no": false}),
+		"supervised":  choice(&p.supervised, supervisors),
 	}
 	maps.Copy(all, p.networkDirectives(&p.network))
 	return all
@@ -55,13 +57,17 @@ func (p *Plan) directives() map[string]directive {
 var viaOptions = []string{"requirepass", "maxclients", "save", "appendonly", "protected-mode"}
 
 var (
+	supervisors     = map[string]bool{"systemd": true, "auto": true, "upstart": false, "no": false}
+	channelDefaults = map[string]bool{"allchannels": true, "resetchannels": false}
+
 	yesNo  = map[string]bool{"yes": true, "no": false}
 	levels = map[string]slog.Level{"debug": slog.LevelDebug, "verbose": slog.LevelDebug, "notice": slog.LevelInfo, "warning": slog.LevelWarn, "nothing": math.MaxInt}
 )
 
 // Names returns the sorted names of the directives that have an effect.
 func Names() []string {
-	all := slices.AppendSeq([]string{"dir", "include"}, maps.Keys(new(Plan).directives()))
+	p := Plan{Options: Options{Resp: resp.Options{ACL: new(resp.ACL)}}}
+	all := slices.AppendSeq([]string{"dir", "include", "user", "rename-command"}, maps.Keys(p.directives()))
 	all = slices.AppendSeq(all, maps.Values(server.Settable()))
 	all = slices.DeleteFunc(all, func(name string) bool { return ignoreReason(name) != "" })
 	slices.Sort(all)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/residedb/reside/internal/server"
 )
@@ -35,9 +34,8 @@ type listener struct {
 
 // serverTLS returns a TLS configuration that always has the current certificates.
 func (ls *listeners) serverTLS() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		return ls.configs.Load().server, nil
-	}}
+	current := func(*tls.ClientHelloInfo) (*tls.Config, error) { return ls.configs.Load().server, nil }
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: current}
 }
 
 // dial connects to another server, with TLS if tls-replication is enabled.
@@ -169,12 +167,26 @@ func (l tlsListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tlsConn{tls.Server(c, l.config)}, nil
+	return &tlsConn{Conn: tls.Server(c, l.config)}, nil
 }
 
-type tlsConn struct{ *tls.Conn }
+// tlsConn is a TLS connection whose handshake starts only with a read. The server rejects a client by a write in the
+// goroutine of the listener, which must not wait for the client.
+type tlsConn struct {
+	*tls.Conn
+	reading atomic.Bool
+}
 
-// SetWriteDeadline also sets the read deadline, because the first write waits for the client's handshake. Otherwise a
-// silent client that the server rejects would block the listener. The server sets a write deadline only on a
-// connection that it is about to close.
-func (c tlsConn) SetWriteDeadline(t time.Time) error { return c.SetDeadline(t) }
+// Read reads from the connection, after the handshake.
+func (c *tlsConn) Read(b []byte) (int, error) {
+	c.reading.Store(true)
+	return c.Conn.Read(b)
+}
+
+// Write writes to the connection. It fails if Read has not been called.
+func (c *tlsConn) Write(b []byte) (int, error) {
+	if !c.reading.Load() {
+		return 0, errors.New("write before the TLS handshake")
+	}
+	return c.Conn.Write(b)
+}

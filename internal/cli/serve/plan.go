@@ -30,8 +30,9 @@ type Plan struct {
 	params   []conf.Line          // passed to the server, as by CONFIG SET
 	ignored  map[string][]string  // names of ignored directives, by reason
 
-	socket    Endpoint
-	protected bool
+	socket       Endpoint
+	users        []conf.Line // the valid user directives
+	requiresAuth bool
 
 	appendOnly, loadTruncated bool
 	dumpName, aofName, aofDir string
@@ -54,11 +55,12 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{
+		Options: Options{Resp: resp.Options{ACL: new(resp.ACL), ProtectedMode: true}},
 		console: c, config: config, settable: server.Settable(),
 		last: map[string]conf.Line{}, ignored: map[string][]string{},
-		network:   network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},
-		protected: true, loadTruncated: true,
-		dumpName: "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
+		network:       network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},
+		loadTruncated: true,
+		dumpName:      "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
 		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log continues to use it
 		params: []conf.Line{
 			{Name: "bind", Args: []string{"127.0.0.1", "-::1"}}, // equivalent to localhost
@@ -66,7 +68,7 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 			{Name: "tls-port", Args: []string{"0"}},
 		},
 	}
-	if err = errors.Join(err, p.applyLines(), p.planNetwork()); err != nil {
+	if err = errors.Join(err, p.applyLines(), p.planAccess(), p.planNetwork()); err != nil {
 		return nil, err
 	}
 	p.planStore()
@@ -94,11 +96,6 @@ func (p *Plan) applyLines() (err error) {
 			err = errors.Join(err, l.Invalid(why))
 		}
 	}
-	for _, l := range lines {
-		if l.Name == "user" && !isDefaultUser(l.Args, p.Resp.Password) {
-			err = errors.Join(err, l.Invalid(whyUsers))
-		}
-	}
 	return errors.Join(err, trial.Close(), s.Close())
 }
 
@@ -109,20 +106,28 @@ func (p *Plan) applyLine(l conf.Line, trial *server.Server) error {
 		}
 		return nil
 	}
-	if l.Name == "user" {
-		return nil
+	switch l.Name {
+	case "user":
+		return p.addUser(l)
+	case "rename-command":
+		return p.addRename(l)
 	}
 	why := ignoreReason(l.Name)
 	if why == "" {
 		return p.applyValue(l, trial)
 	}
-	if !slices.Contains(p.ignored[why], l.Name) {
-		p.ignored[why] = append(p.ignored[why], l.Name)
-	}
+	p.ignore(l.Name, why)
 	if p.settable[l.Name] != "" {
 		_ = p.applyValue(l, trial) // only for CONFIG GET; other versions of Redis and Valkey allow other values
 	}
 	return nil
+}
+
+// ignore records that what has no effect, for the reason why.
+func (p *Plan) ignore(what, why string) {
+	if !slices.Contains(p.ignored[why], what) {
+		p.ignored[why] = append(p.ignored[why], what)
+	}
 }
 
 // applyValue passes the value on line l to the directive's handler, to the server, or to both.
@@ -155,8 +160,8 @@ func (p *Plan) planNetwork() error {
 	if err != nil {
 		err = p.last[name].Invalid(err)
 	}
-	if name, why := p.checkExposure(&p.network); why != nil {
-		err = errors.Join(err, p.last[name].Invalid(why))
+	if why := p.checkDebug(&p.network); why != nil {
+		err = errors.Join(err, p.last["enable-debug-command"].Invalid(why))
 	}
 	if len(p.endpoints(&p.network)) == 0 {
 		err = errors.Join(err, console.UsageError("nowhere to listen: no port, no tls-port and no unixsocket"))
@@ -166,19 +171,6 @@ func (p *Plan) planNetwork() error {
 		p.Resp.TLS = p.listeners.serverTLS()
 	}
 	return err
-}
-
-// checkExposure returns an error, and the directive that causes it, if listening as n says would be unsafe.
-func (p *Plan) checkExposure(n *network) (name string, err error) {
-	const debug = "enable-debug-command"
-	switch {
-	case !n.exposed():
-	case p.protected && p.Resp.Password == "":
-		return "bind", errors.New("0.0.0.0 would let other machines in without a password; set requirepass, or protected-mode no")
-	case strings.EqualFold(p.last[debug].Value(), "local"):
-		return debug, errors.New(`"local" requires binding only to loopback addresses, or other machines could run DEBUG`)
-	}
-	return "", nil
 }
 
 // endpoints returns the TCP endpoints of n and the UNIX socket.
@@ -210,10 +202,7 @@ func (p *Plan) warn() {
 	if strings.EqualFold(p.last["supervised"].Value(), "upstart") {
 		p.console.Notef("ignored, as only systemd is notified: supervised upstart")
 	}
-	if _, isSet := p.last["bind"]; !isSet && len(p.network.endpoints()) > 0 {
-		p.console.Notef(`warning: bind is not set, so clients on other machines or outside this container cannot ` +
-			`connect; to accept them, set "bind * -::*" and a password`)
-	}
+	p.warnOfAccess()
 	if _, err := os.Stat(p.Dir); p.Dir != "" && errors.Is(err, fs.ErrNotExist) {
 		p.console.Notef("warning: the directory %s does not exist, so the server creates it and starts without "+
 			"data; if you expected data, check dir and that its volume is mounted", p.Dir)
@@ -232,7 +221,7 @@ type Outline struct {
 // Outline returns a summary of the plan. It must not be called while the server runs.
 func (p *Plan) Outline() Outline {
 	o := Outline{
-		Password: p.Resp.Password != "", Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save),
+		Password: p.requiresAuth, Dir: p.Dir, AppendOnly: p.appendOnly, SaveRules: len(p.Store.Durability.Save),
 	}
 	for _, d := range p.endpoints(&p.network) {
 		o.Listen = append(o.Listen, d.Addr+d.Socket)
@@ -248,5 +237,6 @@ func (o Outline) String() string {
 		data = fmt.Sprintf("Data directory: %s (append-only log: %s, save rules: %d).",
 			o.Dir, map[bool]string{true: "on", false: "off"}[o.AppendOnly], o.SaveRules)
 	}
-	return fmt.Sprintf("The server listens on %s, %s a password. %s", strings.Join(o.Listen, " and "), with[o.Password], data)
+	return fmt.Sprintf("The server listens on %s, %s a password. %s",
+		strings.Join(o.Listen, " and "), with[o.Password], data)
 }

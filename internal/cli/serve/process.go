@@ -9,7 +9,9 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/conf"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
@@ -50,7 +52,7 @@ func (a appender) Write(b []byte) (int, error) {
 }
 
 // prepare applies the configured parameters to srv. If there is a configuration file, it also sets up CONFIG
-// REWRITE to update that file with the parameters that have changed since startup or the previous rewrite.
+// REWRITE.
 func (p *Plan) prepare(srv *server.Server) error {
 	srv.SetProcess(p)
 	for _, l := range p.params {
@@ -58,26 +60,42 @@ func (p *Plan) prepare(srv *server.Server) error {
 			return l.Invalid(err)
 		}
 	}
-	if p.config.File == "" {
-		return nil
+	if p.config.File != "" {
+		r := &rewriter{plan: p, srv: srv, params: srv.Params(), inherited: p.inheritedUsers()}
+		r.users = srv.UserSetting(r.inherited).Lines
+		srv.SetRewriter(p.config.File, r.rewrite)
 	}
-	about := func(l conf.Line) string {
-		if l.Name == "user" && isDefaultUser(l.Args, p.Resp.Password) {
-			return "requirepass" // the line duplicates requirepass and would contradict a new value
-		}
-		return p.nameOf(l)
-	}
-	written := srv.Params()
-	srv.SetRewriter(p.config.File, func() error {
-		changed := srv.Params()
-		maps.DeleteFunc(changed, func(name, value string) bool { return written[name] == value })
-		err := conf.Rewrite(p.config.File, changed, about)
-		if err == nil {
-			maps.Copy(written, changed)
-		}
-		return err
-	})
 	return nil
+}
+
+// A rewriter implements CONFIG REWRITE. It writes the parameters and users that have changed since startup or the
+// previous rewrite.
+type rewriter struct {
+	plan      *Plan
+	srv       *server.Server
+	inherited map[string]string // the users that are not defined in the file itself
+
+	params map[string]string // the values at the previous rewrite
+	users  []string          // the user directives at the previous rewrite
+}
+
+func (r *rewriter) rewrite() error {
+	params, users := r.srv.Params(), r.srv.UserSetting(r.inherited)
+	var settings []redisconf.Setting
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if params[name] != r.params[name] {
+			settings = append(settings, redisconf.Setting{Name: name, Value: params[name]})
+		}
+	}
+	// A directive for the default user would override a new password.
+	if params["requirepass"] != r.params["requirepass"] || !slices.Equal(users.Lines, r.users) {
+		settings = append(settings, users)
+	}
+	err := conf.Rewrite(r.plan.config.File, settings, r.plan.nameOf)
+	if err == nil {
+		r.params, r.users = params, users.Lines
+	}
+	return err
 }
 
 // writePID writes the PID file and returns a function that removes it. As in Redis, a failure is only logged.

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -62,8 +63,8 @@ func (p *Plan) relisten(next *network, configs *tlsConfigs, param string) error 
 	if p.listeners.tlsOnly && next.port != 0 {
 		return errTLSOnly
 	}
-	if _, err := p.checkExposure(next); err != nil {
-		return err
+	if err := p.checkDebug(next); err != nil {
+		return fmt.Errorf("enable-debug-command: %w", err)
 	}
 	old := p.listeners.configs.Load()
 	if old.server == nil { // a new TLS port needs its certificate at once

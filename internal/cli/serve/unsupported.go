@@ -1,8 +1,6 @@
 package serve
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"path/filepath"
 	"strings"
 )
@@ -22,8 +20,8 @@ var ignoredDirectives = map[string]string{
 		dual-channel-replication-enabled list-max-ziplist-entries list-max-ziplist-value lua-replicate-commands`,
 	"a replica neither exits on an error nor ignores a disk error": `propagation-error-behavior
 		replica-ignore-disk-write-errors`,
-	"there is no such log": `commandlog-*`,
-	"the feature is disabled": `cluster-* tls-cluster acl-pubsub-default enable-module-command enable-protected-configs
+	"the only command log is the slow log, which slowlog-* configures": `commandlog-*`,
+	"the feature is disabled": `cluster-* tls-cluster enable-module-command enable-protected-configs
 		extended-redis-compatibility availability-zone slot-migration-* rdma-*`,
 }
 
@@ -42,16 +40,11 @@ func ignoreReason(name string) string {
 // limit holds the only supported value of a directive, and the reason why other values are rejected.
 type limit struct{ only, why string }
 
-const whyUsers = "ACL users are not supported: there is only the default user, whose password is set by requirepass"
-
 // limits lists the directives that must not be ignored, other than the parameters that the server checks.
 var limits = map[string]limit{
-	"aclfile":                  {"", whyUsers},
-	"rename-command":           {"", "renaming or disabling commands is not supported"},
-	"maxmemory-clients":        {"0", "not supported: limit each client with client-query-buffer-limit and client-output-buffer-limit"},
 	"loadmodule":               {"", "modules are not supported"},
 	"sentinel":                 {"no", "Sentinel mode is not supported; redis-sentinel can monitor this server"},
-	"cluster-enabled":          {"no", "joining a cluster is not supported; resp.Options.Cluster has a static slot map"},
+	"cluster-enabled":          {"no", "joining a cluster is not supported; see resp.Options.Cluster"},
 	"unixsocketgroup":          {"", "not supported: the socket gets the group of the process or of its directory"},
 	"gopher-enabled":           {"no", "the Gopher protocol is not supported"},
 	"import-mode":              {"no", "not supported: keys expire and are evicted during an import too"},
@@ -62,14 +55,3 @@ var limits = map[string]limit{
 
 // aliases maps alternative names of directives to their usual names, in addition to those that the server knows.
 var aliases = map[string]string{"slaveof": "replicaof", "primaryauth": "masterauth", "primaryuser": "masteruser"}
-
-// isDefaultUser reports whether the arguments of a user directive are equivalent to requirepass with password.
-// Redis's CONFIG REWRITE adds such a line.
-func isDefaultUser(words []string, password string) bool {
-	secret := "nopass"
-	if password != "" {
-		secret = fmt.Sprintf("#%x", sha256.Sum256([]byte(password)))
-	}
-	line := strings.NewReplacer(" sanitize-payload", "", " &*", "").Replace(strings.Join(words, " "))
-	return line == "default on "+secret+" ~* +@all"
-}

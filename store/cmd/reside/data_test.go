@@ -140,5 +140,6 @@ func TestGetDecodesMessagePack(t *testing.T) {
 	require.Equal(t, words(user)[0]+"\n", sh.ok("get a.aof s"))
 	require.Equal(t, decoded+"\n", sh.ok("get a.aof s --decode"))
 	require.Equal(t, `{"key":"s","type":"string","value":`+decoded+"}\n", sh.ok("get a.aof s --decode --json"))
-	require.Equal(t, "["+decoded+`,{"base64":"gqRjdXQ="},{"base64":"/w=="},"text"]`+"\n", sh.ok("get a.aof l --decode"))
+	const others = `,{"base64":"gqRjdXQ="},{"base64":"/w=="},"text"`
+	require.Equal(t, "["+decoded+others+"]\n", sh.ok("get a.aof l --decode"))
 }

@@ -85,23 +85,33 @@ func TestServeReadsAsRedis(t *testing.T) {
 	sh.write("redis.conf", "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))
 	const flags = ` --timeout 900 --list-max-listpack-size -3 "--slave-priority 5" --notify-keyspace-events ""`
 	r := sh.dial(oracle.StartRedis(t, words("--include "+sh.path("plain.conf")+flags)...))
-	s := sh.serve("redis.conf" + flags)
-	for _, name := range words("save maxmemory hash-max-listpack-entries masterauth masteruser timeout client-output-buffer-limit databases appendfsync list-max-listpack-size replica-priority") {
+	s := sh.serve("redis.conf --bind 127.0.0.1" + flags)
+	for _, name := range words("hz bind save maxmemory hash-max-listpack-entries masterauth masteruser timeout client-output-buffer-limit databases appendfsync list-max-listpack-size replica-priority") {
 		require.Equal(t, r.config(name), s.config(name), name)
 	}
 	require.Regexp(t, "^ignored, as [^:]*: hz\n$", s.stop(syscall.SIGTERM))
 }
 
-// TestServeKnowsEveryDirective checks that serve accepts every setting that CONFIG GET * returns on Redis.
+// TestServeKnowsEveryDirective checks that serve accepts every setting that CONFIG GET * returns on Redis and Valkey.
 func TestServeKnowsEveryDirective(t *testing.T) {
-	sh := newShell(t)
-	all, err := sh.dial(oracle.StartRedis(t)).Do("CONFIG", "GET", "*")
-	require.NoError(t, err)
-	require.Greater(t, len(all.Elems), 300)
-	for pair := range slices.Chunk(all.Elems, 2) {
-		sh.stdin += fmt.Sprintf("%s %q\n", pair[0].Text, pair[1].Text)
+	for _, name := range append(oracle.OtherVersions(), "redis-7.0") {
+		t.Run(name, func(t *testing.T) {
+			sh := newShell(t)
+			var addr string
+			if name == "redis-7.0" {
+				addr = oracle.StartRedis(t)
+			} else {
+				addr = oracle.StartOther(t, name)
+			}
+			all, err := sh.dial(addr).Do("CONFIG", "GET", "*")
+			require.NoError(t, err)
+			require.Greater(t, len(all.Elems), 250)
+			for pair := range slices.Chunk(all.Elems, 2) {
+				sh.stdin += fmt.Sprintf("%s %q\n", pair[0].Text, pair[1].Text)
+			}
+			sh.ok("serve - --dry-run")
+		})
 	}
-	sh.ok("serve - --bind 127.0.0.1 --dry-run")
 }
 
 func TestServeWithTheFileOfDebian(t *testing.T) {
@@ -124,12 +134,13 @@ func TestServeWithTheFileOfDebian(t *testing.T) {
 func TestServeRefuses(t *testing.T) {
 	sh := newShell(t)
 	for line, why := range map[string]string{
-		`rename-command FLUSHALL ""`: "rename-command: renaming", "user ada on >s3cret": "user: ACL users",
-		"cluster-enabled yes": "cluster-enabled: joining", "loadmodule a.so": "loadmodule: modules", "aof-load-truncated no": "aof-load-truncated: a torn",
+		"rename-command GET": "rename-command: requires", "user ada on >s3cret +nothing": "user: rule",
+		"aclfile none": "aclfile: read ACL file", "tls-ciphers HIGH": "tls-ciphers: not supported",
+		"cluster-enabled yes": "cluster-enabled: joining", "loadmodule a.so": "loadmodule: modules",
 		"requirepas s3cret": "requirepas: unknown directive", "requirepass s3cret # mine": "requirepass: too many arguments", `requirepass "s3cret`: "unbalanced quotes",
 		"maxmemory lots": "maxmemory: argument must be", "port 70000": "port: must be a number", "save 1": "save:", "replicaof a:1": "replicaof: must be a host",
 		"include redis.conf": "include: include cycle", "include none": "include: open none", "tls-port 1": "tls-port: requires",
-		"bind * -::*": "bind: 0.0.0.0 would let other machines in", "requirepass": "requirepass: missing value",
+		"locale-collate de_DE": "locale-collate: Invalid locale", "requirepass": "requirepass: missing value",
 	} {
 		sh.write("redis.conf", "\n"+line+"\n")
 		sh.requireOutput(exitUsage, "serve redis.conf --dry-run", "redis.conf:2: "+why)
@@ -170,7 +181,7 @@ func TestConfigRewrite(t *testing.T) {
 	s := sh.serve("link --masterauth s3cret")
 	s.do(`CONFIG SET maxmemory 0 replica-priority 2 save "60 1" requirepass "a b"`, `AUTH "a b"`, "CONFIG REWRITE", "CONFIG REWRITE")
 	s.stop(syscall.SIGTERM)
-	require.Equal(t, "# mine\r\ninclude more.conf\r\nreplica-priority 2\r\nrequirepass \"a b\"\r\nrepl-backlog-size 2mb\r\nhz 20\r\nmaxmemory 0\r\nsave \"\"\r\nsave 60 1\r\n", sh.read("redis.conf"))
+	require.Equal(t, "# mine\r\ninclude more.conf\r\nreplica-priority 2\r\nrepl-backlog-size 2mb\r\nhz 20\r\nmaxmemory 0\r\nrequirepass \"a b\"\r\nsave \"\"\r\nsave 60 1\r\n", sh.read("redis.conf"))
 	info, err := os.Stat(sh.path("redis.conf"))
 	require.NoError(t, err)
 	require.Equal(t, fs.FileMode(0o640), info.Mode())
@@ -209,12 +220,16 @@ func TestSupervised(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = systemd.Close() }()
 	sh.env = []string{"NOTIFY_SOCKET=" + sh.path("n")}
-	sh.serve("--supervised systemd --daemonize no")
+	s := sh.serve("--supervised systemd --daemonize no")
 	require.NoError(t, systemd.SetDeadline(time.Now().Add(20*time.Second)))
 	b := make([]byte, 100)
-	n, _, err := systemd.ReadFrom(b)
-	require.NoError(t, err)
-	require.Equal(t, "READY=1\n", string(b[:n]))
+	s.stop(syscall.SIGTERM)
+	for _, want := range []string{"READY=1\n", "STOPPING=1\n"} {
+		n, _, err := systemd.ReadFrom(b)
+		require.NoError(t, err)
+		require.Equal(t, want, string(b[:n]))
+	}
+	require.Regexp(t, `(?s)msg="shutting down".*signal=terminated.*msg="server stopped"\n$`, s.out.String())
 }
 
 func TestScriptsLogOnlyIfAsked(t *testing.T) {

@@ -62,3 +62,31 @@ func TestConcurrentShutdowns(t *testing.T) {
 	require.True(t, s.cmd.ProcessState.Success(), s.log.String())
 	require.Equal(t, "v\n", sh.ok("get data k"))
 }
+
+func TestShutdownOptionsOfSignals(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve(`--dir data --save "" --shutdown-on-sigint save now`)
+	s.do("SET k saved")
+	s.stop(syscall.SIGINT)
+	s = sh.serve("--dir data")
+	s.do("SET k lost", "CONFIG SET shutdown-on-sigterm nosave")
+	s.stop(syscall.SIGTERM)
+	require.Equal(t, "saved\n", sh.ok("get data k"))
+}
+
+func TestSecondInterruptEndsWaitForReplicas(t *testing.T) {
+	sh := newShell(t)
+	s := sh.serve("--dir data --shutdown-timeout 1000")
+	link, primary := oracle.StartProxy(t, s.addr), oracle.NodeAt(t, s.addr)
+	replica := oracle.NodeAt(t, oracle.StartRedis(t))
+	replica.Follow(link.Addr)
+	replica.CatchUp(primary)
+	link.Stall(true)
+	s.do("SET k v")
+	require.NoError(t, s.cmd.Process.Signal(syscall.SIGINT))
+	primary.Until("it waits", func() bool {
+		return strings.Contains(primary.Must("INFO server"), "shutdown_in_milliseconds")
+	})
+	s.stop(syscall.SIGINT)
+	require.Equal(t, "v\n", sh.ok("get data k"))
+}

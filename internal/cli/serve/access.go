@@ -1,0 +1,99 @@
+package serve
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/residedb/reside/internal/cli/conf"
+	"github.com/residedb/reside/internal/server"
+)
+
+// addUser applies a user directive. A user may be defined once in each file and once on the command line, and the
+// last definition counts. CONFIG REWRITE relies on that to change a user of an included file.
+func (p *Plan) addUser(l conf.Line) error {
+	sameUser := func(other conf.Line) bool { return other.File == l.File && other.Args[0] == l.Args[0] }
+	if len(l.Args) > 0 && slices.ContainsFunc(p.users, sameUser) {
+		return server.ErrDuplicateUser
+	}
+	err := server.AddUser(p.Resp.ACL, l.Args)
+	if err == nil {
+		p.users = append(p.users, l)
+	}
+	return err
+}
+
+// missingCommands lists the commands of Redis and Valkey that Reside lacks.
+var missingCommands = []string{"clusterscan", "commandlog", "delifeq", "lolwut", "module", "msetex"}
+
+// addRename applies a rename-command directive. Any other unknown command is an error, as it is probably misspelled.
+func (p *Plan) addRename(l conf.Line) error {
+	err := server.AddRename(p.Resp.ACL, l.Args)
+	if err != nil && len(l.Args) == 2 && slices.Contains(missingCommands, strings.ToLower(l.Args[0])) {
+		p.ignore(l.Name+" "+l.Args[0], "Reside has no such command")
+		return nil
+	}
+	return err
+}
+
+// planAccess checks the users as a whole, and reads the ACL file.
+func (p *Plan) planAccess() (err error) {
+	a := p.Resp.ACL
+	if isDefaultUser(strings.Fields("default "+a.Users["default"]), p.Resp.Password) {
+		delete(a.Users, "default")
+	}
+	if a.File != "" && len(a.Users) > 0 {
+		return p.last["aclfile"].Invalid("cannot be combined with user directives: move these users to the ACL file")
+	}
+	if p.requiresAuth, err = server.RequiresAuth(*a, p.Resp.Password); err != nil {
+		return p.last["aclfile"].Invalid(err)
+	}
+	return nil
+}
+
+// isDefaultUser reports whether the arguments of a user directive only repeat requirepass with password. Redis's
+// CONFIG REWRITE adds such a line. That of Redis 6.0 does not mention channels, but allows all of them.
+func isDefaultUser(words []string, password string) bool {
+	secret := "nopass"
+	if password != "" {
+		secret = fmt.Sprintf("#%x", sha256.Sum256([]byte(password)))
+	}
+	line := strings.NewReplacer(" sanitize-payload", "", " &*", "").Replace(strings.Join(words, " "))
+	return line == "default on "+secret+" ~* +@all"
+}
+
+// inheritedUsers returns the users that included files and the command line define.
+func (p *Plan) inheritedUsers() map[string]string {
+	var a server.ACL
+	for _, l := range p.users {
+		if !p.config.InMainFile(l) {
+			_ = server.AddUser(&a, l.Args) // addUser has validated it
+		}
+	}
+	return a.Users
+}
+
+// warnOfAccess prints a warning if the configuration may not admit the clients that its author expects.
+func (p *Plan) warnOfAccess() {
+	if p.Resp.Password != "" && !p.requiresAuth {
+		p.console.Notef("warning: requirepass has no effect, because the user default is defined with nopass")
+	}
+	if p.Resp.ProtectedMode && !p.requiresAuth && p.network.exposed() {
+		p.console.Notef("warning: protected mode rejects clients on other machines, because there is no password; " +
+			`set requirepass, or "protected-mode no" if the network is trusted`)
+	}
+	if _, isSet := p.last["bind"]; !isSet && len(p.network.endpoints()) > 0 {
+		p.console.Notef(`warning: bind is not set, so clients on other machines or outside this container cannot ` +
+			`connect; to accept them, set "bind * -::*" and a password`)
+	}
+}
+
+// checkDebug returns an error if listening as n says would let other machines run DEBUG against the configuration.
+func (p *Plan) checkDebug(n *network) error {
+	if n.exposed() && strings.EqualFold(p.last["enable-debug-command"].Value(), "local") {
+		return errors.New(`"local" requires binding only to loopback addresses, or other machines could run DEBUG`)
+	}
+	return nil
+}
