@@ -174,8 +174,8 @@ func (h *host) answer(argv [][]byte, out *wire.Writer) bool {
 	return true
 }
 
-func (*host) Allowed([][]byte) (allowed, known bool) { return true, true }
-func (*host) Log(int, string)                        {}
+func (*host) Allowed([][]byte) (bool, error) { return true, nil }
+func (*host) Log(int, string)                {}
 
 // unordered lists the commands whose replies Redis before 7 sorts for scripts, to make these deterministic.
 var unordered = []string{"smembers", "sinter", "sunion", "sdiff", "hkeys", "hvals", "keys"}
