@@ -92,7 +92,10 @@ func (p *Plan) applyLines() (err error) {
 		p.last[l.Name] = l
 		why := p.applyLine(l, trial)
 		overridden := i != final[l.Name] && l.Name != "loadmodule"
-		if why != nil && !(overridden && errors.As(why, new(server.UnsupportedError))) {
+		if overridden && errors.As(why, new(server.UnsupportedError)) {
+			continue
+		}
+		if why != nil {
 			err = errors.Join(err, l.Invalid(why))
 		}
 	}
