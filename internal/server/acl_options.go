@@ -128,15 +128,6 @@ func (s *Server) aclFile() string {
 	return s.opt.ACL.File
 }
 
-// UserLines returns the user directives that CONFIG REWRITE writes, without line endings. It returns nil if the
-// users are stored in an ACL file. There is no line for a default user that requirepass describes completely.
-func (s *Server) UserLines() []string {
-	if s.aclFile() != "" {
-		return nil
-	}
-	return s.users.Directives(s.settings.Load().password)
-}
-
 // protectedRefusal is the reply to a client that protected mode rejects. Its first sentences are Redis's.
 const protectedRefusal = "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the default user. " +
 	"In this mode connections are only accepted from the loopback interface. To accept other clients, set a password for the default user " +

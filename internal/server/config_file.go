@@ -35,10 +35,13 @@ func readConfig(path string) (lines []configLine, err error) {
 	}
 	for i, text := range redisconf.SplitLines(string(b)) {
 		d, ok := redisconf.Parse(text)
+		l := configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args}
 		if !ok || len(d.Args) == 0 && d.Name != "" {
-			return nil, fmt.Errorf("%s:%d: invalid directive: missing value or unbalanced quotes", path, i+1)
+			l.name = ""
+			const why = "invalid directive: missing value or unbalanced quotes"
+			err = errors.Join(err, fmt.Errorf("%s:%d: %s", path, i+1, why))
 		}
-		lines = append(lines, configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args})
+		lines = append(lines, l)
 	}
 	return lines, err
 }
@@ -46,7 +49,7 @@ func readConfig(path string) (lines []configLine, err error) {
 // paramName returns the name of a directive, with aliases resolved.
 func paramName(d redisconf.Directive) string {
 	if p := findParam(d.Name); p != nil {
-		return cmp.Or(p.aliasOf, p.name)
+		return p.canonicalName()
 	}
 	return d.Name
 }
@@ -76,7 +79,8 @@ func (s *Server) loadConfig() error {
 	if err != nil || s.opt.ConfigFile == "" {
 		return err
 	}
-	s.unconfigured, s.rewrite = s.draft(), s.rewriteFile
+	inherited, access := newFileACL(s.opt.ACL).Users, newFileACL(s.opt.ACL)
+	s.unconfigured, s.rewrite = s.draft(), func() error { return s.rewriteFile(inherited) }
 	d, rules := s.draft(), ""
 	for i, l := range lines {
 		value := strings.Join(l.words, " ")
@@ -84,10 +88,19 @@ func (s *Server) loadConfig() error {
 			rules = orElse(value == "", "", rules+" "+value)
 			value = rules
 		}
-		if err := d.load(l.name, value); err != nil {
-			return fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, err)
+		isAccess, why := access.load(l)
+		if !isAccess {
+			why = d.load(l.name, value)
+		}
+		if why != nil {
+			err = errors.Join(err, fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, why))
 		}
 	}
+	if err != nil {
+		return err
+	}
+	access.AllChannels = d.settings.allChannels
+	s.opt.ACL = &access.ACL // for startAccess
 	return s.applyConfig(d, false)
 }
 
@@ -95,9 +108,9 @@ func (d *draft) load(name, value string) error {
 	switch p := findParam(name); {
 	case name == "" || name == "replicaof":
 		return nil
-	case p == nil || p.set == nil && p.get(d) != value:
+	case p == nil || !p.mutable(d) && p.get(d) != value:
 		return errors.New("unknown or read-only parameter")
-	case p.set != nil:
+	case p.mutable(d):
 		return p.set(d, value)
 	}
 	return nil
@@ -118,13 +131,14 @@ func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-func (s *Server) rewriteFile() error {
+// rewriteFile rewrites Options.ConfigFile. inherited holds the users that the options define.
+func (s *Server) rewriteFile(inherited map[string]string) error {
 	lines, err := readConfig(s.opt.ConfigFile)
 	if err != nil {
 		return err
 	}
 	return vfs.ReplaceManagedFile(s.opt.ConfigFile, func(w io.Writer) error {
-		_, err := io.WriteString(w, s.rewritten(lines))
+		_, err := io.WriteString(w, s.rewritten(lines, s.UserSetting(inherited)))
 		return err
 	})
 }
@@ -132,7 +146,7 @@ func (s *Server) rewriteFile() error {
 // rewritten returns the new text of the configuration file for CONFIG REWRITE, given its present lines. It updates
 // the directives to the current values and preserves comments. It adds a line for each parameter whose value
 // differs from the one that the server would have without the file.
-func (s *Server) rewritten(lines []configLine) string {
+func (s *Server) rewritten(lines []configLine, users redisconf.Setting) string {
 	d, listed := s.draft(), map[string]bool{}
 	var texts []string
 	for _, l := range lines {
@@ -144,11 +158,12 @@ func (s *Server) rewritten(lines []configLine) string {
 			continue
 		}
 		role := p.name == "replicaof"
-		if listed[p.name] && (p.set != nil || role) || p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != "" {
+		changed := p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != ""
+		if changed || listed[p.name] && (p.mutable(d) || role) {
 			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
-	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, settings)
+	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, append(settings, users))
 }
 
 // fileValue returns the value of parameter p in the configuration d, formatted for the configuration file.
@@ -157,29 +172,38 @@ func fileValue(p *param, d *draft) string {
 	switch {
 	case p.name == "replicaof":
 		return cmp.Or(v, "no one")
-	case v != "" && (p.name == "save" || p.name == "client-output-buffer-limit"):
+	case v != "" && IsMultiArg(p.name) && !strings.ContainsAny(v, `"'\`+"\x00\r\n"):
 		return v
 	}
 	return redisconf.Quote(v)
 }
 
-// Settable maps each name that CONFIG SET accepts to the canonical name of its parameter.
+// IsMultiArg reports whether the named parameter may have several arguments in a configuration file.
+func IsMultiArg(name string) bool {
+	return slices.Contains([]string{
+		"bind", "client-output-buffer-limit", "latency-tracking-info-percentiles", "oom-score-adj-values", "replicaof",
+		"save", "shutdown-on-sigint", "shutdown-on-sigterm",
+	}, name)
+}
+
+// Settable maps each name that SetParam accepts to the canonical name of its parameter.
 func Settable() map[string]string {
 	all := map[string]string{}
 	for _, p := range params {
-		if p.set != nil {
-			all[p.name] = cmp.Or(p.aliasOf, p.name)
+		if p.set != nil || p.init != nil {
+			all[p.name] = p.canonicalName()
 		}
 	}
 	return all
 }
 
-// SetParam sets a parameter as CONFIG SET does. The name must be a key of Settable.
+// SetParam sets a parameter at startup. Unlike CONFIG SET, it can set some immutable parameters, and it does not
+// notify the Process. The name must be a key of Settable.
 func (s *Server) SetParam(name, value string) error {
 	s.configMu.Lock()
 	defer s.configMu.Unlock()
-	d := s.draft()
-	if err := d.load(name, value); err != nil {
+	d, p := s.draft(), findParam(name)
+	if err := orElse(p.set != nil, p.set, p.init)(d, value); err != nil {
 		return err
 	}
 	return s.applyConfig(d, false)
@@ -189,7 +213,7 @@ func (s *Server) SetParam(name, value string) error {
 func (s *Server) Params() map[string]string {
 	all, d := map[string]string{}, s.draft()
 	for _, p := range params {
-		if p.aliasOf == "" && p.set != nil || p.name == "replicaof" {
+		if p.aliasOf == "" && p.mutable(d) || p.name == "replicaof" {
 			all[p.name] = fileValue(&p, d)
 		}
 	}

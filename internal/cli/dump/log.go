@@ -21,7 +21,10 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 			m.Set(p.Done)
 		}
 	}
-	report, err := s.ImportAOF(ctx, path, store.AOFOptions{Options: aof.Options{Skip: o.Skip}, Selection: o.selection(), Replace: true, Progress: progress})
+	report, err := s.ImportAOF(ctx, path, store.AOFOptions{
+		Options: aof.Options{Skip: o.Skip, Strict: o.Strict}, Selection: o.selection(),
+		Replace: true, Progress: progress,
+	})
 	if err != nil {
 		return err
 	}
@@ -30,6 +33,9 @@ func (o *Options) importLog(ctx context.Context, s *store.Store, path string) er
 	}
 	for _, skipped := range report.Skipped {
 		o.Notef("left out: %s, %d times, at first at offset %d of %s", skipped.Name, skipped.Times, skipped.First.Offset, skipped.First.File)
+	}
+	if n := report.FailedScripts; n > 0 {
+		o.Notef("%d scripts raised an error; as in Redis, their earlier writes remain", n)
 	}
 	if report.Cut != nil {
 		o.Notef("left out: %v", report.Cut)

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,31 +9,15 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/conf"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/internal/vfs"
 )
-
-// Run runs the configured server until ctx is done or a client sends SHUTDOWN.
-func (p *Plan) Run(ctx context.Context) error {
-	handler, err := p.logHandler()
-	if err != nil {
-		return err
-	}
-	p.Store.Logger, p.Out = slog.New(handler), slog.NewLogLogger(handler, slog.LevelInfo).Writer()
-	fmt.Fprintln(p.Out, p.Outline())
-	removePID := func() {}
-	defer func() { removePID() }()
-	p.open, p.configure = p.openOrImport, p.prepare
-	p.ready = func() {
-		removePID = p.writePID()
-		p.notify()
-	}
-	return p.Options.Run(ctx)
-}
 
 func (p *Plan) logHandler() (slog.Handler, error) {
 	var to io.Writer = p.console
@@ -48,7 +31,7 @@ func (p *Plan) logHandler() (slog.Handler, error) {
 		}
 	}
 	to = console.Escaping(to)
-	o := &slog.HandlerOptions{Level: p.level}
+	o := &slog.HandlerOptions{Level: &p.level}
 	if p.console.JSON {
 		return slog.NewJSONHandler(to, o), nil
 	}
@@ -69,28 +52,50 @@ func (a appender) Write(b []byte) (int, error) {
 }
 
 // prepare applies the configured parameters to srv. If there is a configuration file, it also sets up CONFIG
-// REWRITE to update that file with the parameters that have changed since startup or the previous rewrite.
+// REWRITE.
 func (p *Plan) prepare(srv *server.Server) error {
-	if err := p.setParams(srv); err != nil || p.config.File == "" {
-		return err
-	}
-	about := func(l conf.Line) string {
-		if l.Name == "user" && isDefaultUser(l.Args, p.Resp.Password) {
-			return "requirepass" // the line duplicates requirepass and would contradict a new value
+	srv.SetProcess(p)
+	for _, l := range p.params {
+		if err := srv.SetParam(l.Name, l.Value()); err != nil {
+			return l.Invalid(err)
 		}
-		return p.nameOf(l)
 	}
-	written := srv.Params()
-	srv.SetRewriter(p.config.File, func() error {
-		changed := srv.Params()
-		maps.DeleteFunc(changed, func(name, value string) bool { return written[name] == value })
-		err := conf.Rewrite(p.config.File, changed, about)
-		if err == nil {
-			maps.Copy(written, changed)
-		}
-		return err
-	})
+	if p.config.File != "" {
+		r := &rewriter{plan: p, srv: srv, params: srv.Params(), inherited: p.inheritedUsers()}
+		r.users = srv.UserSetting(r.inherited).Lines
+		srv.SetRewriter(p.config.File, r.rewrite)
+	}
 	return nil
+}
+
+// A rewriter implements CONFIG REWRITE. It writes the parameters and users that have changed since startup or the
+// previous rewrite.
+type rewriter struct {
+	plan      *Plan
+	srv       *server.Server
+	inherited map[string]string // the users that are not defined in the file itself
+
+	params map[string]string // the values at the previous rewrite
+	users  []string          // the user directives at the previous rewrite
+}
+
+func (r *rewriter) rewrite() error {
+	params, users := r.srv.Params(), r.srv.UserSetting(r.inherited)
+	var settings []redisconf.Setting
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if params[name] != r.params[name] {
+			settings = append(settings, redisconf.Setting{Name: name, Value: params[name]})
+		}
+	}
+	// A directive for the default user would override a new password.
+	if params["requirepass"] != r.params["requirepass"] || !slices.Equal(users.Lines, r.users) {
+		settings = append(settings, users)
+	}
+	err := conf.Rewrite(r.plan.config.File, settings, r.plan.nameOf)
+	if err == nil {
+		r.params, r.users = params, users.Lines
+	}
+	return err
 }
 
 // writePID writes the PID file and returns a function that removes it. As in Redis, a failure is only logged.
@@ -109,18 +114,18 @@ func (p *Plan) writePID() (remove func()) {
 	}
 }
 
-// notify tells systemd that the server is ready.
-func (p *Plan) notify() {
+// notify sends a change of the server's state, such as "READY=1", to systemd.
+func (p *Plan) notify(state string) {
 	socket := os.Getenv("NOTIFY_SOCKET")
 	if !p.supervised || socket == "" {
 		return
 	}
 	c, err := net.Dial("unixgram", socket)
 	if err == nil {
-		_, err = io.WriteString(c, "READY=1\n")
+		_, err = io.WriteString(c, state+"\n")
 		err = errors.Join(err, c.Close())
 	}
 	if err != nil {
-		p.Store.Logger.Warn("systemd cannot be told of the start", "error", err)
+		p.Store.Logger.Warn("cannot notify systemd", "state", state, "error", err)
 	}
 }
