@@ -58,6 +58,9 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 	if p.Watch != nil {
 		keys = append(keys, p.Watch.Keys()...)
 	}
+	if call := s.eng.StartCall(); call.Active() {
+		defer call.StopKeys(keys)
+	}
 	return runner.Update(ctx, s.eng, keys, p, func(ctx context.Context, in *runner.Session) error {
 		both := &struct { // one allocation instead of two
 			tx  Tx

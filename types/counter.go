@@ -27,8 +27,9 @@ func (c Counter) In(tx store.DB) Counter { return Counter{c.String.In(tx)} }
 func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
 	k := c.keyAt(new(engine.Key))
 	if c.tgt.Tx == nil {
+		call := c.tgt.Engine.StartFastWrite()
 		if sum, m, ok := c.tgt.Engine.IncrByFast(ctx, k, n, 0); ok {
-			return sum, c.tgt.Engine.AwaitCommit(ctx, m)
+			return sum, c.finishWrite(ctx, call, m)
 		}
 	}
 	return command.Value(ctx, c.tgt, command.IncrBy, *k, command.AddArgs{Key: *k, By: n})

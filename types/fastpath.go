@@ -42,3 +42,28 @@ func removeFast[T any](ctx context.Context, h *handle, kind engine.Kind, vs []T)
 	}
 	return 0, m, false
 }
+
+// finishRead ends a call that a read fast path has handled. It waits until the transaction at position is as durable
+// as the sync policy requires, so that a value that it wrote may be returned. A position of 0 needs no wait.
+func (h *handle) finishRead(ctx context.Context, position int64) error {
+	if position == 0 && !h.tgt.Engine.Observed() {
+		return nil
+	}
+	return h.tgt.Engine.FinishFastRead(ctx, h.keyAt(new(engine.Key)), position)
+}
+
+// finishWrite ends a call that a write fast path has handled. It waits until the commit m is as durable as the sync
+// policy requires. A fast path never sets m.FlushAll.
+func (h *handle) finishWrite(ctx context.Context, call engine.CallTimer, m engine.CommitPoint) error {
+	if m.Position == 0 && !call.Active() {
+		return nil
+	}
+	return h.awaitWrite(ctx, call, m)
+}
+
+// awaitWrite is separate so that finishWrite is inlined.
+//
+//go:noinline
+func (h *handle) awaitWrite(ctx context.Context, call engine.CallTimer, m engine.CommitPoint) error {
+	return h.tgt.Engine.FinishFastWrite(ctx, call, h.keyAt(new(engine.Key)), m)
+}

@@ -67,8 +67,9 @@ func (h *handle) keyAt(k *engine.Key) *engine.Key {
 // Redis: DEL
 func (h handle) Delete(ctx context.Context) (bool, error) {
 	if h.tgt.Tx == nil {
+		call := h.tgt.Engine.StartFastWrite()
 		if was, m, ok := h.tgt.Engine.DeleteFast(ctx, h.keyAt(new(engine.Key))); ok {
-			return was, h.tgt.Engine.AwaitCommit(ctx, m)
+			return was, h.finishWrite(ctx, call, m)
 		}
 	}
 	n, err := command.Value(ctx, h.tgt, command.Del, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})

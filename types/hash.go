@@ -41,8 +41,9 @@ func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.in(tx)} }
 //
 // Redis: HSET
 func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err error) {
+	call := h.tgt.Engine.StartFastWrite()
 	if added, m, handled := h.setFast(ctx, field, v); handled {
-		return added, h.tgt.Engine.AwaitCommit(ctx, m)
+		return added, h.finishWrite(ctx, call, m)
 	}
 	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
 		n, err := command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
@@ -109,8 +110,9 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 	if len(fields) == 0 {
 		return 0, ctx.Err()
 	}
+	call := h.tgt.Engine.StartFastWrite()
 	if removed, m, ok := removeFast(ctx, &h.handle, engine.Hash, fields); ok {
-		return removed, h.tgt.Engine.AwaitCommit(ctx, m)
+		return removed, h.finishWrite(ctx, call, m)
 	}
 	err = h.f().encodeAll(fields, func(parts [][]byte) error {
 		removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})
@@ -125,8 +127,9 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
+	call := h.tgt.Engine.StartFastWrite()
 	if sum, m, handled := h.addFast(ctx, field, n); handled {
-		return sum, h.tgt.Engine.AwaitCommit(ctx, m)
+		return sum, h.finishWrite(ctx, call, m)
 	}
 	err = h.f().encode(field, func(b []byte) error {
 		sum, err = command.Value(ctx, h.tgt, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})

@@ -22,7 +22,7 @@ func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled boo
 	}
 	if h.secondFormat() == formatString {
 		got, is := string(value), value != nil
-		if err = awaitCommit(ctx, h.tgt.Engine, l.Release()); err != nil {
+		if err = h.finishRead(ctx, l.Release()); err != nil {
 			return v, false, true, err
 		}
 		return as[V](got), is, true, nil
@@ -30,7 +30,7 @@ func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled boo
 	var r decoder[V]
 	c := h.v()
 	err = r.take(c, value)
-	if failed := awaitCommit(ctx, h.tgt.Engine, l.Release()); failed != nil {
+	if failed := h.finishRead(ctx, l.Release()); failed != nil {
 		err = failed
 	}
 	v, ok, err = r.finish(c, err)

@@ -69,8 +69,9 @@ func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64,
 }
 
 func (l List[T]) push(ctx context.Context, end End, vs []T) (length int64, err error) {
+	call := l.tgt.Engine.StartFastWrite()
 	if length, m, ok := l.pushFast(ctx, end, vs); ok {
-		return length, l.tgt.Engine.AwaitCommit(ctx, m)
+		return length, l.finishWrite(ctx, call, m)
 	}
 	row := command.LPush
 	if end == Back {

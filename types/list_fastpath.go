@@ -43,5 +43,5 @@ func (l *List[T]) spanFast(ctx context.Context, first, last int64) (r listDecode
 		return r, false, nil
 	}
 	r.takeSpan(l.c(), s)
-	return r, true, awaitCommit(ctx, l.tgt.Engine, guard.Release())
+	return r, true, l.finishRead(ctx, guard.Release())
 }

@@ -24,8 +24,9 @@ func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
 }
 
 func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
+	call := l.tgt.Engine.StartFastWrite()
 	if v, m, ok := l.popFast(ctx, end); ok {
-		return v, true, l.tgt.Engine.AwaitCommit(ctx, m)
+		return v, true, l.finishWrite(ctx, call, m)
 	}
 	row := command.LPop
 	if end == Back {

@@ -35,8 +35,9 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	if len(vs) == 1 {
 		var number [20]byte
 		if b, ok := fastBytes(&s.handle, s.format(), vs[0], &number); ok {
+			call := s.tgt.Engine.StartFastWrite()
 			if added, m, ok := command.SAddFast(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), 0, b); ok {
-				return added, s.tgt.Engine.AwaitCommit(ctx, m)
+				return added, s.finishWrite(ctx, call, m)
 			}
 		}
 	}
@@ -47,8 +48,9 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 //
 // Redis: SREM
 func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) {
+	call := s.tgt.Engine.StartFastWrite()
 	if removed, m, ok := removeFast(ctx, &s.handle, engine.Set, vs); ok {
-		return removed, s.tgt.Engine.AwaitCommit(ctx, m)
+		return removed, s.finishWrite(ctx, call, m)
 	}
 	return s.change(ctx, command.SRem, vs)
 }
@@ -71,7 +73,7 @@ func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	var number [20]byte
 	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
 		if is, l, ok := command.AcquireMember(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), b); ok {
-			return is, awaitCommit(ctx, s.tgt.Engine, l.Release())
+			return is, s.finishRead(ctx, l.Release())
 		}
 	}
 	err = s.c().encode(v, func(b []byte) error {

@@ -47,8 +47,8 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	if !handled {
 		return s.get(ctx)
 	}
-	if position != 0 {
-		if err = awaitCommit(ctx, s.tgt.Engine, position); err != nil {
+	if position != 0 || s.tgt.Engine.Observed() {
+		if err = s.finishRead(ctx, position); err != nil {
 			return v, false, err
 		}
 	}
@@ -69,8 +69,9 @@ func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
 func (s String[T]) Set(ctx context.Context, v T) error {
 	var number [20]byte
 	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
+		call := s.tgt.Engine.StartFastWrite()
 		if m, ok := s.tgt.Engine.SetFast(ctx, s.keyAt(new(engine.Key)), b, 0, 0); ok {
-			return s.tgt.Engine.AwaitCommit(ctx, m)
+			return s.finishWrite(ctx, call, m)
 		}
 	}
 	_, err := s.SetWith(ctx, v, SetOptions{})
@@ -116,8 +117,9 @@ func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool
 func (h *handle) setEncoded(ctx context.Context, b []byte, o *SetOptions) (written bool, err error) {
 	k := h.keyAt(new(engine.Key))
 	if ttl, ok := o.Expiry.ttl.Relative(); ok && o.If == Always && h.tgt.Tx == nil {
+		call := h.tgt.Engine.StartFastWrite()
 		if m, ok := h.tgt.Engine.SetFast(ctx, k, b, ttl, 0); ok {
-			return true, h.tgt.Engine.AwaitCommit(ctx, m)
+			return true, h.finishWrite(ctx, call, m)
 		}
 	}
 	r, err := command.Value(ctx, h.tgt, command.Set, *k, o.args(command.SetArgs{Key: *k, Value: b}))

@@ -25,7 +25,7 @@ func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlo
 			if !handled {
 				return s.get(ctx)
 			}
-			if err = awaitCommit(ctx, s.tgt.Engine, position); err != nil {
+			if err = s.finishRead(ctx, position); err != nil {
 				return v, false, err
 			}
 			return narrow[T](n, bits), true, nil
@@ -75,23 +75,10 @@ func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seql
 // failed, and the caller must then not return the value to the user.
 func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
 	position, ok := h.tgt.Engine.Validate(at, version, seen)
-	return ok, awaitCommit(ctx, h.tgt.Engine, position)
-}
-
-// awaitCommit waits until the transaction at position is as durable as the sync policy requires, so that a value
-// that it wrote may be returned. A position of 0 needs no wait.
-func awaitCommit(ctx context.Context, e *engine.Engine, position int64) error {
-	if position == 0 {
-		return nil
+	if !ok {
+		return false, nil
 	}
-	return awaitPosition(ctx, e, position)
-}
-
-// awaitPosition is separate so that awaitCommit is inlined.
-//
-//go:noinline
-func awaitPosition(ctx context.Context, e *engine.Engine, position int64) error {
-	return e.AwaitCommit(ctx, engine.CommitPoint{Position: position})
+	return true, h.finishRead(ctx, position)
 }
 
 // multiGet holds the reusable buffers of GetMany.
@@ -119,8 +106,11 @@ func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *m
 		list[i] = Maybe[T]{as[T](strings.Clone(l.Value)), l.Result == engine.Present}
 	}
 	position, handled := e.ValidateMany(m.looks)
-	if err = awaitCommit(ctx, e, position); !handled || err != nil {
-		return nil, handled, err
+	if !handled {
+		return nil, false, nil
+	}
+	if err = e.FinishFastRead(ctx, &m.keys[0], position); err != nil {
+		return nil, true, err
 	}
 	return list, true, nil
 }

@@ -42,6 +42,9 @@ func (t Topic[T]) Name() string { return t.h.Key() }
 func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error) {
 	c := codecAt(&t.h, 0, new(codec[T]))
 	err = c.encode(v, func(b []byte) error {
+		if at := t.h.tgt; at.Tx == nil && at.Remote == nil { // otherwise Send runs a command, which is observed
+			defer at.Engine.StartCall().Stop(nil)
+		}
 		receivers, err = command.PublishArgs{Channel: t.h.key().B, Message: b}.Send(ctx, t.h.tgt)
 		return err
 	})

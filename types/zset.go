@@ -41,8 +41,9 @@ type Scored[T any] struct {
 //
 // Redis: ZADD
 func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, err error) {
+	call := z.tgt.Engine.StartFastWrite()
 	if added, m, handled := z.addFast(ctx, member, score); handled {
-		return added, z.tgt.Engine.AwaitCommit(ctx, m)
+		return added, z.finishWrite(ctx, call, m)
 	}
 	n, err := z.AddMany(ctx, Scored[T]{member, score})
 	return n > 0, err
@@ -117,8 +118,9 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
 	}
+	call := z.tgt.Engine.StartFastWrite()
 	if score, m, handled := z.incrFast(ctx, member, by); handled {
-		return score, z.tgt.Engine.AwaitCommit(ctx, m)
+		return score, z.finishWrite(ctx, call, m)
 	}
 	err = z.c().encode(member, func(b []byte) error {
 		score, err = command.Value(ctx, z.tgt, command.ZIncrBy, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
@@ -152,8 +154,9 @@ func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err e
 	if len(members) == 0 {
 		return 0, ctx.Err()
 	}
+	call := z.tgt.Engine.StartFastWrite()
 	if removed, m, ok := removeFast(ctx, &z.handle, engine.ZSet, members); ok {
-		return removed, z.tgt.Engine.AwaitCommit(ctx, m)
+		return removed, z.finishWrite(ctx, call, m)
 	}
 	err = z.c().encodeAll(members, func(parts [][]byte) error {
 		removed, err = command.Value(ctx, z.tgt, command.ZRem, z.key(), command.MembersArgs{Key: z.key(), Members: parts})

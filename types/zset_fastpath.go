@@ -40,12 +40,12 @@ func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []
 		return nil, false, nil
 	}
 	if z.format() == formatString {
-		list, err = copyStringMembers[T](entries), awaitCommit(ctx, z.tgt.Engine, l.Release())
+		list, err = copyStringMembers[T](entries), z.finishRead(ctx, l.Release())
 		return list, true, err
 	}
 	var got scoredDecoder[T]
 	c := z.c()
 	_ = got.take(c, command.Scores{Entries: entries})
-	list, err = got.members(c, awaitCommit(ctx, z.tgt.Engine, l.Release()))
+	list, err = got.members(c, z.finishRead(ctx, l.Release()))
 	return list, true, err
 }

@@ -22,7 +22,7 @@ func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, e
 	var number [20]byte
 	if b, ok := fastBytes(&z.handle, z.format(), member, &number); ok {
 		if score, found, l, ok := command.AcquireScore(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), b); ok {
-			return score, found, awaitCommit(ctx, z.tgt.Engine, l.Release())
+			return score, found, z.finishRead(ctx, l.Release())
 		}
 	}
 	err = z.c().encode(member, func(b []byte) error {

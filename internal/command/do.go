@@ -70,7 +70,10 @@ func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, 
 	if t.Remote != nil {
 		return doRemote(ctx, t, r, []engine.Key{key}, a, onResult, work)
 	}
-	return t.runKey(ctx, r.untyped.needs, &key, work)
+	call := t.Engine.StartCall()
+	err := t.runKey(ctx, r.untyped.needs, &key, work)
+	call.Stop(&key)
+	return err
 }
 
 // runKey calls work with key locked, in t's transaction or else in a new one. If the command fails, runKey adds the
@@ -107,7 +110,10 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engin
 	if t.Remote != nil {
 		return doRemote(ctx, t, r, keys, a, onResult, work)
 	}
-	return t.runKeys(ctx, r.untyped.needs, keys, work)
+	call := t.Engine.StartCall()
+	err := t.runKeys(ctx, r.untyped.needs, keys, work)
+	call.StopKeys(keys)
+	return err
 }
 
 // runKeys calls work with keys locked, in t's transaction or else in a new one. If the command fails, runKeys adds

@@ -23,15 +23,17 @@ func DoWait[A, R any](ctx context.Context, t *Target, r *Def[A, R], a A, onResul
 	if t.Remote != nil {
 		return doRemote(ctx, t, r, all, a, onResult, work)
 	}
-	if t.Tx != nil {
-		return WithKeys(t.Tx.Run(ctx, r.untyped.needs, work), all...)
-	}
 	return t.runWait(ctx, &r.untyped.Base, spec, all, work)
 }
 
 // runWait runs work on t's engine. While work returns engine.ErrEmpty, runWait blocks and reruns it whenever one of
-// spec.Keys becomes ready.
+// spec.Keys becomes ready. In a transaction it does not block.
 func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engine.Key, work func(*engine.Tx) error) error {
+	call := t.Engine.StartCall()
+	defer func() { call.StopKeys(keys) }()
+	if t.Tx != nil {
+		return WithKeys(t.Tx.Run(ctx, def.needs, work), keys...)
+	}
 	if err := runner.Admit(ctx, t.Engine, def.needs); err != nil {
 		return err
 	}
@@ -63,7 +65,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 		return err
 	})
 	if err == runner.ErrParked {
-		if err := wait(ctx, t.Engine, w, demoted); err != nil {
+		if call.Exclude(func() { err = wait(ctx, t.Engine, w, demoted) }); err != nil {
 			return err
 		}
 		m, err = w.CommitPoint(), result

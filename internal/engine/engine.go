@@ -47,6 +47,9 @@ type Engine struct {
 
 	config atomic.Pointer[Config]
 
+	observers   atomic.Pointer[observers] // see ObserveCalls; nil if there are none
+	observersMu sync.Mutex                // serializes changes to observers
+
 	readStats []readCounters // see counters
 
 	libraries atomic.Pointer[Libraries] // written with all stripes held

@@ -130,7 +130,9 @@ func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ..
 	if at.Remote != nil && at.Tx == nil {
 		return s.runRemote(ctx, at, caller.Keys, caller.Args)
 	}
+	call := at.Engine.StartCall()
 	reply, err := caller.Run(ctx, at, compiled)
+	call.StopKeys(caller.Keys)
 	if err == nil {
 		err = decode(reply, &result)
 	}

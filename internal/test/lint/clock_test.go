@@ -18,6 +18,7 @@ func clockExceptions() map[string]string {
 		"internal/command/scripting/evaluator.go": "how long a script has run; only its effects are replicated",
 		"internal/engine/clock.go":                "the default clock",
 		"internal/engine/engine.go":               "the default seed of a stripe's random source",
+		"internal/engine/observe.go":              "how long a call has taken, for diagnostics",
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 	}
