@@ -112,6 +112,7 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 	c.setLimits(o.MaxEntries, o.MaxWeight)
 	c.sweeper.soonest.Store(never)
 	c.life, c.cancel = context.WithCancel(e.Context())
+	e.AddCache(c)
 	context.AfterFunc(c.life, e.Contained("closing a cache", c.Close))
 	return c
 }
@@ -123,6 +124,7 @@ func parts(entries, minSize int) int { return 1 << bits.Len(uint(min(entries/min
 func (c *Cache[K, V]) Close() {
 	c.closeOnce.Do(func() {
 		c.closed.Store(true)
+		c.eng.RemoveCache(c)
 		c.cancel()
 		c.sweeper.stop()
 		c.Clear()

@@ -2,10 +2,13 @@ package cache
 
 import (
 	"math/bits"
+	"reflect"
 	"runtime"
 	"sync/atomic"
 	"time"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/engine"
 )
 
 // Stats holds the counters of a cache. The fields are documented on types.CacheStats.
@@ -58,4 +61,24 @@ func (c *Cache[K, V]) Stats() Stats {
 	s.Hits += s.StaleHits
 	s.Weight = max(s.Entries+c.extra.Load(), 0)
 	return s
+}
+
+// Summary implements engine.Cache.
+func (c *Cache[K, V]) Summary() engine.CacheSummary {
+	return summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
+}
+
+func summarize(s Stats, key, value reflect.Type, maxEntries, maxWeight int64) engine.CacheSummary {
+	limit := func(n int64) int64 {
+		if n == never {
+			return 0
+		}
+		return n
+	}
+	return engine.CacheSummary{
+		KeyType: key.String(), ValueType: value.String(),
+		Entries: s.Entries, MaxEntries: limit(maxEntries), Weight: s.Weight, MaxWeight: limit(maxWeight),
+		Hits: s.Hits, Misses: s.Misses, Loads: s.Loads, LoadErrors: s.LoadErrors, LoadTime: s.LoadTime,
+		Evictions: s.Evictions, Expirations: s.Expirations,
+	}
 }

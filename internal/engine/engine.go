@@ -90,6 +90,7 @@ type Engine struct {
 	notifier      *subscription // see updateNotifier
 	evictor       evictor
 	acks          Acks
+	caches        caches
 	snapshotState
 
 	log *asynclog.Log
