@@ -1,0 +1,139 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// This file lets diagnostic tools read the keyspace without affecting it. These reads count no hit or miss, record no
+// access and delete no expired key. They lock one stripe at a time, for a bounded amount of work. Their callbacks run
+// under that lock: they must be brief, must not use the engine, and must copy the data that they retain.
+
+// ErrLeased is returned by Peek and PeekScan if a running transaction has leased (reserved) the stripe, whose keys may
+// therefore have uncommitted changes.
+var ErrLeased = errors.New("reside: the key is locked by a running transaction")
+
+const (
+	peekTimeout = 10 * time.Millisecond // the longest wait for a lease
+	peekBatch   = 256                   // entries visited under one lock
+)
+
+// peek calls f with the keys of database db in s, unless there are none.
+func (s *stripe) peek(db int, f func(*index)) error {
+	if err := s.eng.Err(); err != nil {
+		return err
+	}
+	if !s.lockUnlessLeased() {
+		ctx, cancel := context.WithTimeout(context.Background(), peekTimeout)
+		defer cancel()
+		for locked := false; !locked; locked = s.lockUnlessLeased() {
+			if s.awaitLease(ctx) != nil || ctx.Err() != nil {
+				return ErrLeased
+			}
+		}
+	}
+	defer s.unlock()
+	if sp := s.space(db); sp != nil && sp.keys.len() > 0 {
+		f(&sp.keys)
+	}
+	return nil
+}
+
+// ExpiryCutoff returns the earliest expiration time, in Unix milliseconds, of a key or field that has not expired.
+func (e *Engine) ExpiryCutoff() int64 { return e.Now() + e.expiryOffset }
+
+func (e *Entry) liveAt(cutoff int64) bool { return e.Deadline() == 0 || cutoff <= e.Deadline() }
+
+// KeyHash returns the hash of the entry's key. It takes constant time even for a long key.
+func (e *Entry) KeyHash() uint64 {
+	if e.packed() {
+		return KeyOf(e.Key()).Hash
+	}
+	return e.asObject().hash
+}
+
+// Peek calls fn with an unexpired entry of db whose key has the given hash, if there is one.
+func (e *Engine) Peek(db int, hash uint64, fn func(*Entry)) error {
+	cutoff := e.ExpiryCutoff()
+	return e.stripe(hash).peek(db, func(x *index) {
+		for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
+			if ent := x.entry(at.Ref()); ent.KeyHash() == hash && ent.liveAt(cutoff) {
+				fn(ent)
+				return
+			}
+		}
+	})
+}
+
+// PeekScan calls fn with a batch of unexpired entries of db, and returns the next cursor, or 0 at the end. It has the
+// cursors and guarantees of Tx.Scan. fn also receives a cursor from which a scan visits its entry again. With
+// ErrLeased, next skips the rest of the stripe.
+func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry)) (next uint64, err error) {
+	n, cutoff := uint64(len(e.stripes)), e.ExpiryCutoff()
+	i, inner := cursor%n, cursor/n
+	next = (i + 1) % n
+	err = e.stripes[i].peek(db, func(x *index) {
+		for work := 0; work < peekBatch; work++ {
+			at := inner*n + i
+			inner = x.scan(inner, func(ent *Entry) {
+				if work++; ent.liveAt(cutoff) {
+					fn(at, ent)
+				}
+			})
+			if inner == 0 {
+				return
+			}
+		}
+		next = inner*n + i
+	})
+	return next, err
+}
+
+// Sample calls fn with a sample of the entries of db, including expired ones that still use memory. weight is the
+// number of entries that ent represents; it is 1 for all entries if the sample is complete.
+//
+// Collections and long strings are sampled separately from short strings, so that a few large keys are found among
+// millions of small ones. Each of the two samples has about limit entries at most. Sample skips leased stripes and
+// returns the fraction of stripes that it has read.
+func (e *Engine) Sample(db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
+	quota := min(max(limit/len(e.stripes), 1), 2*peekBatch)
+	for _, s := range e.all {
+		err := s.peek(db, func(x *index) {
+			x.samplePacked(quota, fn)
+			x.sampleObjects(quota, fn)
+		})
+		if err == nil {
+			read++
+		} else if err != ErrLeased {
+			return 0, err
+		}
+	}
+	return read / float64(len(e.stripes)), nil
+}
+
+// samplePacked calls fn with the packed strings among the first quota entries of the hash table, whose order is
+// unrelated to names and sizes.
+func (x *index) samplePacked(quota int, fn func(*Entry, float64)) {
+	left := min(quota, x.len())
+	weight := float64(x.len()) / float64(left)
+	for ent := range x.all() {
+		if ent.packed() {
+			fn(ent, weight)
+		}
+		if left--; left == 0 {
+			return
+		}
+	}
+}
+
+// sampleObjects calls fn with the objects in up to quota evenly spaced slots.
+func (x *index) sampleObjects(quota int, fn func(*Entry, float64)) {
+	n := min(quota, len(x.objects))
+	step := float64(len(x.objects)) / float64(max(n, 1))
+	for i := range n {
+		if b := x.objects[int(float64(i)*step)]; b != nil {
+			fn(&b.Entry, step)
+		}
+	}
+}
