@@ -9,6 +9,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/scripting"
@@ -35,6 +36,8 @@ type conn struct {
 	walker     arg.Walker
 	calls      calls
 	counter    callCounter
+	timedArgs  [][]byte // the running command, if runTimed runs it
+	shown      shownCalls
 	last       *command.Named // the last result of find
 	hashes     []uint64       // hashes of the first key of each pipelined command; see prefetch
 
@@ -49,6 +52,7 @@ type conn struct {
 	commitPoint   engine.CommitPoint // must be awaited before the replies in out are sent
 	wrote         int64              // the position of the client's last write
 	quit          bool
+	redirectable  bool  // CLIENT CAPA redirect
 	lastPublished int64 // sequence number of the client's last unsent published message, or 0
 
 	unchanged     bool  // the command whose reply overflowed has changed nothing
@@ -56,10 +60,12 @@ type conn struct {
 	memoryAtBegin int64 // the store's memory use when the running script or EXEC began
 	aborting      error // why the running script or EXEC has to be rolled back, or nil
 	state         clientState
+	use           connMemory
 
 	pushes          pushes
 	invalidationSeq int64           // sequence number of the last invalidation when this batch began
 	tracker         *engine.Tracker // nil until CLIENT TRACKING ON
+	everMonitor     bool            // the client has sent MONITOR
 	subs            *subscriptions  // nil until the first subscription
 	subsMu          sync.Mutex      // guards the contents of subs, which a slot map change may also modify
 	peer            *repl.Peer      // nil until REPLCONF
@@ -124,7 +130,8 @@ func newClient(s *Server) *conn {
 	c.counter.stats = &s.stats
 	c.out.Proto, c.proto, c.queued = 2, 2, -1
 	c.out.Limit = c.maxOutputSize
-	c.authed = c.set.password == ""
+	c.user = s.users.Default()
+	c.authed = c.user.Rules().Open()
 	return c
 }
 
@@ -282,6 +289,7 @@ func (c *conn) cleanup() {
 	c.counter.endBatch()
 	c.srv.eng.Unwatch(&c.watch)
 	c.unsubscribeAll()
+	c.setMonitor(false)
 	c.untrack()
 	c.srv.messages.sendAsync(c.srv) // send the client's published messages even if its reply was never sent
 	if c.replica != nil {
@@ -292,6 +300,8 @@ func (c *conn) cleanup() {
 	c.srv.unregister(c) // before Close, so that a client that reconnects finds room under maxclients
 	_ = c.sock.Close()
 	c.sock.Wait()
+	c.use.exempt.Store(true)
+	c.recount()
 }
 
 // noWriteDeadline hides the write deadline of a connection from package tls. Its CloseWrite sets the deadline
@@ -322,7 +332,8 @@ type profile struct {
 	name    string
 	libName string
 	libVer  string
-	authed  bool // authenticated
+	user    *acl.User
+	authed  bool // authenticated, or connected when no password was needed
 	db      int
 	proto   int
 	queued  int // number of commands queued by MULTI, or -1 outside MULTI
@@ -331,13 +342,14 @@ type profile struct {
 	queuedBytes  int64
 	readsReplica bool // READONLY
 
-	replica  *repl.Replica // nil until SYNC or PSYNC
-	watching bool
-	noEvict  bool
-	noTouch  bool
-	tracking tracking
-	counts   [pubsub.Kinds]int // subscriptions
-	broken   atomic.Bool       // the REDIRECT target has disconnected
+	replica   *repl.Replica // nil until SYNC or PSYNC
+	isMonitor bool
+	watching  bool
+	noEvict   bool
+	noTouch   bool
+	tracking  tracking
+	counts    [pubsub.Kinds]int // subscriptions
+	broken    atomic.Bool       // the REDIRECT target has disconnected
 
 	seen   atomic.Int64 // unix ms of the last batch of commands
 	cmd    atomic.Int32 // ID of the last command, plus 1

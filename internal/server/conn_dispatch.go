@@ -46,18 +46,16 @@ func (c *conn) dispatch(argv [][]byte) {
 	case err != nil:
 		c.reject(cmd, err)
 	case c.multi != nil && !cmd.Meta().Flags.Has(command.Immediate):
-		c.enqueue(cmd, rest)
-	default:
+		c.enqueue(cmd, argv)
+	case c.canGroup(cmd) && c.in.Buffered() > 0 && c.in.Consumed() <= bigBytes:
 		c.counter.begin(cmd.ID)
-		if c.subs != nil {
-			c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
+		if c.runAndReply(cmd, argv, rest); c.out.Len() <= maxPending {
+			c.counter.count(cmd.ID)
+		} else { // a large reply may have taken long
+			c.endTimed(cmd, argv, fromClient, c.counter.at)
 		}
-		if err := c.run(cmd, rest); c.out.Overflowed() {
-			c.dropReply()
-		} else if err != nil {
-			c.fail(cmd, err)
-		}
-		c.counter.count(cmd.ID)
+	default:
+		c.runTimed(cmd, argv, rest)
 	}
 	if c.mute != repliesOn {
 		c.mute.apply(&c.out, c.mark)
@@ -71,6 +69,18 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 	if c.srv.node != nil {
 		c.endRouting(cmd)
+	}
+}
+
+// runAndReply runs the command in argv and writes its reply. rest holds the arguments after the command name.
+func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
+	if c.subs != nil {
+		c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
+	}
+	if err := c.run(cmd, argv, rest); c.out.Overflowed() {
+		c.dropReply()
+	} else if err != nil {
+		c.fail(cmd, err)
 	}
 }
 
@@ -88,14 +98,25 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	switch {
 	case flags.Has(command.Protected) && !c.srv.opt.Debug:
 		return errDebugOff
-	case !c.authenticated() && !flags.Has(command.NoAuth):
+	case (!c.authed || c.guest != nil) && !c.authenticated() && !flags.Has(command.NoAuth):
 		return errNoAuth
 	case c.replica != nil: // a replica is never delayed, and no reply may enter its stream
 		return orElse(cmd.Meta().Name == "replconf", nil, errFromReplica)
 	case c.multi != nil && flags.Has(command.NoMulti):
 		return errNoMulti
-	case c.srv.node != nil:
+	case c.isMonitor && flags.Has(command.Write|command.ReadOnly|command.MayReplicate|command.RunsScript):
+		return errMonitorKeys
+	case c.restricted():
+		if err := c.authorize(cmd, argv, fromClient); err != nil {
+			return err
+		}
+	}
+	if c.srv.node != nil {
 		if err := c.route(cmd, argv); err != nil {
+			return err
+		}
+	} else if c.redirectable {
+		if err := c.redirection(flags); err != nil {
 			return err
 		}
 	}
@@ -112,7 +133,10 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 		if !c.srv.pause.wait(c, flags) {
 			return errDisconnected
 		}
-		err = c.mayStart(cmd) // the state may have changed during the pause
+		// The user and the store may have changed during the pause.
+		if err = c.authorize(cmd, argv, fromClient); err == nil {
+			err = c.mayStart(cmd)
+		}
 	}
 	return err
 }
@@ -196,7 +220,7 @@ func (c *conn) reject(cmd *command.Named, err error) {
 // redirections, are returned unchanged.
 func abortedBy(err error) error {
 	text := command.ErrorText(err)
-	if code, _, _ := strings.Cut(text, " "); isClusterError(code) {
+	if code, _, _ := strings.Cut(text, " "); isClusterError(code) || code == "REDIRECT" {
 		return err
 	}
 	return arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")}
@@ -219,9 +243,14 @@ func (c *conn) writeError(err error) {
 }
 
 // run runs a command outside a transaction.
-func (c *conn) run(cmd *command.Named, argv [][]byte) error {
+func (c *conn) run(cmd *command.Named, argv, rest [][]byte) error {
+	if c.restricted() {
+		if err := c.checkSortPatterns(cmd, argv); err != nil {
+			return err
+		}
+	}
 	call := c.calls.get(cmd)
-	if err := call.Decode(&c.walker, argv, c.db); err != nil {
+	if err := call.Decode(&c.walker, rest, c.db); err != nil {
 		return err
 	}
 	if call.session != nil {
@@ -371,7 +400,7 @@ func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error
 			return nil, nil, unknownCommand(argv)
 		case cmd == nil:
 			return nil, nil, arg.Errf("unknown subcommand '%s'. Try %s HELP.", arg.CString(argv[1], 128), strings.ToUpper(string(argv[0])))
-		case cmd.Subs == nil && n == 1:
+		case cmd.Subs == nil && n == 1 && cmd.Is(argv[0]): // not a renamed command
 			c.last = cmd
 		}
 	}
