@@ -16,7 +16,8 @@ var ErrLeased = errors.New("reside: the key is locked by a running transaction")
 
 const (
 	peekTimeout = 10 * time.Millisecond // the longest wait for a lease
-	peekBatch   = 256                   // entries visited under one lock
+	peekBatch   = 32                    // entries and buckets that PeekScan visits under one lock
+	sampleBatch = 512                   // entries of each class that Sample visits under one lock
 )
 
 // peek calls f with the keys of database db in s, unless there are none.
@@ -97,7 +98,7 @@ func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry))
 // millions of small ones. Each of the two samples has about limit entries at most. Sample skips leased stripes and
 // returns the fraction of stripes that it has read.
 func (e *Engine) Sample(db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
-	quota := min(max(limit/len(e.stripes), 1), 2*peekBatch)
+	quota := min(max(limit/len(e.stripes), 1), sampleBatch)
 	for _, s := range e.all {
 		err := s.peek(db, func(x *index) {
 			x.samplePacked(quota, fn)
