@@ -19,6 +19,7 @@ func clockExceptions() map[string]string {
 		"internal/engine/clock.go":                "the default clock",
 		"internal/engine/engine.go":               "the default seed of a stripe's random source",
 		"internal/engine/observe.go":              "how long a call has taken, for diagnostics",
+		"store/debug/history.go":                  "the time axis of the plots",
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 	}

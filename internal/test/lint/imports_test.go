@@ -82,6 +82,8 @@ func layers() []row {
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
+		{"store/debug", []string{"internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
+			"internal/base/glob", "internal/ds/..."}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "store", "store/script"}},

@@ -1,0 +1,141 @@
+// Package debug serves a read-only web page about a store: plots of its load, its memory by type and key prefix, slow
+// calls, persistence, replication, clients, caches and a key browser.
+//
+//	h := debug.NewHandler(s, debug.Options{ShowKeys: true})
+//	defer h.Close()
+//	mux.Handle("/debug/reside/", h)
+//
+// Importing the package registers nothing and collects nothing. The page needs no JavaScript and no internet access.
+// It shows keys and values only if [Options] allow it. Like net/http/pprof, it belongs on an internal address.
+package debug
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/subtle"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+)
+
+// Options configure a [Handler]. The zero value shows neither keys nor values, and needs no password.
+type Options struct {
+	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
+	// names that clients have given themselves. The default is false.
+	ShowKeys bool
+	// ShowValues also shows values, including hash fields and set members, and the texts that can contain them: the
+	// arguments of slow commands, and error messages. It has no effect without ShowKeys. The default is false.
+	ShowValues bool
+	// Password enables HTTP basic authentication, with any user name. Browsers send the password in the clear unless
+	// the page is served over TLS. The default is no authentication.
+	Password string
+	// SlowThreshold is the duration from which a typed call is listed as slow. It includes waits for locks and for the
+	// disk, but not the time for which a blocking call waits for data. A negative value disables the list. RESP
+	// servers have their own threshold, slowlog-log-slower-than. The default is 10 ms.
+	SlowThreshold time.Duration
+}
+
+const (
+	defaultSlowThreshold = 10 * time.Millisecond
+	maxRenders           = 2 // pages that a Handler builds concurrently; other requests wait
+)
+
+// A Handler serves the debug page of one store. It ignores the path of a request, and its links change only the query,
+// so it can be mounted at any path, with or without [http.StripPrefix]. It is safe for concurrent use.
+type Handler struct {
+	store     *store.Store
+	eng       *engine.Engine
+	opts      Options
+	remote    bool
+	defaultDB int
+	renders   chan struct{}        // a semaphore
+	observer  *engine.CallObserver // nil for a remote store
+	history   history
+	slow      slowCalls
+
+	closeOnce sync.Once
+	closed    chan struct{}
+	collector sync.WaitGroup
+}
+
+// NewHandler returns a handler for all databases of s, and starts collecting statistics in one goroutine. Collection
+// ends when the handler or the store is closed.
+func NewHandler(s *store.Store, o Options) *Handler {
+	o.ShowValues = o.ShowValues && o.ShowKeys
+	o.SlowThreshold = cmp.Or(o.SlowThreshold, defaultSlowThreshold)
+	h := &Handler{
+		store: s, eng: bridge.Engine(s), opts: o,
+		remote: bridge.Target(s).Remote != nil, defaultDB: bridge.Target(s).DB,
+		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}),
+	}
+	if !h.remote {
+		h.observeCalls()
+		h.collector.Go(h.eng.Contained("debug page statistics", h.collect))
+	}
+	return h
+}
+
+// Close stops collecting statistics. Later requests get status 503. It does not close the store, always returns nil,
+// and may be called more than once.
+func (h *Handler) Close() error {
+	h.closeOnce.Do(func() { close(h.closed) })
+	h.collector.Wait()
+	return nil
+}
+
+// ServeHTTP implements [http.Handler]. It accepts only GET and HEAD.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	header := w.Header()
+	header.Set("Content-Security-Policy", assets().policy)
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Referrer-Policy", "no-referrer")
+	header.Set("Cross-Origin-Resource-Policy", "same-origin")
+	header.Set("Cache-Control", "no-store")
+	if !h.authorized(r) {
+		header.Set("WWW-Authenticate", `Basic realm="Reside", charset="UTF-8"`)
+		http.Error(w, "This page needs a password.", http.StatusUnauthorized)
+		return
+	}
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		header.Set("Allow", "GET, HEAD")
+		http.Error(w, "This page is read-only.", http.StatusMethodNotAllowed)
+		return
+	}
+	select {
+	case h.renders <- struct{}{}:
+	case <-r.Context().Done():
+		http.Error(w, "The request was canceled.", http.StatusServiceUnavailable)
+		return
+	}
+	var status int
+	var body []byte
+	err := h.eng.Contain("debug page", func() (err error) {
+		defer func() { <-h.renders }() // before the write, so that a slow client does not delay others
+		status, body, err = h.render(r.Context(), r.URL.Query())
+		return err
+	})
+	if err != nil {
+		http.Error(w, "The page cannot be rendered.", http.StatusInternalServerError)
+		return
+	}
+	header.Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(status)
+	if r.Method == http.MethodGet {
+		_, _ = w.Write(body) // fails only if the client has left
+	}
+}
+
+// authorized reports whether r has the password, if there is one. It compares digests, so that the time that it takes
+// does not reveal the password's length either.
+func (h *Handler) authorized(r *http.Request) bool {
+	if h.opts.Password == "" {
+		return true
+	}
+	_, password, _ := r.BasicAuth()
+	got, want := sha256.Sum256([]byte(password)), sha256.Sum256([]byte(h.opts.Password))
+	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
+}

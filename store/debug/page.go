@@ -1,0 +1,211 @@
+package debug
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	_ "embed" // for the template and the style sheet
+	"encoding/base64"
+	"errors"
+	"html/template"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+)
+
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed style.css
+	styleCSS string
+)
+
+// compiledAssets holds the parsed template and the Content-Security-Policy, which allows only the style sheet.
+type compiledAssets struct {
+	template *template.Template
+	policy   string
+}
+
+// assets compiles the embedded files on first use.
+var assets = sync.OnceValue(func() compiledAssets {
+	digest := sha256.Sum256([]byte(styleCSS))
+	return compiledAssets{
+		template: template.Must(template.New("page").Funcs(template.FuncMap{
+			"style": func() template.CSS { return template.CSS(styleCSS) },
+			"bytes": formatBytes, "count": formatCount, "duration": formatDuration, "clock": formatClock,
+			"ratio": formatRatio,
+		}).Parse(pageHTML)),
+		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'; " +
+			"img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+	}
+})
+
+// page is the data of the template. One of the fields from Message to Key is set.
+type page struct {
+	Name     string // of the selected tab
+	Tabs     []tab
+	Refresh  bool
+	Problems []problem
+
+	Message  *messageError
+	Overview *overview
+	Memory   *memoryView
+	Slow     *slowView
+	Clients  *clientsView
+	Keys     *keysView
+	Key      *keyView
+}
+
+type tab struct{ Name, Title string }
+
+var tabs = []tab{
+	{"overview", "Overview"}, {"memory", "Memory"}, {"slow", "Slow calls"}, {"clients", "Clients"}, {"keys", "Keys"},
+}
+
+// A messageError is a page that consists of an explanation.
+type messageError struct {
+	status      int
+	Title, Text string
+	Facts       []fact
+}
+
+func (m *messageError) Error() string { return m.Title }
+
+func message(status int, title, text string) *messageError {
+	return &messageError{status: status, Title: title, Text: text}
+}
+
+// A fact is a labeled figure. It never contains a key or a value.
+type fact struct{ Label, Value string }
+
+// render returns the status and the HTML of the page that the query q selects.
+func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []byte, err error) {
+	p := &page{Name: cmp.Or(q.Get("page"), "overview")}
+	if p.Message = h.unavailable(); p.Message == nil {
+		p.Tabs = tabs
+		err := h.fill(ctx, p, q)
+		if err != nil && !errors.As(err, &p.Message) {
+			canceled := message(http.StatusServiceUnavailable, "The request was canceled", "Reload the page.")
+			p.Message = cmp.Or(h.unavailable(), canceled)
+		}
+	}
+	if status = http.StatusOK; p.Message != nil {
+		status = p.Message.status
+	}
+	var b bytes.Buffer
+	err = assets().template.Execute(&b, p)
+	return status, b.Bytes(), err
+}
+
+// fill collects the data of the page p.Name.
+func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
+	s := h.readStatus()
+	p.Problems = h.problems(s)
+	switch p.Name {
+	case "overview":
+		p.Overview, p.Refresh = h.overview(s), q.Has("refresh")
+	case "memory":
+		p.Memory, err = h.memory(ctx)
+	case "slow":
+		p.Slow = h.slowView()
+	case "clients":
+		p.Clients = h.clients()
+	case "keys":
+		p.Keys, err = h.keys(ctx, q)
+	case "key":
+		p.Name = "keys"
+		p.Key, err = h.key(q)
+	default:
+		err = message(http.StatusNotFound, "There is no such page", "Choose one of the tabs above.")
+	}
+	return err
+}
+
+// unavailable returns the reason why the handler has nothing to show, or nil.
+func (h *Handler) unavailable() *messageError {
+	select {
+	case <-h.closed:
+		return message(http.StatusServiceUnavailable, "The debug page is closed", "The program has called Handler.Close.")
+	default:
+	}
+	switch {
+	case h.eng.Failure() != nil:
+		return message(http.StatusServiceUnavailable, "The store has failed",
+			"A panic interrupted a change, so the store has closed itself. The program's log has the details.")
+	case h.eng.Closed():
+		return message(http.StatusServiceUnavailable, "The store is closed", "The program has called Store.Close.")
+	case h.remote:
+		return remoteMessage(h.store.Stats())
+	}
+	return nil
+}
+
+func remoteMessage(s store.Stats) *messageError {
+	m := message(http.StatusOK, "This is a remote store",
+		"Its data is on another server. Open that server's debug page for keys, memory and slow calls. "+
+			"These are the counters of this program's client.")
+	m.Facts = []fact{
+		{"Calls", formatCount(s.Remote.Calls)},
+		{"Errors", formatCount(s.Remote.Errors)},
+		{"Writes with an unknown outcome", formatCount(s.Remote.Unknown)},
+		{"Retries", formatCount(s.Remote.Retries)},
+		{"Open connections", formatCount(s.Remote.Connections)},
+		{"Failed connection attempts", formatCount(s.Remote.DialFailures)},
+		{"Near cache hit ratio", formatRatio(s.Hits, s.Misses)},
+		{"Near cache memory", formatBytes(s.Memory)},
+	}
+	return m
+}
+
+// errKeysHidden is the page of the key browser without Options.ShowKeys.
+var errKeysHidden = &messageError{
+	status: http.StatusForbidden, Title: "Keys are hidden",
+	Text: "Set Options.ShowKeys to browse keys, and also Options.ShowValues to see their values.",
+}
+
+func badParameter(name string) error {
+	return message(http.StatusBadRequest, "The address is invalid", "Its parameter "+name+" is malformed or too large.")
+}
+
+// number returns the query parameter name as a number in the given base, or 0 if it is absent.
+func number(q url.Values, name string, base int) (uint64, error) {
+	n, err := strconv.ParseUint(cmp.Or(q.Get(name), "0"), base, 64)
+	if err != nil {
+		return 0, badParameter(name)
+	}
+	return n, nil
+}
+
+// database returns the database that q selects. The default is the selected database of the handler's store.
+func (h *Handler) database(q url.Values) (int, error) {
+	if q.Get("db") == "" {
+		return h.defaultDB, nil
+	}
+	db, err := number(q, "db", 10)
+	if err != nil || db >= uint64(h.eng.Databases()) {
+		return 0, badParameter("db")
+	}
+	return int(db), nil
+}
+
+// keyLink returns the address of a key's page. It identifies the key by its hash, which works for keys of any length
+// and keeps their names out of access logs.
+func keyLink(db int, hash uint64) string {
+	return "?page=key&db=" + strconv.Itoa(db) + "&id=" + strconv.FormatUint(hash, 16)
+}
+
+// length returns the number of elements in e, or of bytes if it is a string.
+func length(e *engine.Entry) int64 {
+	switch e.Kind() {
+	case engine.String:
+		return int64(len(e.Bytes()))
+	case engine.Stream:
+		return int64(e.Stream().Entries())
+	}
+	return int64(e.Collection().Len())
+}

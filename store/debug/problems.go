@@ -1,0 +1,141 @@
+package debug
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+)
+
+// The thresholds from which a state is reported as a problem.
+const (
+	nearLimit        = 0.9              // of the limit on memory or clients
+	maxLinkLag       = 30 * time.Second // three pings of an idle primary
+	maxReplicaSilent = 10 * time.Second // a replica acknowledges every second
+	maxReplicaBehind = 16 << 20         // bytes
+	maxLoadErrors    = 0.1              // of a cache's loads
+)
+
+// A problem is a state of the store that needs attention.
+type problem struct {
+	Severe bool // data is at risk, or calls fail
+	Title  string
+	Detail text
+}
+
+// problems returns the problems in s, the severe ones first.
+func (h *Handler) problems(s *status) []problem {
+	all := slices.Concat(h.diskProblems(s), h.replicationProblems(s.link), memoryProblems(s), usageProblems(s))
+	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
+	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
+}
+
+func warning(title, detail string) problem { return problem{Title: title, Detail: lineOf(detail)} }
+
+func (h *Handler) diskProblems(s *status) (all []problem) {
+	for _, x := range []struct {
+		title string
+		err   error
+	}{
+		{"Writes are rejected because of a disk error", s.diskErr},
+		{"The append log has failed", s.persistence.LogErr},
+		{"The last save failed", s.persistence.Save.Err},
+		{"The last log rewrite failed", s.persistence.Rewrite.Err},
+	} {
+		if x.err != nil {
+			all = append(all, problem{true, x.title, h.errorText(x.err)})
+		}
+	}
+	return all
+}
+
+func (h *Handler) replicationProblems(l psync.Status) (all []problem) {
+	switch {
+	case errors.Is(l.Err, store.ErrBehind):
+		all = append(all, problem{true, "The store has lost data that a replica has", lineOf(store.ErrBehind.Error())})
+	case l.Address == "":
+	case l.Phase == psync.Loading:
+		all = append(all, warning("A full sync from the primary is in progress", formatBytes(l.Loaded)+" received."))
+	case l.Phase != psync.Following && l.Err != nil:
+		all = append(all, problem{true, "The link to the primary is down", h.errorText(l.Err)})
+	case l.Phase != psync.Following:
+		all = append(all, warning("The store is not connected to its primary", "Last caught up: "+caughtUp(l.Lag)+"."))
+	case l.Lag > maxLinkLag:
+		all = append(all, warning("The store lags behind its primary", "Last caught up: "+caughtUp(l.Lag)+"."))
+	}
+	var lagging, offline int
+	for _, r := range l.Replicas {
+		if !r.Online {
+			offline++
+		} else if r.Lag > maxReplicaSilent || l.Offset-r.Offset > maxReplicaBehind {
+			lagging++
+		}
+	}
+	if offline > 0 {
+		all = append(all, warning("Replicas are not in sync",
+			fmt.Sprintf("Syncing or refused: %d of %d.", offline, len(l.Replicas))))
+	}
+	if lagging > 0 {
+		all = append(all, warning("Replicas are lagging", fmt.Sprintf("Silent for over %s or more than %s behind: %d of %d.",
+			formatDuration(maxReplicaSilent), formatBytes(maxReplicaBehind), lagging, len(l.Replicas))))
+	}
+	return all
+}
+
+func memoryProblems(s *status) []problem {
+	if s.limit == 0 || float64(s.stats.Memory) < nearLimit*float64(s.limit) {
+		return nil
+	}
+	used := fmt.Sprintf("%s of %s are used. ", formatBytes(s.stats.Memory), formatBytes(s.limit))
+	switch {
+	case s.policy != store.NoEviction:
+		return []problem{warning("Memory is near its limit", used+"The eviction policy is "+s.policy.String()+".")}
+	case s.stats.Memory < s.limit:
+		return []problem{warning("Memory is near its limit", used+"At the limit, writes that add data will fail.")}
+	}
+	return []problem{{true, "Memory is full", lineOf(used + "Writes that add data fail, because eviction is off.")}}
+}
+
+func usageProblems(s *status) (all []problem) {
+	if n := s.stats.Panics; n > 0 {
+		all = append(all, warning("Panics were contained", "The program's log has the details of "+formatCount(n)+"."))
+	}
+	for _, srv := range s.servers {
+		if float64(srv.Clients) >= nearLimit*float64(srv.MaxClients) {
+			all = append(all, warning("A server is near its limit of clients", fmt.Sprintf(
+				"Connected: %d of %d. Rejected so far: %d.", srv.Clients, srv.MaxClients, srv.Rejected)))
+		}
+	}
+	for _, c := range s.caches {
+		if float64(c.LoadErrors) > maxLoadErrors*float64(c.Loads) {
+			all = append(all, warning("A cache's loader is failing", fmt.Sprintf("Cache[%s, %s]: %s of %s loads failed.",
+				c.KeyType, c.ValueType, formatCount(c.LoadErrors), formatCount(c.Loads))))
+		}
+	}
+	return all
+}
+
+// errorText returns the message of err if values may be shown. Otherwise it returns only a well-known cause, because
+// the error of a storage backend or of another server can quote keys and values.
+func (h *Handler) errorText(err error) text {
+	if h.opts.ShowValues {
+		return lineOf(err.Error())
+	}
+	const hidden = "The message is hidden, because it could contain keys or values."
+	if errno := syscall.Errno(0); errors.As(err, &errno) {
+		return lineOf("Cause: " + errno.Error() + ".")
+	}
+	for _, known := range []error{os.ErrDeadlineExceeded, context.DeadlineExceeded, io.ErrUnexpectedEOF, io.EOF} {
+		if errors.Is(err, known) {
+			return lineOf("Cause: " + known.Error() + ".")
+		}
+	}
+	return lineOf(hidden)
+}

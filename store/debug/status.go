@@ -1,0 +1,221 @@
+package debug
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/replicate/psync"
+	"github.com/residedb/reside/store"
+)
+
+// maxRows limits the caches, the replicas and the clients of a server that are listed.
+const maxRows = 200
+
+// status holds the current state of a store, apart from its keys.
+type status struct {
+	stats       store.Stats
+	keys        int64
+	limit       int64
+	policy      store.Policy
+	persistent  bool
+	persistence store.PersistenceStatus
+	diskErr     error
+	feed        store.ReplicationStatus
+	link        psync.Status
+	servers     []server.Summary
+	caches      []engine.CacheSummary // at most maxRows
+	allCaches   int
+}
+
+func (h *Handler) readStatus() *status {
+	config, caches := h.eng.Config(), h.eng.Caches()
+	s := &status{
+		stats: h.store.Stats(), limit: config.MaxMemory, policy: config.Policy,
+		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
+		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
+		allCaches: len(caches),
+	}
+	for db := range h.eng.Databases() {
+		s.keys += h.eng.Len(db)
+	}
+	for _, srv := range h.servers() {
+		s.servers = append(s.servers, srv.Summary())
+	}
+	for _, c := range caches[:min(len(caches), maxRows)] {
+		s.caches = append(s.caches, c.Summary())
+	}
+	return s
+}
+
+type overview struct {
+	Tiles                    []fact
+	Plots                    []plot
+	Persistence, Replication []fact
+	Primary                  *text // the address of the primary, or nil
+	Dropped                  *text // why a replica was last disconnected, or nil
+	Replicas                 []replicaRow
+	Caches                   []cacheRow
+	MoreCaches               int
+}
+
+type replicaRow struct {
+	Addr   text
+	Online bool
+	Behind int64 // bytes
+	Silent time.Duration
+}
+
+type cacheRow struct {
+	engine.CacheSummary
+	MeanLoad time.Duration
+}
+
+func (h *Handler) overview(s *status) *overview {
+	var clients int64
+	for _, srv := range s.servers {
+		clients += int64(srv.Clients)
+	}
+	v := &overview{
+		Tiles: []fact{
+			{"Keys", formatCount(s.keys)},
+			{"Memory", formatBytes(s.stats.Memory)},
+			{"Hit ratio", formatRatio(s.stats.Hits, s.stats.Misses)},
+			{"Expired", formatCount(s.stats.Expired)},
+			{"Evicted", formatCount(s.stats.Evicted)},
+			{"Clients", formatCount(clients)},
+			{"Blocked calls", formatCount(s.stats.Waiting)},
+		},
+		Plots:       plots(h.history.all(), s.limit),
+		Persistence: persistenceFacts(s, h.eng.Now()),
+		Replication: replicationFacts(s),
+		MoreCaches:  s.allCaches - len(s.caches),
+	}
+	if s.link.Address != "" {
+		primary := lineOf(s.link.Address)
+		v.Primary = &primary
+	}
+	if s.link.Dropped != nil {
+		dropped := h.errorText(s.link.Dropped)
+		v.Dropped = &dropped
+	}
+	for _, r := range s.link.Replicas[:min(len(s.link.Replicas), maxRows)] {
+		v.Replicas = append(v.Replicas, replicaRow{lineOf(r.Address), r.Online, max(s.link.Offset-r.Offset, 0), r.Lag})
+	}
+	for _, c := range s.caches {
+		v.Caches = append(v.Caches, cacheRow{c, c.LoadTime / time.Duration(max(c.Loads, 1))})
+	}
+	return v
+}
+
+// persistenceFacts describes the snapshots and the log. now is the store's time in Unix milliseconds.
+func persistenceFacts(s *status, now int64) []fact {
+	if !s.persistent {
+		return []fact{{"Mode", "in memory only"}}
+	}
+	p := s.persistence
+	last := formatDuration(time.Duration(now-p.LastSave)*time.Millisecond) + " ago"
+	if p.Save.Count+p.Rewrite.Count == 0 {
+		last = "none since the store was opened"
+	}
+	facts := []fact{{"Mode", "snapshots"}, {"Last snapshot", last}, {"Transactions since", formatCount(p.Changes)}}
+	if p.Save.Count > 0 && p.Save.Err == nil {
+		facts = append(facts, fact{"Duration of the last save", formatDuration(p.Save.Took)})
+	}
+	if p.Saving {
+		facts = append(facts, fact{"Snapshot in progress",
+			fmt.Sprintf("%s of %s keys in %s", formatCount(p.Keys), formatCount(p.Total), formatDuration(p.Begun))})
+	}
+	if p.LogOn {
+		facts[0].Value = "snapshots and append log"
+		facts = append(facts, fact{"Log size", formatBytes(p.LogSize)},
+			fact{"Transactions not yet synced", formatCount(max(p.Position-p.Durable, 0))})
+	}
+	return facts
+}
+
+func replicationFacts(s *status) []fact {
+	facts := []fact{{"Role", "primary"}}
+	if s.feed.Follower {
+		facts[0].Value = "replica"
+	}
+	if l := s.link; l.Address != "" {
+		facts = append(facts, fact{"Link", l.Phase.String()}, fact{"Last caught up", caughtUp(l.Lag)})
+		if l.Phase == psync.Loading {
+			facts = append(facts, fact{"Full sync received", formatBytes(l.Loaded)})
+		}
+	}
+	facts = append(facts, fact{"Replicas", formatCount(int64(len(s.link.Replicas)))},
+		fact{"Followers (Store.Replicate)", formatCount(int64(s.feed.Followers))})
+	if s.feed.Backlog > 0 {
+		facts = append(facts, fact{"Backlog for followers", formatBytes(s.feed.Backlog)})
+	}
+	if s.link.Offset > 0 {
+		facts = append(facts, fact{"Offset", formatCount(s.link.Offset)})
+	}
+	return facts
+}
+
+func caughtUp(lag time.Duration) string {
+	if lag == 0 {
+		return "never"
+	}
+	return formatDuration(lag) + " ago"
+}
+
+type clientsView struct {
+	ShowNames bool
+	Servers   []serverView
+}
+
+type serverView struct {
+	Addrs   []text
+	Tiles   []fact
+	Clients []clientRow
+	More    int // clients that are not listed
+}
+
+type clientRow struct {
+	ID                  int64
+	Addr, Name, Library text
+	State, Command      string
+	DB                  int
+	Age, Idle           time.Duration
+	Memory              int64
+}
+
+func (h *Handler) clients() *clientsView {
+	v := &clientsView{ShowNames: h.opts.ShowKeys}
+	for _, srv := range h.servers() {
+		sum := srv.Summary()
+		s := serverView{More: max(sum.Clients-maxRows, 0), Tiles: []fact{
+			{"Clients", formatCount(int64(sum.Clients))},
+			{"Accepted", formatCount(sum.Accepted)},
+			{"Rejected", formatCount(sum.Rejected)},
+			{"Commands", formatCount(sum.Calls)},
+			{"Error replies", formatCount(sum.Errors)},
+			{"Received", formatBytes(sum.Received)},
+			{"Sent", formatBytes(sum.Sent)},
+		}}
+		for _, addr := range sum.Addrs {
+			s.Addrs = append(s.Addrs, lineOf(addr))
+		}
+		for _, c := range srv.ClientSummaries(maxRows) {
+			row := clientRow{
+				ID: c.ID, Addr: lineOf(c.Addr), State: c.Class, Command: c.Command, DB: c.DB,
+				Age: c.Age, Idle: c.Idle, Memory: c.Memory,
+			}
+			if c.Blocked {
+				row.State = "blocked"
+			}
+			if v.ShowNames {
+				row.Name, row.Library = lineOf(c.Name), lineOf(c.Library)
+			}
+			s.Clients = append(s.Clients, row)
+		}
+		v.Servers = append(v.Servers, s)
+	}
+	return v
+}

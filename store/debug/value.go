@@ -1,0 +1,236 @@
+package debug
+
+import (
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/residedb/reside/internal/ds/packed"
+	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/ds/zset"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// The limits on what one page copies from a value, under the key's lock.
+const (
+	elementsPerPage = 50
+	maxElements     = 512       // a compact hash or set cannot be read in parts
+	maxStreamFields = 32        // of one entry
+	maxShownKey     = 4 << 10   // bytes
+	maxString       = 64 << 10  // bytes
+	maxElement      = 4 << 10   // bytes
+	pageBytes       = 128 << 10 // once these are copied, further elements are clipped to minElement
+	minElement      = 64        // bytes
+)
+
+type keyView struct {
+	keyRow
+	Encoding    string
+	ShowValues  bool
+	Raw         bool
+	String      *decoded
+	Columns     columns
+	Elements    []element
+	Omitted     int    // elements of this page that exceed the limits
+	Back        string // link to the list of keys
+	Toggle      string // link to this page with Raw inverted
+	First, Next string // links to other pages of elements, or ""
+
+	value  clipped // of a string
+	budget int     // the rest of pageBytes
+}
+
+// columns holds the headings of a table of elements. An empty heading omits the column.
+type columns struct{ Label, Field, Value, Note string }
+
+// An element is a row of a collection's table.
+type element struct {
+	Label, Note  string // index, rank or stream ID; score or TTL
+	Field        text
+	Value        decoded
+	field, value clipped
+}
+
+// key returns the page of one key.
+func (h *Handler) key(q url.Values) (*keyView, error) {
+	if !h.opts.ShowKeys {
+		return nil, errKeysHidden
+	}
+	db, err := h.database(q)
+	if err != nil {
+		return nil, err
+	}
+	hash, err := number(q, "id", 16)
+	if err != nil {
+		return nil, err
+	}
+	var from, next position
+	if from.n, err = number(q, "from", 10); err != nil {
+		return nil, err
+	}
+	if from.seq, err = number(q, "seq", 10); err != nil {
+		return nil, err
+	}
+	var v *keyView
+	now, cutoff := h.eng.Now(), h.eng.ExpiryCutoff()
+	err = h.eng.Peek(db, hash, func(e *engine.Entry) {
+		v = &keyView{keyRow: rowOf(db, e, now), Encoding: e.Encoding(), ShowValues: h.opts.ShowValues, budget: pageBytes}
+		if v.name = clip(e.Key(), maxShownKey); v.ShowValues {
+			next = v.copyValue(e, from, cutoff)
+		}
+	})
+	switch {
+	case err == engine.ErrLeased:
+		return nil, message(http.StatusServiceUnavailable, "The key is locked",
+			"A running transaction or script may be changing it. Reload the page to try again.")
+	case err != nil:
+		return nil, err
+	case v == nil:
+		return nil, message(http.StatusNotFound, "The key does not exist", "It has expired, or was deleted or evicted.")
+	}
+	v.Raw = q.Has("raw")
+	v.decode()
+	v.Back, v.Toggle = "?page=keys&db="+strconv.Itoa(db), v.link(from, !v.Raw)
+	if from != (position{}) {
+		v.First = v.link(position{}, v.Raw)
+	}
+	if next != (position{}) {
+		v.Next = v.link(next, v.Raw)
+	}
+	return v, nil
+}
+
+// A position is the start of a page of elements: an index, a scan cursor, or the two parts of a stream ID.
+type position struct{ n, seq uint64 }
+
+func (v *keyView) link(from position, raw bool) string {
+	link := v.Link()
+	if from.n != 0 {
+		link += "&from=" + strconv.FormatUint(from.n, 10)
+	}
+	if from.seq != 0 {
+		link += "&seq=" + strconv.FormatUint(from.seq, 10)
+	}
+	if raw {
+		link += "&raw"
+	}
+	return link
+}
+
+// decode formats the copied value, after the lock has been released.
+func (v *keyView) decode() {
+	if v.ShowValues && v.Kind == engine.String {
+		d := decode(v.value, v.Raw)
+		v.String = &d
+	}
+	for i := range v.Elements {
+		e := &v.Elements[i]
+		e.Field, e.Value = e.field.line(), decode(e.value, v.Raw)
+	}
+}
+
+// copyValue copies one page of the value of e. It returns the start of the next page, or zero after the last.
+func (v *keyView) copyValue(e *engine.Entry, from position, cutoff int64) (next position) {
+	index := int(min(from.n, math.MaxInt32))
+	switch e.Kind() {
+	case engine.String:
+		v.value = clip(e.Bytes(), maxString)
+	case engine.List:
+		v.Columns = columns{Label: "Index", Value: "Element"}
+		e.List().Each(index, true, func(b []byte) bool {
+			v.add(strconv.Itoa(index+len(v.Elements)), nil, b, "")
+			return len(v.Elements) < elementsPerPage
+		})
+		next = v.afterIndex(index)
+	case engine.ZSet:
+		v.Columns = columns{Label: "Rank", Value: "Member", Note: "Score"}
+		e.ZSet().Each(index, true, func(z zset.Entry) bool {
+			v.add(strconv.Itoa(index+len(v.Elements)), nil, z.Member, formatFloat(z.Score, 64))
+			return len(v.Elements) < elementsPerPage
+		})
+		next = v.afterIndex(index)
+	case engine.Set:
+		v.Columns = columns{Value: "Member"}
+		next = v.scan(from, func(cursor uint64) uint64 {
+			return e.Set().Scan(cursor, func(member []byte) { v.add("", nil, member, "") })
+		})
+	case engine.Hash:
+		v.Columns = columns{Field: "Field", Value: "Value"}
+		h := e.Hash()
+		if h.HasDeadlines() {
+			v.Columns.Note = "TTL"
+		}
+		next = v.scan(from, func(cursor uint64) uint64 {
+			return h.Scan(cursor, func(field, value []byte) {
+				if at := h.Deadline(field); at == 0 || at >= cutoff {
+					v.add("", field, value, formatTTL(at, v.now))
+				}
+			})
+		})
+	case engine.Stream:
+		v.Columns = columns{Label: "ID", Field: "Field", Value: "Value"}
+		next = v.copyStream(e.Stream(), from)
+	}
+	return next
+}
+
+// add copies an element to the page.
+func (v *keyView) add(label string, field, value []byte, note string) {
+	if len(v.Elements) == maxElements {
+		v.Omitted++
+		return
+	}
+	limit := min(max(v.budget, minElement), maxElement)
+	e := element{Label: label, Note: note, field: clip(field, min(limit, maxText)), value: clip(value, limit)}
+	v.budget -= len(e.field.head) + len(e.value.head)
+	v.Elements = append(v.Elements, e)
+}
+
+// afterIndex returns the position after a page that starts at index.
+func (v *keyView) afterIndex(index int) (next position) {
+	if end := int64(index) + int64(len(v.Elements)); end < v.Length {
+		next.n = uint64(end)
+	}
+	return next
+}
+
+// scan calls step, which reads one bucket of a hash table and returns the next cursor, until the page is full.
+func (v *keyView) scan(from position, step func(cursor uint64) uint64) position {
+	const maxBuckets = 20 * elementsPerPage // buckets may be empty
+	cursor := step(from.n)
+	for i := 0; cursor != 0 && len(v.Elements) < elementsPerPage && i < maxBuckets; i++ {
+		cursor = step(cursor)
+	}
+	return position{n: cursor}
+}
+
+// copyStream adds one row for each field of the entries of s.
+func (v *keyView) copyStream(s *stream.Stream, from position) (next position) {
+	entries := 0
+	s.Range(stream.ID{Ms: from.n, Seq: from.seq}, stream.ID{Ms: math.MaxUint64, Seq: math.MaxUint64},
+		func(e *stream.Entry) bool {
+			if entries++; entries > elementsPerPage || len(v.Elements)+maxStreamFields > maxElements {
+				next = position{e.ID.Ms, e.ID.Seq}
+				return false
+			}
+			label, fields := e.ID.String(), 0
+			e.Each(func(name, value packed.Element) {
+				if fields++; fields > maxStreamFields {
+					v.Omitted++
+					return
+				}
+				v.add(label, elementBytes(name), elementBytes(value), "")
+				label = ""
+			})
+			return true
+		})
+	return next
+}
+
+func elementBytes(e packed.Element) []byte {
+	if e.IsInt {
+		return e.Append(nil)
+	}
+	return e.Bytes
+}
