@@ -242,12 +242,13 @@ func TestMemoryOfLargeStoreIsSampled(t *testing.T) {
 		set(t, s, []string{"a:", "b:", "b:"}[i%3]+id, "v")
 	}
 	must(types.NewList[string](s, "needle").PushBack(ctx, numbered("", 1000)...))
+	large := s.Stats().Memory
 	for i, key := range numbered("", 200) {
 		must(types.NewList[string](s.Select(1), key).PushBack(ctx, numbered("", i+1)...))
 	}
 	h := newHandler(t, s, showAll)
 	v := must(h.memory(ctx))
-	require.EqualValues(t, 200, v.Databases[1].Keys, "a small database is read completely")
+	require.Equal(t, s.Stats().Memory-large, v.Databases[1].Bytes, "a small database is read completely")
 	require.False(t, v.Exact)
 	require.LessOrEqual(t, v.Sampled, int64(sampleSize+201))
 	require.InEpsilon(t, 2*n/3, v.Prefixes[0].Keys, 0.05)
