@@ -52,7 +52,7 @@ func binaryTime(b []byte) string {
 	return t.Format(time.RFC3339Nano)
 }
 
-// A printer writes indented text. Its callers stop when it is full, because indentation multiplies the size of a value.
+// A printer writes indented text. Its callers stop when it is full, because indentation multiplies the size.
 type printer struct {
 	out   []byte
 	limit int

@@ -47,7 +47,8 @@ func TestDecode(t *testing.T) {
 		{`{"broken":`, "", `{"broken":`},
 		{`{"a":[1, true,{}],"b,":"\"[x"}`, "JSON", `{ "a": [ 1, true, {} ], "b,": "\"[x" }`},
 		{strings.Repeat("[", 5000) + strings.Repeat("]", 5000), "JSON", deep},
-		{packedValue(value), "msgpack", `{ "Name": "Ada", "Ints": [ 1, -1, -100, 300, -40000, -9223372036854775808 ], ` +
+		{packedValue(value), "msgpack", `{ "Name": "Ada", ` +
+			`"Ints": [ 1, -1, -100, 300, -40000, -9223372036854775808 ], ` +
 			`"Big": 18446744073709551615, "Small": 0.1, "Ratio": 2.5, "Raw": bytes(01ff), ` +
 			`"At": 2024-02-03T04:05:06.000000007Z, "Next": null, "OK": true }`},
 		{"\x91\xd4\x05\x07", "msgpack", "[ extension(5, 07) ]"},

@@ -11,10 +11,10 @@ import (
 
 func ExampleNewHandler() {
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 
 	h := debug.NewHandler(s, debug.Options{ShowKeys: true, Password: "sesame"})
-	defer h.Close()
+	defer func() { _ = h.Close() }()
 	mux := http.NewServeMux()
 	mux.Handle("/debug/reside/", h)
 

@@ -37,7 +37,8 @@ type keyRow struct {
 // rowOf returns the row of e, without the name. It is called under a lock, so it leaves formatting to the methods.
 func rowOf(db int, e *engine.Entry, now int64) keyRow {
 	return keyRow{
-		hash: e.KeyHash(), deadline: e.Deadline(), now: now, DB: db, Kind: e.Kind(), Length: length(e), Memory: e.Memory(),
+		hash: e.KeyHash(), deadline: e.Deadline(), now: now,
+		DB: db, Kind: e.Kind(), Length: length(e), Memory: e.Memory(),
 	}
 }
 

@@ -127,7 +127,8 @@ func TestBrowsingIsNotAnAccess(t *testing.T) {
 				return all
 			}
 			before, stats, calls := usage(), s.Stats(), h.observer.Calls()
-			for _, query := range []string{"", "?page=memory", "?page=keys", linkTo("string"), linkTo("hash"), linkTo("x")} {
+			queries := []string{"", "?page=memory", "?page=keys", linkTo("string"), linkTo("hash"), linkTo("x")}
+			for _, query := range queries {
 				request(h, http.MethodGet, "/"+query)
 			}
 			require.Equal(t, stats, s.Stats())

@@ -105,7 +105,8 @@ func (h *Handler) memoryTiles(keys int64) []fact {
 		limit = formatBytes(config.MaxMemory)
 	}
 	return []fact{
-		{"Keys", formatCount(keys)}, {"Memory", formatBytes(h.eng.Memory())}, {"Peak", formatBytes(h.eng.PeakMemory())},
+		{"Keys", formatCount(keys)}, {"Memory", formatBytes(h.eng.Memory())},
+		{"Peak", formatBytes(h.eng.PeakMemory())},
 		{"Limit", limit}, {"Eviction", config.Policy.String()},
 	}
 }

@@ -130,7 +130,8 @@ func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
 func (h *Handler) unavailable() *messageError {
 	select {
 	case <-h.closed:
-		return message(http.StatusServiceUnavailable, "The debug page is closed", "The program has called Handler.Close.")
+		return message(http.StatusServiceUnavailable, "The debug page is closed",
+			"The program has called Handler.Close.")
 	default:
 	}
 	switch {
@@ -169,7 +170,8 @@ var errKeysHidden = &messageError{
 }
 
 func badParameter(name string) error {
-	return message(http.StatusBadRequest, "The address is invalid", "Its parameter "+name+" is malformed or too large.")
+	return message(http.StatusBadRequest, "The address is invalid",
+		"Its parameter "+name+" is malformed or too large.")
 }
 
 // number returns the query parameter name as a number in the given base, or 0 if it is absent.

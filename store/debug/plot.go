@@ -43,7 +43,8 @@ func plots(points []point, limit int64) []plot {
 	}
 	return []plot{
 		newPlot("Calls per second", points, decimalTop, formatRate,
-			rate("typed", func(p point) int64 { return p.typed }), rate("RESP", func(p point) int64 { return p.resp })),
+			rate("typed", func(p point) int64 { return p.typed }),
+			rate("RESP", func(p point) int64 { return p.resp })),
 		newPlot("Hit ratio", points, func(float64) float64 { return 100 }, formatPercent,
 			series{"reads", func(p point) float64 { return 100 * float64(p.hits) / float64(p.hits+p.misses) }}),
 		newPlot("Memory", points, binaryTop, func(x float64) string { return formatBytes(int64(x)) }, memory...),

@@ -83,8 +83,9 @@ func (h *Handler) replicationProblems(l psync.Status) (all []problem) {
 			fmt.Sprintf("Syncing or refused: %d of %d.", offline, len(l.Replicas))))
 	}
 	if lagging > 0 {
-		all = append(all, warning("Replicas are lagging", fmt.Sprintf("Silent for over %s or more than %s behind: %d of %d.",
-			formatDuration(maxReplicaSilent), formatBytes(maxReplicaBehind), lagging, len(l.Replicas))))
+		all = append(all, warning("Replicas are lagging",
+			fmt.Sprintf("Silent for over %s or more than %s behind: %d of %d.",
+				formatDuration(maxReplicaSilent), formatBytes(maxReplicaBehind), lagging, len(l.Replicas))))
 	}
 	return all
 }
@@ -115,8 +116,9 @@ func usageProblems(s *status) (all []problem) {
 	}
 	for _, c := range s.caches {
 		if float64(c.LoadErrors) > maxLoadErrors*float64(c.Loads) {
-			all = append(all, warning("A cache's loader is failing", fmt.Sprintf("Cache[%s, %s]: %s of %s loads failed.",
-				c.KeyType, c.ValueType, formatCount(c.LoadErrors), formatCount(c.Loads))))
+			all = append(all, warning("A cache's loader is failing",
+				fmt.Sprintf("Cache[%s, %s]: %s of %s loads failed.",
+					c.KeyType, c.ValueType, formatCount(c.LoadErrors), formatCount(c.Loads))))
 		}
 	}
 	return all

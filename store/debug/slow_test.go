@@ -169,7 +169,8 @@ func TestHandlersHaveTheirOwnThresholds(t *testing.T) {
 		low, high := newHandler(t, s, Options{}), newHandler(t, s, Options{SlowThreshold: time.Second})
 		off := newHandler(t, s, Options{SlowThreshold: -1})
 		update := func(d time.Duration) {
-			require.NoError(t, s.Update(t.Context(), func(context.Context, *store.Tx) error { time.Sleep(d); return nil }))
+			hold := func(context.Context, *store.Tx) error { time.Sleep(d); return nil }
+			require.NoError(t, s.Update(t.Context(), hold))
 		}
 		for range maxSlow + 5 {
 			update(20 * time.Millisecond)

@@ -52,11 +52,13 @@ func TestPlots(t *testing.T) {
 }
 
 func TestFailedSaveIsAProblem(t *testing.T) {
-	s := openStore(t, store.Durability{Snapshots: &failingSnapshots{err: fmt.Errorf("x: %w", syscall.ENOSPC)}, NoLog: true})
+	full := &failingSnapshots{err: fmt.Errorf("x: %w", syscall.ENOSPC)}
+	s := openStore(t, store.Durability{Snapshots: full, NoLog: true})
 	h := newHandler(t, s, Options{})
 	require.NotContains(t, get(t, h, ""), `role="alert"`)
 	require.Error(t, s.Save(t.Context()))
-	require.Contains(t, plain(get(t, h, "?page=memory")), "Error: The last save failed. Cause: "+syscall.ENOSPC.Error())
+	require.Contains(t, plain(get(t, h, "?page=memory")),
+		"Error: The last save failed. Cause: "+syscall.ENOSPC.Error())
 }
 
 func TestBrokenLinkIsAProblem(t *testing.T) {
@@ -76,7 +78,9 @@ func TestProblems(t *testing.T) {
 	following := func(lag time.Duration) psync.Status {
 		return psync.Status{Address: "a", Phase: psync.Following, Lag: lag}
 	}
-	replica := func(r psync.Replica) psync.Status { return psync.Status{Offset: 1 << 30, Replicas: []psync.Replica{r}} }
+	replica := func(r psync.Replica) psync.Status {
+		return psync.Status{Offset: 1 << 30, Replicas: []psync.Replica{r}}
+	}
 	for _, c := range []struct {
 		want   string
 		status status
@@ -92,7 +96,7 @@ func TestProblems(t *testing.T) {
 		{"The store has lost data that a replica has", status{link: psync.Status{Err: store.ErrBehind}}},
 		{"Replicas are not in sync", status{link: replica(psync.Replica{})}},
 		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true})}},
-		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true, Offset: 1 << 30, Lag: time.Minute})}},
+		{"Replicas are lagging", status{link: replica(psync.Replica{Online: true, Offset: 1 << 30, Lag: time.Hour})}},
 		{"A server is near its limit of clients", status{servers: []server.Summary{{Clients: 9, MaxClients: 10}}}},
 		{"A cache's loader is failing", status{caches: []engine.CacheSummary{{Loads: 4, LoadErrors: 1}}}},
 		{"Memory is full; The store lags behind its primary; Panics were contained",
@@ -115,7 +119,7 @@ func TestListsOpenCaches(t *testing.T) {
 		_, _, _ = c.Get(t.Context(), 1)
 	}
 	require.Contains(t, plain(get(t, h, "")), "Cache[int, time.Time] 1 of 1,000 1 75%")
-	c.Close()
+	require.NoError(t, c.Close())
 	require.Contains(t, get(t, h, ""), "no open types.Cache")
 }
 

@@ -75,7 +75,8 @@ func (h *Handler) key(q url.Values) (*keyView, error) {
 	var v *keyView
 	now, cutoff := h.eng.Now(), h.eng.ExpiryCutoff()
 	err = h.eng.Peek(db, hash, func(e *engine.Entry) {
-		v = &keyView{keyRow: rowOf(db, e, now), Encoding: e.Encoding(), ShowValues: h.opts.ShowValues, budget: pageBytes}
+		v = &keyView{keyRow: rowOf(db, e, now), Encoding: e.Encoding(), budget: pageBytes}
+		v.ShowValues = h.opts.ShowValues
 		if v.name = clip(e.Key(), maxShownKey); v.ShowValues {
 			next = v.copyValue(e, from, cutoff)
 		}
@@ -87,7 +88,8 @@ func (h *Handler) key(q url.Values) (*keyView, error) {
 	case err != nil:
 		return nil, err
 	case v == nil:
-		return nil, message(http.StatusNotFound, "The key does not exist", "It has expired, or was deleted or evicted.")
+		return nil, message(http.StatusNotFound, "The key does not exist",
+			"It has expired, or was deleted or evicted.")
 	}
 	v.Raw = q.Has("raw")
 	v.decode()
