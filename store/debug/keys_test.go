@@ -272,7 +272,7 @@ func TestPagesDuringWrites(t *testing.T) {
 	})
 	defer wg.Wait()
 	defer cancel()
-	for range 20 {
+	for range testenv.Short(20, 3) {
 		for _, page := range []string{"overview", "memory", "slow", "keys"} {
 			get(t, h, "?page="+page)
 		}
