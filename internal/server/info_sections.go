@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -33,8 +34,9 @@ func infoServer(r *report) {
 	r.line("server_time_usec", s.eng.Clock().Now().UnixMicro())
 	r.line("uptime_in_seconds", uptime)
 	r.line("uptime_in_days", uptime/86400)
-	r.line("hz", 10)
-	r.line("configured_hz", 10)
+	hz := cmp.Or(r.c.srv.config.settings.Load().storedInt("hz"), 10)
+	r.line("hz", hz)
+	r.line("configured_hz", hz)
 	r.line("lru_clock", r.store.Now()/1000&(1<<24-1))
 	program, _ := os.Executable()
 	r.line("executable", program)

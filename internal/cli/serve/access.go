@@ -26,7 +26,7 @@ func (p *Plan) addUser(l conf.Line) error {
 }
 
 // missingCommands lists the commands of Redis and Valkey that Reside lacks.
-var missingCommands = []string{"clusterscan", "commandlog", "delifeq", "lolwut", "module", "msetex"}
+var missingCommands = []string{"clusterscan", "commandlog"}
 
 // addRename applies a rename-command directive. Any other unknown command is an error, as it is probably misspelled.
 func (p *Plan) addRename(l conf.Line) error {

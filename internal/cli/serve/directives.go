@@ -48,6 +48,10 @@ func (p *Plan) directives() map[string]directive {
 		"loglevel":    p.logLevel,
 		"log-scripts": choice(&p.Store.LogScripts, yesNo),
 		"supervised":  choice(&p.supervised, supervisors),
+
+		"debug-page":          p.page.setAddr,
+		"debug-page-password": text(&p.page.password),
+		"debug-page-show":     choice(&p.page.shown, shownData),
 	}
 	maps.Copy(all, p.networkDirectives(&p.network))
 	return all

@@ -40,6 +40,7 @@ type Plan struct {
 	pidFile, logFile string
 	level            slog.LevelVar
 	supervised       bool
+	page             debugPage
 
 	mu        sync.Mutex // guards the fields below while the server runs
 	network   network
@@ -68,7 +69,7 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 			{Name: "tls-port", Args: []string{"0"}},
 		},
 	}
-	if err = errors.Join(err, p.applyLines(), p.planAccess(), p.planNetwork()); err != nil {
+	if err = errors.Join(err, p.applyLines(), p.planAccess(), p.planNetwork(), p.planDebugPage()); err != nil {
 		return nil, err
 	}
 	p.planStore()

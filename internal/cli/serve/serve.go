@@ -48,6 +48,13 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 		return err
 	}
 	defer func() { remove(p.listeners.open) }()
+	page, err := p.listenDebugPage()
+	if err != nil {
+		return err
+	}
+	if page != nil {
+		defer page.Close()
+	}
 	s, err := p.openOrImport(ctx)
 	if err != nil {
 		if ctx.Err() != nil { // a signal interrupted recovery
@@ -62,7 +69,9 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	}
 	if err == nil {
 		defer p.writePID()()
+		stopPage := p.serveDebugPage(page, s)
 		err = p.serve(srv, stop, hangup)
+		stopPage()
 	}
 	if err = errors.Join(err, srv.Close(), s.Close()); err == nil {
 		p.Store.Logger.Info("server stopped")

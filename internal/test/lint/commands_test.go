@@ -17,17 +17,17 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the command lists")
 
-// commandPage is the document that lists the supported commands and the unsupported Redis commands.
+// commandPage is the document that lists the supported commands.
 const commandPage = "store/resp/README.md"
 
-// TestCommandPage checks the lists against COMMAND DOCS of Reside and redis-server.
+// TestCommandPage checks the list against COMMAND DOCS of Reside and redis-server.
 func TestCommandPage(t *testing.T) {
 	here := commandGroups(t, redistest.New(t, redistest.Options{}).Addr())
 	missing := commandGroups(t, oracle.StartRedis(t))
 	maps.DeleteFunc(missing, func(name, _ string) bool { return here[name] != "" })
+	require.Empty(t, missing, "the page says that every command of Redis is supported")
 	text := readFile(t, commandPage)
 	want := replaceSection(t, text, "commands", commandTable(here))
-	want = replaceSection(t, want, "missing", commandTable(missing))
 	if *update {
 		require.NoError(t, os.WriteFile(filepath.Join(root, commandPage), []byte(want), 0o600))
 		return

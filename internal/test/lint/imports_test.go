@@ -98,7 +98,7 @@ func layers() []row {
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
-		{"internal/cli/...", []string{"internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
+		{"internal/cli/...", []string{"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
 			"internal/msgpack", "github.com/klauspost/compress/...", "golang.org/x/text/..."}},
 		{"store/cmd/reside", []string{"internal/cli/...", "internal/wire/client", "github.com/urfave/cli/v3"}},
 		{"examples/backup", []string{"internal/cli/...", "store"}},

@@ -105,6 +105,7 @@ acl-pubsub-default allchannels
 rename-command FLUSHDB ""
 rename-command FLUSHALL ""
 rename-command MODULE ""
+rename-command COMMANDLOG ""
 rename-command dbsize count
 `)
 	s := sh.serve("redis.conf")

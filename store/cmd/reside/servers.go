@@ -53,6 +53,7 @@ func (a *app) serve() *cli.Command {
 
 reside serve --dir data --appendonly yes
 reside serve --port 7000 --save ""
+reside serve --debug-page :8080 --debug-page-show keys
 reside serve redis.conf --replicaof 127.0.0.1 6379`
 	c.ShellComplete = func(_ context.Context, c *cli.Command) {
 		if c.NArg() > 0 && strings.HasPrefix(c.Args().Get(c.NArg()-1), "-") {

@@ -1,0 +1,100 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/debug"
+	"github.com/residedb/reside/store/resp"
+)
+
+// debugPage configures the debug page.
+type debugPage struct {
+	addr     string        // "" disables the page
+	shown    debug.Options // only ShowKeys and ShowValues are set
+	password string
+}
+
+// shownData maps the values of debug-page-show to the page's options.
+var shownData = map[string]debug.Options{"no": {}, "keys": {ShowKeys: true}, "values": {ShowKeys: true, ShowValues: true}}
+
+func (d *debugPage) setAddr(v string) error {
+	if _, port, err := net.SplitHostPort(v); v != "" && (err != nil || number(new(int), 0, math.MaxUint16)(port) != nil) {
+		return errors.New("must be an address such as :8080 or 10.0.0.1:8080")
+	}
+	d.addr = v
+	return nil
+}
+
+// planDebugPage returns an error if other machines could open the debug page without a password.
+func (p *Plan) planDebugPage() error {
+	if host, _, _ := net.SplitHostPort(p.page.addr); host != "" && !isLoopbackHost(host) && p.page.password == "" {
+		return p.last["debug-page"].Invalid(errors.New("an address other than loopback requires debug-page-password"))
+	}
+	return nil
+}
+
+func isLoopbackHost(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
+}
+
+// listenDebugPage returns the listener of the debug page, or nil if the page is disabled.
+func (p *Plan) listenDebugPage() (net.Listener, error) {
+	if p.page.addr == "" {
+		return nil, nil
+	}
+	l, err := resp.Listen(p.page.addr)
+	if err != nil {
+		return nil, p.last["debug-page"].Invalid(err)
+	}
+	return l, nil
+}
+
+// serveDebugPage serves the debug page of s on l, which may be nil, until stop is called.
+func (p *Plan) serveDebugPage(l net.Listener, s *store.Store) (stop func()) {
+	if l == nil {
+		return func() {}
+	}
+	options := p.page.shown
+	options.Password = p.page.password
+	page := debug.NewHandler(s, options)
+	srv := &http.Server{
+		Handler: page, ErrorLog: slog.NewLogLogger(p.Store.Logger.Handler(), slog.LevelWarn),
+		ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
+	}
+	if p.page.password == "" {
+		srv.Handler = onlyLoopbackHosts(page)
+	}
+	fmt.Fprintf(p.Out, "The debug page is at http://%s/\n", l.Addr())
+	go func() {
+		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			p.Store.Logger.Warn("the debug page has stopped", "error", err)
+		}
+	}()
+	return func() { _, _ = srv.Close(), page.Close() }
+}
+
+// onlyLoopbackHosts rejects requests for any other host name. Otherwise a web site could read the page through the
+// user's browser, by making its own name resolve to a loopback address (DNS rebinding).
+func onlyLoopbackHosts(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, _, err := net.SplitHostPort(r.Host)
+		if err != nil {
+			host = strings.Trim(r.Host, "[]")
+		}
+		if !isLoopbackHost(host) {
+			http.Error(w, "Open this page as localhost, or set debug-page-password.", http.StatusForbidden)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}

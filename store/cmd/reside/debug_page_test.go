@@ -1,0 +1,63 @@
+//go:build unix
+
+package main
+
+import (
+	"io"
+	"net/http"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// fetch requests url, with the given Host header and password unless they are empty.
+func (sh *shell) fetch(url, host, password string) (status int, body string) {
+	r, err := http.NewRequestWithContext(sh.Context(), http.MethodGet, url, nil)
+	require.NoError(sh, err)
+	if r.Host, r.Close = host, true; password != "" {
+		r.SetBasicAuth("any", password)
+	}
+	reply, err := new(http.Transport).RoundTrip(r)
+	require.NoError(sh, err)
+	defer reply.Body.Close()
+	text, err := io.ReadAll(reply.Body)
+	require.NoError(sh, err)
+	return reply.StatusCode, string(text)
+}
+
+func TestServeDebugPage(t *testing.T) {
+	sh := newShell(t)
+	port := sh.freePort()
+	url := "http://127.0.0.1:" + port + "/?page=keys"
+	s := sh.serve("--logfile log --debug-page :" + port)
+	s.do("SET greeting hello")
+	status, body := sh.fetch(url, "", "")
+	require.Equal(t, http.StatusOK, status)
+	require.NotContains(t, body, "greeting")
+	status, _ = sh.fetch(url, "example.com:"+port, "")
+	require.Equal(t, http.StatusForbidden, status)
+	s.stop(syscall.SIGTERM)
+	require.Contains(t, sh.read("log"), "The debug page is at http://127.0.0.1:"+port+"/")
+
+	s = sh.serve("--logfile log --debug-page :" + port + " --debug-page-password s3cret --debug-page-show keys")
+	status, _ = sh.fetch(url, "", "")
+	require.Equal(t, http.StatusUnauthorized, status)
+	_, body = sh.fetch(url, "example.com", "s3cret")
+	require.Contains(t, body, "greeting")
+	require.NotContains(t, s.stop(syscall.SIGTERM)+sh.read("log"), "s3cret")
+}
+
+func TestServeRefusesUnsafeDebugPage(t *testing.T) {
+	sh := newShell(t)
+	for flags, want := range map[string]string{
+		"--debug-page 0.0.0.0:8080":     "requires debug-page-password",
+		"--debug-page [::]:8080":        "requires debug-page-password",
+		"--debug-page example.com:8080": "requires debug-page-password",
+		"--debug-page 8080":             "must be an address such as :8080",
+		"--debug-page-show everything":  "must be one of keys, no, values",
+	} {
+		sh.requireOutput(2, "serve --dry-run "+flags, want)
+	}
+	sh.ok("serve --dry-run --debug-page 0.0.0.0:8080 --debug-page-password s3cret")
+}
