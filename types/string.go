@@ -150,45 +150,6 @@ func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, 
 	return old, ok, written, err
 }
 
-// CompareAndSwap stores v as Set does if the key holds the value old, and reports whether it stored v. A missing key
-// holds no value. The comparison is between encoded values, so the codec must encode equal values alike, as the
-// default codec does. A remote store runs a Lua script. O(1).
-//
-// Redis: SET with IFEQ
-func (s String[T]) CompareAndSwap(ctx context.Context, old, v T) (swapped bool, err error) {
-	return s.CompareAndSwapExpire(ctx, old, v, Expiry{})
-}
-
-// CompareAndSwapExpire is like CompareAndSwap, but also sets the key's expiration if it stores v. Pass KeepTTL() to
-// retain the key's TTL. O(1).
-//
-// Redis: SET with IFEQ, EX, PX, EXAT, PXAT, KEEPTTL
-func (s String[T]) CompareAndSwapExpire(ctx context.Context, old, v T, e Expiry) (swapped bool, err error) {
-	c := s.c()
-	err = c.encode(old, func(match []byte) error {
-		return c.encode(v, func(b []byte) error {
-			a := command.SetArgs{Key: s.key(), Value: b, Cond: command.IfEqual, Match: match, TTL: e.ttl}
-			r, err := command.Value(ctx, s.tgt, command.Set, s.key(), a)
-			swapped = r.Written
-			return err
-		})
-	})
-	return swapped, err
-}
-
-// CompareAndDelete deletes the key if it holds the value old, and reports whether it deleted the key. It compares
-// values as CompareAndSwap does. A remote store runs a Lua script. O(1).
-//
-// Redis: DELIFEQ; DELEX with IFEQ
-func (s String[T]) CompareAndDelete(ctx context.Context, old T) (deleted bool, err error) {
-	err = s.c().encode(old, func(match []byte) error {
-		a := command.DelIfEqArgs{Key: s.key(), Match: match}
-		deleted, err = command.Value(ctx, s.tgt, command.DelIfEq, s.key(), a)
-		return err
-	})
-	return deleted, err
-}
-
 // GetDelete returns the value and deletes the key. ok is false if the key does not exist. O(1).
 //
 // Redis: GETDEL

@@ -178,6 +178,27 @@ func TestCounterOfFloats(t *testing.T) {
 	require.InDelta(t, 1.5, sum, 0)
 }
 
+// TestCompareAcceptsTheValueFromGet checks values whose stored bytes differ from their encoding after Get.
+func TestCompareAcceptsTheValueFromGet(t *testing.T) {
+	ctx, s := t.Context(), openStore(t, store.Options{})
+	dynamic := types.NewString[map[string]any](s, "k")
+	require.NoError(t, dynamic.Set(ctx, map[string]any{"n": 1}))
+	old, _, err := dynamic.Get(ctx)
+	require.NoError(t, err)
+	returns(t, false)(dynamic.CompareAndSwap(ctx, map[string]any{"n": 2}, old))
+	returns(t, true)(dynamic.CompareAndSwap(ctx, old, map[string]any{"N": 2}))
+
+	type newer struct{ N, Added int }
+	returns(t, false)(types.NewString[newer](s, "k").CompareAndDelete(ctx, newer{N: 2, Added: 1}))
+	returns(t, true)(types.NewString[newer](s, "k").CompareAndDelete(ctx, newer{N: 2}))
+
+	text, number := types.NewString[string](s, "k"), types.NewString[float64](s, "k")
+	require.NoError(t, text.Set(ctx, "1.50"))
+	returns(t, true)(number.CompareAndSwap(ctx, 1.5, 2))
+	require.NoError(t, text.Set(ctx, "no number"))
+	returns(t, false)(number.CompareAndSwap(ctx, 0, 2))
+}
+
 func TestCompareAndSwap(t *testing.T) {
 	ctx, s := t.Context(), openStore(t, store.Options{})
 	h := types.NewString[map[string]int](s, "k")
