@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -94,16 +95,22 @@ func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry))
 // Sample calls fn with a sample of the entries of db, including expired ones that still use memory. weight is the
 // number of entries that ent represents; it is 1 for all entries if the sample is complete.
 //
-// Collections and long strings are sampled separately from short strings, so that a few large keys are found among
-// millions of small ones. Each of the two samples has about limit entries at most. Sample skips leased stripes and
-// returns the fraction of stripes that it has read.
-func (e *Engine) Sample(db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
-	quota := min(max(limit/len(e.stripes), 1), sampleBatch)
+// The sample has about limit short strings and limit other entries. A few large keys can use most of the memory, so
+// fn is called for all collections and long strings: with weight 1 for those that use at least 1/limit of the engine's
+// memory, and with weight 0 for smaller ones that are not in the sample. Sample skips leased stripes and returns the
+// fraction of stripes that it has read.
+func (e *Engine) Sample(ctx context.Context, db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
+	quota, large := min(max(limit/len(e.stripes), 1), sampleBatch), e.Memory()/int64(limit)
 	for _, s := range e.all {
+		objects := 0
 		err := s.peek(db, func(x *index) {
 			x.samplePacked(quota, fn)
-			x.sampleObjects(quota, fn)
+			objects = len(x.objects)
 		})
+		step := (objects + quota - 1) / quota
+		for from := 0; from < objects && err == nil; from += sampleBatch {
+			err = cmp.Or(ctx.Err(), s.peek(db, func(x *index) { x.sampleObjects(from, step, large, fn) }))
+		}
 		if err == nil {
 			read++
 		} else if err != ErrLeased {
@@ -128,13 +135,18 @@ func (x *index) samplePacked(quota int, fn func(*Entry, float64)) {
 	}
 }
 
-// sampleObjects calls fn with the objects in up to quota evenly spaced slots.
-func (x *index) sampleObjects(quota int, fn func(*Entry, float64)) {
-	n := min(quota, len(x.objects))
-	step := float64(len(x.objects)) / float64(max(n, 1))
-	for i := range n {
-		if b := x.objects[int(float64(i)*step)]; b != nil {
-			fn(&b.Entry, step)
+// sampleObjects calls fn with the objects in sampleBatch slots, starting at from. The sample consists of the objects
+// that use at least large bytes, and of the others in every step-th slot.
+func (x *index) sampleObjects(from, step int, large int64, fn func(*Entry, float64)) {
+	for i := from; i < min(from+sampleBatch, len(x.objects)); i++ {
+		switch b := x.objects[i]; {
+		case b == nil:
+		case b.Memory() >= large:
+			fn(&b.Entry, 1)
+		case i%step == 0:
+			fn(&b.Entry, float64(min(step, len(x.objects)-i)))
+		default:
+			fn(&b.Entry, 0)
 		}
 	}
 }

@@ -166,12 +166,12 @@ func (v *keysView) search(ctx context.Context, e *engine.Engine, cursor uint64, 
 	return 0, ctx.Err()
 }
 
-// matcher returns a function that reports whether a key matches search, which is a glob pattern if it has a wildcard
-// and otherwise a substring. cost is the most steps that the function takes per byte of a key.
+// matcher returns a function that reports whether a key matches search, as a substring or as a glob pattern.
+// cost is the most steps that the function takes per byte of a key.
 func matcher(search string) (match func(key []byte) bool, cost int) {
 	pattern := []byte(search)
 	if strings.ContainsAny(search, "*?[") {
-		return func(key []byte) bool { return glob.Match(pattern, key) }, len(pattern)
+		return func(key []byte) bool { return glob.Match(pattern, key) || bytes.Contains(key, pattern) }, len(pattern)
 	}
 	return func(key []byte) bool { return bytes.Contains(key, pattern) }, 1
 }

@@ -258,6 +258,27 @@ func TestMemoryOfLargeStoreIsSampled(t *testing.T) {
 	require.Contains(t, get(t, h, "?page=memory"), "estimates")
 }
 
+func TestMemoryIncludesBigKeysAmongManyCollections(t *testing.T) {
+	ctx, s := t.Context(), newStore(t, store.Options{})
+	for _, key := range numbered("small:", 3*sampleSize) {
+		must(types.NewSet[int](s, key).Add(ctx, 1))
+	}
+	for _, key := range numbered("report:", 10) {
+		set(t, s, key, strings.Repeat("v", 4<<20))
+	}
+	v := must(newHandler(t, s, showAll).memory(ctx))
+	require.Equal(t, "report:", v.Prefixes[0].Label)
+	require.EqualValues(t, 10, v.Prefixes[0].Keys)
+	require.InEpsilon(t, s.Stats().Memory, v.Databases[0].Bytes, 0.02)
+	require.Contains(t, string(v.Biggest[9].name.head), "report:")
+}
+
+func TestSearchMatchesPatternCharactersLiterallyToo(t *testing.T) {
+	s := newStore(t, store.Options{})
+	set(t, s, "odd[1]*", "v")
+	require.Contains(t, plain(get(t, newHandler(t, s, showAll), "?page=keys&q=odd%5B1%5D")), "odd[1]*")
+}
+
 func TestPagesDuringWrites(t *testing.T) {
 	s := newStore(t, store.Options{})
 	h := newHandler(t, s, Options{ShowKeys: true, ShowValues: true, SlowThreshold: time.Microsecond})

@@ -71,10 +71,13 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 		// A database gets its share of the sample, but a small one must not be crowded out: its keys may be big.
 		limit := max(int(sampleSize*min(n, keys)/max(keys, 1)), sampleSize/h.eng.Databases())
 		sample := make([]sampledKey, 0, min(n, 2*int64(limit)))
-		read, err := h.eng.Sample(db, limit, func(e *engine.Entry, weight float64) {
-			k := sampledKey{kind: e.Kind(), weight: weight, bytes: e.Memory()}
-			k.n = uint8(copy(k.head[:], e.Key()))
-			if sample = append(sample, k); v.ShowKeys {
+		read, err := h.eng.Sample(ctx, db, limit, func(e *engine.Entry, weight float64) {
+			if weight > 0 {
+				k := sampledKey{kind: e.Kind(), weight: weight, bytes: e.Memory()}
+				k.n = uint8(copy(k.head[:], e.Key()))
+				sample = append(sample, k)
+			}
+			if v.ShowKeys {
 				v.addBiggest(db, e, now)
 			}
 		})
@@ -85,7 +88,8 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 		name := strconv.Itoa(db)
 		for i := range sample {
 			k := &sample[i]
-			u := usage{k.weight / read, k.weight / read * float64(k.bytes)}
+			weight := k.weight / max(read, 1.0/64) // a lease may have interrupted every stripe
+			u := usage{weight, weight * float64(k.bytes)}
 			v.Exact = v.Exact && u.keys == 1
 			kinds[k.kind.String()], databases[name] = kinds[k.kind.String()].plus(u), databases[name].plus(u)
 			if v.ShowKeys {

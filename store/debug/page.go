@@ -148,8 +148,10 @@ func (h *Handler) unavailable() *messageError {
 
 func remoteMessage(s store.Stats) *messageError {
 	m := message(http.StatusOK, "This is a remote store",
-		"Its data is on another server. Open that server's debug page for keys, memory and slow calls. "+
-			"These are the counters of this program's client.")
+		"Its keys, memory and slow calls are on another server. These are the counters of this program's client.")
+	if s.Remote.Connections == 0 && s.Remote.DialFailures > 0 {
+		m.Title = "The server of this remote store cannot be reached"
+	}
 	m.Facts = []fact{
 		{"Calls", formatCount(s.Remote.Calls)},
 		{"Errors", formatCount(s.Remote.Errors)},
@@ -166,7 +168,8 @@ func remoteMessage(s store.Stats) *messageError {
 // errKeysHidden is the page of the key browser without Options.ShowKeys.
 var errKeysHidden = &messageError{
 	status: http.StatusForbidden, Title: "Keys are hidden",
-	Text: "Set Options.ShowKeys to browse keys, and also Options.ShowValues to see their values.",
+	Text: "Set Options.ShowKeys to browse keys, and also Options.ShowValues to see their values. " +
+		"In reside serve, set debug-page-show to keys or values.",
 }
 
 func badParameter(name string) error {
