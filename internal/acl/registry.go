@@ -49,30 +49,44 @@ func (u *User) String() string {
 // A Registry holds the users of a server. It always has the default user. It is safe for concurrent use.
 type Registry struct {
 	table       *command.Table
-	defaultUser *User
+	defaultUser User
 	allChannels atomic.Bool
 
 	mu    sync.Mutex
-	users map[string]*User
+	users map[string]*User // all but the default user
 }
 
 // NewRegistry returns a registry whose rules refer to the commands in t. Its default user may do anything without a
 // password.
 func NewRegistry(t *command.Table) *Registry {
-	u := newUser(DefaultName, defaultRules)
-	return &Registry{table: t, defaultUser: u, users: map[string]*User{DefaultName: u}}
+	g := new(Registry)
+	g.Init(t)
+	return g
+}
+
+// Init initializes a zero Registry as NewRegistry does.
+func (g *Registry) Init(t *command.Table) {
+	g.table, g.defaultUser.name = t, DefaultName
+	g.defaultUser.rules.Store(defaultRules)
 }
 
 // SetAllChannels sets whether new users and selectors start with access to all channels (acl-pubsub-default).
 func (g *Registry) SetAllChannels(on bool) { g.allChannels.Store(on) }
 
 // Default returns the default user.
-func (g *Registry) Default() *User { return g.defaultUser }
+func (g *Registry) Default() *User { return &g.defaultUser }
 
 // Lookup returns the named user, or nil.
 func (g *Registry) Lookup(name string) *User {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	return g.lookup(name)
+}
+
+func (g *Registry) lookup(name string) *User {
+	if name == DefaultName {
+		return &g.defaultUser
+	}
 	return g.users[name]
 }
 
@@ -80,7 +94,9 @@ func (g *Registry) Lookup(name string) *User {
 func (g *Registry) All() []*User {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return slices.SortedFunc(maps.Values(g.users), func(a, b *User) int { return strings.Compare(a.name, b.name) })
+	all := slices.AppendSeq([]*User{&g.defaultUser}, maps.Values(g.users))
+	slices.SortFunc(all, func(a, b *User) int { return strings.Compare(a.name, b.name) })
+	return all
 }
 
 // ErrName is the error for an invalid user name. It has Redis's text.
@@ -100,7 +116,7 @@ func (g *Registry) set(name string, rules []string, reset bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	old := newRules(g.allChannels.Load())
-	if u := g.users[name]; u != nil && !reset {
+	if u := g.lookup(name); u != nil && !reset {
 		old = u.Rules()
 	}
 	next, err := old.with(g.table, rules, g.allChannels.Load())
@@ -112,11 +128,14 @@ func (g *Registry) set(name string, rules []string, reset bool) error {
 
 // put stores the rules of the named user. g.mu must be held.
 func (g *Registry) put(name string, r *Rules) {
-	if u := g.users[name]; u != nil {
+	if u := g.lookup(name); u != nil {
 		u.rules.Store(r)
-	} else {
-		g.users[name] = newUser(name, r)
+		return
 	}
+	if g.users == nil {
+		g.users = map[string]*User{}
+	}
+	g.users[name] = newUser(name, r)
 }
 
 // SetPassword makes password the only password of the default user. If it is empty, any password is accepted.
@@ -143,7 +162,7 @@ func (g *Registry) Delete(name string) bool {
 
 func (g *Registry) delete(name string) bool {
 	u := g.users[name]
-	if u == nil || u == g.defaultUser {
+	if u == nil {
 		return false
 	}
 	u.rules.Store(deleted)

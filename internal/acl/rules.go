@@ -46,11 +46,18 @@ type RuleError struct {
 	Rule  string // may contain a password
 	Index int    // position of the rule, where a selector counts as one rule
 	Err   error
+
+	afterPassword bool // Rule may be the rest of a password that contains a space
 }
 
 // Error names the rule by its position, unless it cannot contain a password.
 func (e *RuleError) Error() string {
-	if e.Err == errUnknown || e.Err == errAllKeys || e.Err == errAllChannels {
+	switch {
+	case e.Rule == "#":
+		return fmt.Sprintf("rule %d: put comments on their own line", e.Index+1)
+	case e.Err == errSyntax:
+		return fmt.Sprintf("rule %d: %v; a password starts with >, a key pattern with ~, and a command with + or -", e.Index+1, e.Err)
+	case !e.afterPassword && (e.Err == errUnknown || e.Err == errAllKeys || e.Err == errAllChannels):
 		return fmt.Sprintf("rule %q: %v", e.Rule, e.Err)
 	}
 	return fmt.Sprintf("rule %d: %v", e.Index+1, e.Err)
@@ -74,7 +81,7 @@ func (r *Rules) with(t *command.Table, words []string, allChannels bool) (*Rules
 	next.selectors[0] = r.selectors[0].clone()
 	for i, rule := range rules {
 		if err := next.apply(t, rule, allChannels); err != nil {
-			return nil, &RuleError{rule, i, err}
+			return nil, &RuleError{Rule: rule, Index: i, Err: err, afterPassword: i > 0 && strings.HasPrefix(rules[i-1], ">")}
 		}
 	}
 	first := &next.selectors[0]
@@ -88,7 +95,7 @@ func joinSelectors(words []string) (rules []string, err error) {
 		n := 1
 		if strings.HasPrefix(words[0], "(") {
 			if n = 1 + slices.IndexFunc(words, func(w string) bool { return strings.HasSuffix(w, ")") }); n == 0 {
-				return nil, &RuleError{words[0], len(rules), ErrUnmatched}
+				return nil, &RuleError{Rule: words[0], Index: len(rules), Err: ErrUnmatched}
 			}
 		}
 		rules, words = append(rules, strings.Join(words[:n], " ")), words[n:]

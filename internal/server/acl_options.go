@@ -64,8 +64,13 @@ func (a *ACL) addUsers(g *acl.Registry, password string) error {
 	}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(a.Users)) {
-		err := errors.New("unbalanced quotes")
-		if rules, ok := splitargs.Words(a.Users[name]); ok {
+		var err error
+		switch rules, ok := splitargs.Words(a.Users[name]); {
+		case !ok:
+			err = errors.New("unbalanced quotes")
+		case slices.Contains(rules, ">"): // probably an unset environment variable
+			err = errors.New("empty password; use nopass if the user needs none")
+		default:
 			err = g.Define(name, rules...)
 		}
 		if err != nil {
@@ -105,7 +110,7 @@ func (s *Server) initAccess() {
 			s.table = t
 		}
 	}
-	s.users = acl.NewRegistry(s.table)
+	s.users.Init(s.table)
 	if s.opt.Password != "" {
 		s.users.SetPassword(s.opt.Password)
 	}
@@ -117,7 +122,7 @@ func (s *Server) startAccess() error {
 	if a == nil {
 		return nil
 	}
-	return errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(s.users, s.settings.Load().password))
+	return errors.Join(CheckRenames(a.RenamedCommands), a.addUsers(&s.users, s.settings.Load().password))
 }
 
 // aclFile returns the path of the ACL file, or "" if there is none.

@@ -65,6 +65,13 @@ func RequiresAuth(a ACL, password string) (bool, error) {
 	return !g.Default().Rules().Open(), err
 }
 
+// OverridesPassword reports whether requirepass is set, but a defines the default user so that it has no effect.
+func OverridesPassword(a ACL, password string) bool {
+	g, err := newUsers(a, password)
+	r := g.Default().Rules()
+	return err == nil && password != "" && (r.NoPassword() || !r.Accepts([]byte(password)))
+}
+
 // UserSetting returns the user directives that CONFIG REWRITE must put into the configuration file. inherited holds
 // the users that are defined elsewhere, as in ACL.Users. Such a user gets a directive only if it has changed. If it
 // has been deleted, the directive disables it.

@@ -93,7 +93,7 @@ func (s *Server) loadConfig() error {
 			why = d.load(l.name, value)
 		}
 		if why != nil {
-			err = errors.Join(err, fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, l.name, why))
+			err = errors.Join(err, fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, redisconf.SafeName(l.name), why))
 		}
 	}
 	if err != nil {

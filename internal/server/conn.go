@@ -124,7 +124,7 @@ func (c *conn) openInput() {
 func newClient(s *Server) *conn {
 	c := &conn{srv: s, id: s.lastID.Add(1)}
 	c.blocking.pause = &s.pause
-	c.calls.index = make([]uint16, s.table.Len())
+	c.calls.index = make([]uint8, s.table.Len())
 	c.created = s.eng.WallMillis()
 	c.seen.Store(c.created)
 	c.set = s.settings.Load()

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
@@ -431,7 +432,7 @@ func unknownCommand(argv [][]byte) error {
 // calls caches one command.Call for each command that a client has used. They are created on first use, because
 // most clients use few commands.
 type calls struct {
-	index []uint16 // 1-based index into made, by command ID
+	index []uint8 // 1-based index into made, by command ID
 	made  []*call
 }
 
@@ -452,11 +453,14 @@ func (c *calls) get(cmd *command.Named) *call {
 }
 
 func (c *calls) add(cmd *command.Named) {
+	if len(c.made) == math.MaxUint8 {
+		c.reset()
+	}
 	made := &call{Call: cmd.NewCall()}
 	made.keyed, _ = made.Call.(command.Keyed)
 	made.session, _ = made.Call.(command.SessionCall[*conn])
 	c.made = append(c.made, made)
-	c.index[cmd.ID] = uint16(len(c.made))
+	c.index[cmd.ID] = uint8(len(c.made))
 }
 
 // reset drops the connection's reusable command.Call values, and with them the arguments that they hold.

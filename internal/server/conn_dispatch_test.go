@@ -61,3 +61,17 @@ func TestTransactionsDropWrittenResults(t *testing.T) {
 	}))
 	require.Less(t, retained, 100_000)
 }
+
+func TestCallCacheHoldsEveryCommand(t *testing.T) {
+	table := commandTable()
+	c := calls{index: make([]uint8, table.Len())}
+	for range 2 {
+		seen := map[*call]bool{}
+		for _, cmd := range table.All() {
+			got := c.get(cmd)
+			require.False(t, seen[got], cmd.Meta().Name)
+			require.Same(t, got, c.get(cmd))
+			seen[got] = true
+		}
+	}
+}

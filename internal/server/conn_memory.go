@@ -131,7 +131,8 @@ func (s *Server) evictClients(limit int64) {
 	for ; total > limit; total, all = total-all[0].size, all[1:] {
 		c := all[0].c
 		s.stats.evictedClients.Add(1)
-		s.eng.Log().Emit("client eviction", slog.LevelWarn, "client disconnected: clients exceed maxmemory-clients", "client", c.id, "bytes", all[0].size)
+		s.eng.Log().Emit("client eviction", slog.LevelWarn, "client disconnected: clients exceed maxmemory-clients",
+			"client", c.id, "addr", c.addr(), "bytes", all[0].size)
 		c.disconnect()
 		c.recount()
 	}

@@ -90,7 +90,7 @@ func (c *conn) showCall(cmd *command.Named, argv [][]byte, from callSource) {
 	}
 	now := c.srv.eng.Wall()
 	b := fmt.Appendf(c.shown.lines, "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, c.db, origin)
-	for _, a := range redact(cmd.Meta().Name, argv) {
+	for _, a := range redact(cmd, argv) {
 		b = appendQuoted(append(b, ' '), a)
 	}
 	if c.shown.lines = append(b, "\r\n"...); len(b) > maxShown {

@@ -75,7 +75,7 @@ func (s *Server) SlowLog() []SlowEntry { return s.monitoring.slow.newest(-1) }
 
 // logSlow adds a call of cmd to the slow log, which keeps maxLen entries.
 func (c *conn) logSlow(cmd *command.Named, argv [][]byte, took time.Duration, maxLen int64) {
-	argv = redact(cmd.Meta().Name, argv)
+	argv = redact(cmd, argv)
 	args := make([]string, min(len(argv), maxSlowArgs))
 	for i := range args {
 		switch a := argv[i]; {

@@ -52,6 +52,22 @@ func TestSlowLogMatchesRedis(t *testing.T) {
 	})
 }
 
+// TestMalformedCallsAreRedacted checks a deviation: Redis logs the passwords in these calls.
+func TestMalformedCallsAreRedacted(t *testing.T) {
+	s, addr := start(t, Options{})
+	c := connect(t, addr)
+	c.ok("CONFIG SET slowlog-log-slower-than 0")
+	for _, line := range []string{
+		"HELLO 2 user secret", "CONFIG SET requirpass secret", "CONFIG SET timeout requirepass secret",
+		"MIGRATE 127.0.0.1 1 k 0 100 AUTH user secret", "MIGRATE 127.0.0.1 1 k 0 AUTH secret",
+	} {
+		c.run(line)
+		args := s.SlowLog()[0].Args
+		require.Equal(t, strings.Fields(line)[0], args[0])
+		require.NotContains(t, args, "secret")
+	}
+}
+
 func TestMonitorMatchesRedis(t *testing.T) {
 	prefix := regexp.MustCompile(`^\d+\.\d{6} |127\.0\.0\.1:\d+`)
 	onBothServers(t, func(addr string) (lines []string) {

@@ -64,7 +64,7 @@ type Server struct {
 	settings     atomic.Pointer[settings]
 	stats        stats
 	monitoring   monitoring
-	users        *acl.Registry
+	users        acl.Registry
 	aclLog       acl.Log
 	clientMemory clientMemory
 	scripts      scripting.Runtime

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/residedb/reside/internal/base/splitargs"
 )
@@ -126,4 +127,14 @@ func (r Rewriter) Rewrite(lines []string, settings []Setting) string {
 		}
 	}
 	return strings.Join(lines, "")
+}
+
+// SafeName returns the name of a directive for an error message. It cuts the name after the first character that no
+// directive has, because the rest may be a secret, as in "requirepass=secret".
+func SafeName(name string) string {
+	if rest := strings.TrimLeft(name, "abcdefghijklmnopqrstuvwxyz0123456789-_."); len(rest) > 1 {
+		_, size := utf8.DecodeRuneInString(rest)
+		return name[:len(name)-len(rest)+size] + "..."
+	}
+	return name
 }

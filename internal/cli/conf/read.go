@@ -29,7 +29,9 @@ func (l Line) Value() string { return strings.Join(l.Args, " ") }
 
 // Invalid returns a usage error that rejects the configuration line l for the given reason. The error omits the
 // line's value, which may be a secret.
-func (l Line) Invalid(why any) error { return console.Usagef("%s: %s: %v", l.Location, l.Name, why) }
+func (l Line) Invalid(why any) error {
+	return console.Usagef("%s: %s: %v", l.Location, redisconf.SafeName(l.Name), why)
+}
 
 // Config holds the directives from a configuration file and the command line.
 type Config struct {

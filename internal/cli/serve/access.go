@@ -77,8 +77,9 @@ func (p *Plan) inheritedUsers() map[string]string {
 
 // warnOfAccess prints a warning if the configuration may not admit the clients that its author expects.
 func (p *Plan) warnOfAccess() {
-	if p.Resp.Password != "" && !p.requiresAuth {
-		p.console.Notef("warning: requirepass has no effect, because the user default is defined with nopass")
+	if server.OverridesPassword(*p.Resp.ACL, p.Resp.Password) {
+		p.console.Notef("warning: requirepass has no effect, because the user default is defined with nopass, " +
+			"as disabled, or with other passwords")
 	}
 	if p.Resp.ProtectedMode && !p.requiresAuth && p.network.exposed() {
 		p.console.Notef("warning: protected mode rejects clients on other machines, because there is no password; " +

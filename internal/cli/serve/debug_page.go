@@ -36,6 +36,9 @@ func (d *debugPage) setAddr(v string) error {
 
 // planDebugPage returns an error if other machines could open the debug page without a password.
 func (p *Plan) planDebugPage() error {
+	if p.page.addr == "" && (p.page.password != "" || p.page.shown.ShowKeys) {
+		p.console.Notef("warning: there is no debug page, because debug-page is not set")
+	}
 	if host, _, _ := net.SplitHostPort(p.page.addr); host != "" && !isLoopbackHost(host) && p.page.password == "" {
 		return p.last["debug-page"].Invalid(errors.New("an address other than loopback requires debug-page-password"))
 	}

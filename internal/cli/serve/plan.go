@@ -143,6 +143,9 @@ func (p *Plan) applyValue(l conf.Line, trial *server.Server) error {
 	case len(l.Args) == 0 && l.Name != "save":
 		return errors.New("missing value")
 	case len(l.Args) > 1 && !server.IsMultiArg(l.Name) && l.Name != "tls-protocols":
+		if l.File == "" {
+			return errors.New("too many arguments: start each flag with two dashes, and quote a value that has spaces")
+		}
 		return errors.New("too many arguments: quote a value that has spaces, and put comments on their own line")
 	}
 	if own != nil {

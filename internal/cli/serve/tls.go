@@ -16,7 +16,7 @@ type TLSFiles struct {
 	Auth          string // whether clients need a certificate: yes, no or optional
 }
 
-// authTypes maps the values of -tls-auth-clients to client authentication policies.
+// authTypes maps the values of tls-auth-clients to client authentication policies.
 var authTypes = map[string]tls.ClientAuthType{"yes": tls.RequireAndVerifyClientCert, "optional": tls.VerifyClientCertIfGiven, "no": tls.NoClientCert}
 
 // Server loads the files and returns a TLS configuration for a server, or nil if no certificate is set.
@@ -27,7 +27,7 @@ func (f TLSFiles) Server() (*tls.Config, error) {
 	}
 	var known bool
 	if c.ClientAuth, known = authTypes[f.Auth]; !known {
-		return nil, fmt.Errorf("-tls-auth-clients must be yes, no or optional, not %q", f.Auth)
+		return nil, fmt.Errorf("tls-auth-clients must be yes, no or optional, not %q", f.Auth)
 	}
 	if c.ClientAuth != tls.NoClientCert {
 		c.ClientCAs, err = pool(f.CA)
@@ -69,7 +69,7 @@ func (f TLSFiles) own() (*tls.Config, error) {
 // pool reads the CA certificates that verify the peer from the named file.
 func pool(name string) (*x509.CertPool, error) {
 	if name == "" {
-		return nil, errors.New("verifying client certificates requires -tls-ca-cert-file; set it, or use -tls-auth-clients no")
+		return nil, errors.New("verifying client certificates requires tls-ca-cert-file; set it, or set tls-auth-clients to no")
 	}
 	text, err := file.ReadText(name, os.Stdin)
 	if err != nil {

@@ -158,3 +158,20 @@ func TestConfigRewriteOfUsers(t *testing.T) {
 		s.fails(line, "WRONGPASS")
 	}
 }
+
+func TestMistypedDirectiveHidesSecret(t *testing.T) {
+	sh := newShell(t)
+	sh.write("redis.conf", "requirepass=s3cret\nmasterauth:s3cret\n>s3cret ~*\n")
+	_, stderr := sh.exits(2, "serve redis.conf --dry-run")
+	require.Contains(t, stderr, "requirepass=...: unknown directive")
+	require.NotContains(t, stderr, "s3cret")
+}
+
+func TestOverriddenPasswordIsReported(t *testing.T) {
+	sh := newShell(t)
+	sh.write("users.acl", "user default on >old ~* +@all\n")
+	_, stderr := sh.exits(0, "serve --aclfile users.acl --requirepass new --dry-run")
+	require.Contains(t, stderr, "requirepass has no effect")
+	_, stderr = sh.exits(0, "serve --aclfile users.acl --requirepass old --dry-run")
+	require.NotContains(t, stderr, "requirepass has no effect")
+}

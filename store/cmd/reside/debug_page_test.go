@@ -32,11 +32,12 @@ func TestServeDebugPage(t *testing.T) {
 	url := "http://127.0.0.1:" + port + "/?page=keys"
 	s := sh.serve("--logfile log --debug-page :" + port)
 	s.do("SET greeting hello")
-	status, body := sh.fetch(url, "", "")
-	require.Equal(t, http.StatusOK, status)
+	_, body := sh.fetch(url, "", "")
+	require.Contains(t, body, "debug-page-show")
 	require.NotContains(t, body, "greeting")
-	status, _ = sh.fetch(url, "example.com:"+port, "")
+	status, body := sh.fetch(url, "example.com:"+port, "")
 	require.Equal(t, http.StatusForbidden, status)
+	require.Contains(t, body, "Open this page as localhost")
 	s.stop(syscall.SIGTERM)
 	require.Contains(t, sh.read("log"), "The debug page is at http://127.0.0.1:"+port+"/")
 
