@@ -65,7 +65,7 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 			t.Run(filepath.Base(path)+"/RESP"+string(rune('0'+proto)), func(t *testing.T) { Run(t, f, addr, proto, nil) })
 		}
 	}
-	require.Equal(t, 13, run)
+	require.Equal(t, 14, run)
 }
 
 // TestValkeyScripts runs the scripts for Valkey's commands and options on Valkey.
