@@ -60,7 +60,7 @@ func (g *Registry) Load(path, text, password string) error {
 	}
 	users := map[string]*Rules{}
 	var errs []error
-	for i, line := range redisconf.SplitLines(strings.TrimPrefix(text, "\uFEFF")) {
+	for i, line := range redisconf.SplitLines(text) {
 		if err := g.parseLine(users, line); err != nil {
 			errs = append(errs, fmt.Errorf("%s:%d: %w", path, i+1, err))
 		}

@@ -185,7 +185,7 @@ func TestProtectedMode(t *testing.T) {
 	s, addr := start(t, Options{ProtectedMode: true})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	remote := func() *peer {
 		p := dial(t, l.Addr().String())
 		nc, err := l.Accept()

@@ -52,7 +52,7 @@ func scrape(t *testing.T, exporter, addr string) (names []string, log string) {
 			if err != nil {
 				return false
 			}
-			defer r.Body.Close()
+			defer func() { _ = r.Body.Close() }()
 			page, err = io.ReadAll(r.Body)
 			return err == nil
 		})

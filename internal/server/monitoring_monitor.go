@@ -93,7 +93,8 @@ func (c *conn) showCall(cmd *command.Named, argv [][]byte, from callSource) {
 	for _, a := range redact(cmd, argv) {
 		b = appendQuoted(append(b, ' '), a)
 	}
-	if c.shown.lines = append(b, "\r\n"...); len(b) > maxShown {
+	b = append(b, "\r\n"...)
+	if c.shown.lines = b; len(b) > maxShown {
 		c.sendShown()
 	}
 }

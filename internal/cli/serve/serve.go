@@ -53,7 +53,7 @@ func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 		return err
 	}
 	if page != nil {
-		defer page.Close()
+		defer func() { _ = page.Close() }()
 	}
 	s, err := p.openOrImport(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ func (sh *shell) fetch(url, host, password string) (status int, body string) {
 	}
 	reply, err := new(http.Transport).RoundTrip(r)
 	require.NoError(sh, err)
-	defer reply.Body.Close()
+	defer func() { _ = reply.Body.Close() }()
 	text, err := io.ReadAll(reply.Body)
 	require.NoError(sh, err)
 	return reply.StatusCode, string(text)
