@@ -1,6 +1,9 @@
 package server
 
 import (
+	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -9,7 +12,7 @@ import (
 
 // This file decides which calls are timed, and passes them to the slow log, the latency monitor and MONITOR.
 //
-// Reading the clock costs about a fifth of a pipelined GET. Consecutive calls of one constant-time command are
+// Reading the clock costs about a fifth of a pipelined GET. Consecutive calls of one quick command are
 // therefore timed together, unless the slow log's threshold is so low that one of them might reach it.
 
 // monitoring holds the server's slow log, latency monitor and MONITOR clients.
@@ -56,9 +59,19 @@ func (s *Server) updateMonitoring() {
 // or needs no timing.
 func (c *conn) canGroup(cmd *command.Named) bool {
 	mode := c.srv.monitoring.mode.Load()
-	return mode == 0 || mode == timeCalls && c.counter.cmd == cmd.ID && c.counter.calls < maxGroupedCalls-1 &&
-		(cmd.Meta().Flags&(command.Fast|command.Blocking) == command.Fast || cmd.ID == c.srv.setID)
+	return mode == 0 || mode == timeCalls && c.counter.cmd == cmd.ID && c.counter.calls < maxGroupedCalls-1 && c.srv.quick[cmd.ID]
 }
+
+// quickCommands tells, by command ID, whether a call with a small request and a small reply is always quick.
+var quickCommands = sync.OnceValue(func() []bool {
+	bySize := strings.Fields("set setex psetex mset getrange lrange zrange zrevrange hgetall hkeys hvals smembers")
+	quick := make([]bool, commandTable().Len())
+	for id, cmd := range commandTable().All() {
+		m := cmd.Meta()
+		quick[id] = m.Flags&(command.Fast|command.Blocking) == command.Fast || slices.Contains(bySize, m.Name)
+	}
+	return quick
+})
 
 // A callSource tells where a call comes from.
 type callSource uint8

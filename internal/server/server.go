@@ -72,8 +72,8 @@ type Server struct {
 	*pushQueues      // shared by all servers of the engine
 	selectID     int // command ID of SELECT
 	pingID       int
-	setID        int
-	started      int64 // unix ms
+	quick        []bool // see quickCommands
+	started      int64  // unix ms
 	runID        string
 
 	ctx    context.Context // canceled by Close
@@ -140,7 +140,7 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s.settings.Store(o.settings())
 	s.stats.commands = make([]commandStats, s.table.Len())
 	s.stats.rates.at = s.started
-	s.selectID, s.pingID, s.setID = s.table.Find("select").ID, s.table.Find("ping").ID, s.table.Find("set").ID
+	s.selectID, s.pingID, s.quick = s.table.Find("select").ID, s.table.Find("ping").ID, quickCommands()
 	s.updateMonitoring()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.scripts.Init(s.ctx, e, s.table, &engineStateOf(e).scriptMemory)
