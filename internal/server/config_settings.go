@@ -32,7 +32,7 @@ type settings struct {
 	accessSettings
 
 	stored      map[string]string  // the values of storedParams that have been set; replaced, never modified
-	unpersisted *persistenceConfig // what CONFIG SET has stored for an in-memory store, or nil
+	unpersisted *persistenceConfig // the values of CONFIG SET for an in-memory store, or nil
 	process     Process            // nil in an embedding program
 }
 

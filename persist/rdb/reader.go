@@ -270,7 +270,7 @@ func (r *Reader) unsupported(description string, canSkip bool) bool {
 func (r *Reader) beginKey(t valueType) {
 	how := readings[t]
 	if how == nil {
-		if what, _ := unsupportedType(t); what == "" { // it may be an opcode, so a key name need not follow
+		if name, _ := unsupportedType(t); name == "" { // it may be an opcode, so a key name need not follow
 			r.in.corruptAt(r.in.offset()-1, fmt.Sprintf("unknown value type %d", byte(t)))
 			return
 		}

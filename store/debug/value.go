@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// The limits on what one page copies from a value, under the key's lock.
+// The limits on the data that one page copies from a value, under the key's lock.
 const (
 	elementsPerPage = 50
 	maxElements     = 512       // a compact hash or set cannot be read in parts

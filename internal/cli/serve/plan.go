@@ -127,10 +127,10 @@ func (p *Plan) applyLine(l conf.Line, trial *server.Server) error {
 	return nil
 }
 
-// ignore records that what has no effect, for the reason why.
-func (p *Plan) ignore(what, why string) {
-	if !slices.Contains(p.ignored[why], what) {
-		p.ignored[why] = append(p.ignored[why], what)
+// ignore records that a directive has no effect, for the given reason.
+func (p *Plan) ignore(directive, reason string) {
+	if !slices.Contains(p.ignored[reason], directive) {
+		p.ignored[reason] = append(p.ignored[reason], directive)
 	}
 }
 
@@ -201,7 +201,7 @@ func (p *Plan) planStore() {
 	}
 }
 
-// warn prints the ways in which the server will not do what Redis would do with the same configuration.
+// warn prints the ignored directives, and warnings about settings that may not work as their author expects.
 func (p *Plan) warn() {
 	for _, why := range slices.Sorted(maps.Keys(p.ignored)) {
 		p.console.Notef("ignored, as %s: %s", why, strings.Join(p.ignored[why], ", "))

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Errors for clients, with Redis's texts. The log has the causes, which may reveal what is in the file system.
+// Errors for clients, with Redis's texts. The log has the causes, which may reveal the names of files.
 var (
 	errTLS  = errors.New("Unable to update TLS configuration. Check server logs.")
 	errPort = errors.New("Unable to listen on this port. Check server logs.")

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fails sends line and checks that the reply is an error that contains what.
-func (p peer) fails(line, what string) {
+// fails sends line and checks that the reply is an error that contains text.
+func (p peer) fails(line, text string) {
 	p.Helper()
 	v, err := p.Do(words(line)...)
 	require.NoError(p, err)
 	require.Equal(p, byte('-'), v.Kind, "%s: %s", line, v)
-	require.Contains(p, v.Text, what, line)
+	require.Contains(p, v.Text, text, line)
 }
 
 func TestServeNamesEveryBadLine(t *testing.T) {
@@ -119,8 +119,8 @@ rename-command dbsize count
 	sh.requireOutput(exitUsage, "serve --user ada on --aclfile users.acl", "cannot be combined")
 }
 
-// TestDefaultUserOfRedis60 covers a deviation from Redis 7, which gives this user no channels. The line is what
-// CONFIG REWRITE of Redis 6.0 writes for a user without restrictions, and released versions of Reside read it so.
+// TestDefaultUserOfRedis60 covers a deviation from Redis 7, which gives this user no channels. CONFIG REWRITE
+// of Redis 6.0 writes this line for a user without restrictions, and released versions of Reside read it so.
 func TestDefaultUserOfRedis60(t *testing.T) {
 	newShell(t).serve("--user default on nopass ~* +@all").do("PUBLISH channel message")
 }
