@@ -26,12 +26,15 @@ func peakRSS(t *testing.T) int64 {
 }
 
 // TestPeakRSS checks the documented multiples of MaxMemory in a process of its own.
+//
+// That process stops the world for each garbage collection. A concurrent collection treats everything allocated
+// during marking as live, so the peak would depend on the load of the machine.
 func TestPeakRSS(t *testing.T) {
 	testenv.SkipShort(t, "weighs memory")
 	const child = "RESIDE_TEST_PEAK_RSS"
 	if os.Getenv(child) == "" {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestPeakRSS$", "-test.v")
-		cmd.Env = append(os.Environ(), child+"=1", "GOGC=100", "GOMEMLIMIT=off")
+		cmd.Env = append(os.Environ(), child+"=1", "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=gcstoptheworld=2")
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		t.Logf("%s", out)
@@ -43,9 +46,9 @@ func TestPeakRSS(t *testing.T) {
 		drift
 		most float64
 	}{
-		{drift{AllKeysRandom, types[0], 100, 1000}, 3},
-		{drift{AllKeysLRU, types[1], 1000, 100}, 3},
-		{drift{AllKeysLRU, types[3], 100, 2000}, 4}, // Go's heap fragments
+		{drift{AllKeysRandom, types[0], 100, 1000}, 2.7},
+		{drift{AllKeysLRU, types[1], 1000, 100}, 2.7},
+		{drift{AllKeysLRU, types[3], 100, 2000}, 3.5}, // Go's heap fragments
 	} {
 		c.run(t, e, limit, 8, func(int) {})
 		ratio := float64(peakRSS(t)-before) / float64(limit)
