@@ -25,11 +25,11 @@ type Options struct {
 	// the limit by another sixteenth; beyond that, writes wait for it as long as their context allows. A
 	// transaction on up to four keys does not cause such a wait while there are other keys to evict.
 	//
-	// The process can use up to 3 times MaxMemory, because Go lets the heap double between garbage collections
-	// (GOGC=100). To stay within 2 times, at the cost of more collection work, call debug.SetMemoryLimit with 1.5
-	// times MaxMemory plus the needs of the rest of the program. While the typical size of collections, or of
-	// strings over 1 KiB, is shifting, the process can use about 4 times MaxMemory, because Go does not move
-	// objects and its heap fragments.
+	// The process uses about 2.5 times MaxMemory, because Go lets the heap double between garbage collections
+	// (GOGC=100); on an overloaded machine, the peak can exceed 3 times. To stay within 2 times, at the cost of more
+	// collection work, call debug.SetMemoryLimit with 1.5 times MaxMemory plus the needs of the rest of the
+	// program. While the typical size of collections, or of strings over 1 KiB, is shifting, the process can use
+	// about 4 times MaxMemory, because Go does not move objects and its heap fragments.
 	//
 	// A limit that is too low for any key, such as 1, rejects every write that adds data, even to an empty store.
 	// The default is no limit.
