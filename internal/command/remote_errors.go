@@ -10,7 +10,7 @@ import (
 
 // ErrUnknown is returned when it is not known whether a remote command has run. It is exported as
 // remote.ErrUnknown.
-var ErrUnknown = errors.New("remote: outcome of the write is unknown")
+var ErrUnknown = engine.ErrUnknown
 
 // An UnconfirmedError reports that a write has run on the primary, but is not known to have reached enough
 // replicas. The result of the call is valid. It matches ErrUnknown.

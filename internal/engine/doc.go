@@ -122,7 +122,7 @@
 //	snapshot_   copy-on-write snapshots, digests, forks
 //	recovery_   loading chunks, replaying records, merging and swapping data
 //	notify_     events, WATCH, blocked callers, client tracking
-//	repl_       hooks for replication, and the replica role
+//	repl_       hooks for replication, the replica role, and the leader of a shard
 //	expire_     the expiry heap and timer
 //	evict_      access tracking and the memory overdraft
 //

@@ -89,6 +89,7 @@ type Engine struct {
 	shared        any                       // see Shared
 	missListeners atomic.Int64              // listeners that want event.KeyMiss
 	hub           pubsub.Hub
+	broker        Broker        // see SetBroker; nil outside a cluster
 	notifier      *subscription // see updateNotifier
 	evictor       evictor
 	acks          Acks
@@ -183,7 +184,12 @@ func (e *Engine) Context() context.Context { return e.ctx }
 func (e *Engine) Closed() bool { return e.closed.Load() }
 
 // Hub returns the engine's pub/sub broker.
-func (e *Engine) Hub() *pubsub.Hub { return &e.hub }
+func (e *Engine) Hub() *pubsub.Hub {
+	if e.broker != nil {
+		return e.broker.Hub()
+	}
+	return &e.hub
+}
 
 // Log returns the logger for all components that work on the engine.
 func (e *Engine) Log() *asynclog.Log { return e.log }

@@ -41,6 +41,11 @@ var (
 	ErrSnapshotFailed = errors.New("reside: last snapshot failed")
 	// ErrReplica is returned for a write to a read-only replica.
 	ErrReplica = errors.New("reside: store is a read-only replica: write to the primary, or call Promote")
+	// ErrNotLeader is returned when a call had no effect, because the node no longer leads the shard. The call may be
+	// repeated at the new leader.
+	ErrNotLeader = errors.New("reside: this node no longer leads the shard")
+	// ErrUnknown is returned when a write to a server or cluster may or may not have taken effect.
+	ErrUnknown = errors.New("remote: outcome of the write is unknown")
 	// ErrKeyNotReplicated is returned when a key is outside the subset that a partial replica copies.
 	ErrKeyNotReplicated = errors.New("reside: key is outside the subset that this partial replica copies: read it from the primary")
 	// ErrPartialReplica is returned for an attempt to promote a replica that has only a subset of the keys.

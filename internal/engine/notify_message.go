@@ -15,11 +15,14 @@ func (tx *Tx) Publish(m pubsub.Message) int64 {
 	tx.retained += len(m.Channel) + len(m.Payload)
 	tx.events = append(tx.events, Event{Name: event.Message, Key: string(m.Channel), Other: string(m.Payload), InDB: int(m.Kind)})
 	tx.onUndo(func() { tx.events = tx.events[:before] }) // also makes Commit publish if nothing changed
-	return tx.eng.hub.CountReceivers(m)
+	return tx.eng.Hub().CountReceivers(m)
 }
 
 // Publish publishes m immediately, to replicas too, and returns the number of local subscriptions that receive it.
 func (e *Engine) Publish(m pubsub.Message) int64 {
+	if e.broker != nil {
+		return e.broker.Publish(m)
+	}
 	if r := e.journal.propagator.Load(); r != nil {
 		(*r).Publish(m)
 	}
@@ -34,7 +37,7 @@ func (e *Engine) send(ev *Event) {
 		return
 	}
 	classes := e.config.Load().Notify
-	if classes == 0 || !e.hub.HasSubscribers() || !classes.Has(ev.Name.Class()) {
+	if classes == 0 || !e.Hub().HasSubscribers() || !classes.Has(ev.Name.Class()) {
 		return
 	}
 	if classes.Has(event.KeyspaceChannel) {
@@ -47,7 +50,12 @@ func (e *Engine) send(ev *Event) {
 
 func (e *Engine) publishEvent(channel string, db int, suffix, payload string) {
 	name := append(strconv.AppendInt([]byte(channel), int64(db), 10), "__:"...)
-	e.hub.Publish(pubsub.Message{Channel: append(name, suffix...), Payload: []byte(payload)})
+	m := pubsub.Message{Channel: append(name, suffix...), Payload: []byte(payload)}
+	if e.broker != nil {
+		e.broker.Notify(m)
+		return
+	}
+	e.hub.Publish(m)
 }
 
 // updateNotifier handles a change of notify-keyspace-events; its parameters are the old and the new setting.

@@ -80,7 +80,7 @@ func (r *Recovery) lockAll() {
 func (tx *Tx) setPosition(p int64) {
 	for _, s := range tx.held {
 		s.beginWrite()
-		s.commits, s.seq = 0, 0
+		s.commits, s.seq = 0, tx.eng.journal.floor
 	}
 	j := &tx.eng.journal
 	j.epoch.Add(1)

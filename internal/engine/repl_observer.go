@@ -63,7 +63,7 @@ func (tx *Tx) connectJournal() (position int64) {
 	for _, s := range tx.held {
 		s.beginWrite() // the position in the seqlock changes
 		j.seq += s.commits
-		s.commits, s.seq = 0, 0
+		s.commits, s.seq = 0, j.floor
 	}
 	to := j.combined(tx.eng)
 	tx.logging = to != nil

@@ -28,8 +28,8 @@ type Journal interface {
 	Now() int64
 	// Admit is called before a call that may write locks its keys. It may block, and an error rejects the call.
 	Admit(ctx context.Context) error
-	// AwaitCommit waits until the data at m is durable enough to be exposed. No lock is held. It fails only for a
-	// call that wrote, whose change remains applied.
+	// AwaitCommit waits until the data at m is durable enough to be exposed. No lock is held. If it fails, the
+	// caller must return that error, and not the result or the error of its transaction.
 	AwaitCommit(ctx context.Context, m CommitPoint) error
 	// MustWait reports whether AwaitCommit may block for m or, if m is zero, whether Admit may block or fail.
 	// It must not block, and may be called while stripes are held.
@@ -55,6 +55,7 @@ type journal struct {
 	to         atomic.Pointer[Journal]    // main, observer or both; written under all stripes and the old Journal's lock
 	epoch      atomic.Int64               // incremented when the Journal is replaced or the position is set
 	main       Journal                    // see Attach; guarded by all stripes
+	floor      int64                      // the position of a stripe without changes; see Lead
 	observer   Observer                   // see Follow; guarded by all stripes
 	propagator atomic.Pointer[Propagator] // see Tx.SetPropagating; written under all stripes
 

@@ -115,8 +115,7 @@ func (c *Caller) runInNewTx(ctx context.Context, s *lua.Script) (scriptErr error
 		return runner.ErrParked
 	})
 	if scriptErr != nil {
-		_ = eng.AwaitCommit(ctx, rolledBack) // the error may reveal data that the script has read
-		return scriptErr
+		m, err = rolledBack, scriptErr
 	}
 	return runner.AwaitCommit(ctx, eng, m, err)
 }

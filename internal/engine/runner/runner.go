@@ -141,13 +141,13 @@ func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, e
 }
 
 // AwaitCommit waits until the commit m is durable enough for its results to be exposed. err is the error of the
-// transaction itself. AwaitCommit returns err if it is not nil, and otherwise the error of the wait.
+// transaction itself. AwaitCommit returns it only if the wait succeeds, because it may reveal uncommitted data.
 func AwaitCommit(ctx context.Context, e *engine.Engine, m engine.CommitPoint, err error) error {
 	if m.Position == 0 && !m.FlushAll {
 		return err
 	}
-	if failed := e.AwaitCommit(ctx, m); err == nil {
-		err = failed
+	if failed := e.AwaitCommit(ctx, m); failed != nil {
+		return failed
 	}
 	return err
 }

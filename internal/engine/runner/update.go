@@ -182,8 +182,7 @@ func (s *Session) end(ctx context.Context, e *engine.Engine, err error) error {
 	if err != nil || ctx.Err() != nil || e.Failure() != nil {
 		err = cmp.Or(e.Failure(), err, ctx.Err())
 		tx.Guard(func() { m = tx.Rollback() })
-		_ = e.AwaitCommit(ctx, m) // err may reveal data that is not durable yet
-		return err
+		return AwaitCommit(ctx, e, m, err)
 	}
 	tx.Guard(func() { m = tx.Commit() })
 	return e.AwaitCommit(ctx, m)

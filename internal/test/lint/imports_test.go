@@ -58,6 +58,7 @@ func layers() []row {
 		{"persist/snapshot", []string{"persist/...", "internal/vfs/...", xxhash, msgpack, s2}},
 		{"internal/repl/propagate", []string{"internal/effect", "internal/wire", "internal/ds/..."}},
 		{"internal/engine", []string{"internal/ds/...", "internal/effect", "internal/engine/event", "internal/base/ctxcall", "internal/base/glob", "internal/engine/bravo", "internal/pubsub", "internal/ds/tinylfu", xxhash}},
+		{"internal/sharding", []string{"internal/cluster", "internal/engine"}},
 		{"internal/durable", []string{"internal/effect", "internal/engine", "internal/base/ctxcall", "internal/vfs/...", "persist/..."}},
 		{"internal/cache", []string{"internal/engine", "internal/base/ctxcall", "internal/pubsub", "internal/ds/tinylfu"}},
 		{"internal/engine/runner", []string{"internal/engine"}},
@@ -73,7 +74,7 @@ func layers() []row {
 		{"internal/repl/changefeed", []string{"internal/engine", "internal/durable", "internal/base/ctxcall", "persist/...", "replicate/..."}},
 		{"internal/repl", []string{"internal/effect", "internal/engine", "internal/durable", "internal/repl/changefeed", "internal/base/glob", "internal/pubsub", "internal/repl/propagate", "internal/engine/runner", "persist/...", "replicate/...", msgpack}},
 		{"internal/repl/replica", []string{"internal/command", "internal/command/arg", "internal/durable", "internal/effect", "internal/engine", "internal/command/replay", "internal/command/replay/eval", "internal/repl/propagate", "internal/repl", "internal/engine/runner", "internal/wire/transport", "internal/wire", "persist/..."}},
-		{"internal/server", []string{"internal/acl", "internal/base/splitargs", "internal/cluster", "internal/command", "internal/command/scripting", "persist/...", "internal/ds/...", "internal/command/arg", "internal/command/reply", "internal/durable", "internal/engine", "internal/lua", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/engine/event", "internal/base/glob", "internal/pubsub",
+		{"internal/server", []string{"internal/sharding", "internal/acl", "internal/base/splitargs", "internal/cluster", "internal/command", "internal/command/scripting", "persist/...", "internal/ds/...", "internal/command/arg", "internal/command/reply", "internal/durable", "internal/engine", "internal/lua", "internal/engine/runner", "internal/wire/transport", "internal/wire", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/repl/propagate", "internal/repl", "internal/repl/replica", "internal/base/redisconf", "internal/vfs/..."}},
 		{"store", []string{"internal/command", "internal/command/replay", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/ds/...", "internal/effect",
 			"internal/engine/event", "internal/base/glob", "internal/pubsub", "internal/vfs/...", "internal/wire", "internal/durable", "internal/repl/changefeed", "internal/repl", "internal/base/ctxcall", "persist/...", "replicate/...", xxhash}},
@@ -84,7 +85,7 @@ func layers() []row {
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
-		{"store/debug", []string{"internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
+		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
 			"internal/base/glob", "internal/ds/..."}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
@@ -94,13 +95,15 @@ func layers() []row {
 		{"types/queue", []string{"internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
-		{"store/remote", []string{"internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
+		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
-		{"store/metrics/...", []string{"internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
+		{"store/metrics/...", []string{"internal/sharding", "internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"internal/cli/...", []string{"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
 			"internal/msgpack", "github.com/klauspost/compress/...", "golang.org/x/text/..."}},
 		{"store/cmd/reside", []string{"internal/cli/...", "internal/wire/client", "github.com/urfave/cli/v3"}},
+		{"store/cluster/...", []string{"internal/...", "persist/...", "store", "store/debug", "store/remote", "store/resp",
+			"go.etcd.io/raft/v3/...", "github.com/urfave/cli/v3"}}, // in its own module
 		{"examples/backup", []string{"internal/cli/...", "store"}},
 		{"examples/dump", []string{"internal/cli/...", "store"}},
 		{"examples/...", []string{"types", "types/limiter", "types/queue", "store", "store/resp", "store/redistest",

@@ -1,0 +1,59 @@
+// Package sharding describes a node of package store/cluster to the packages that must not depend on Raft: the
+// server, the remote store, the metrics and the debug page.
+package sharding
+
+import (
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// A Node is this process's member of a cluster. Its methods are safe for concurrent use, and do not block.
+type Node interface {
+	// View returns the current routing table. It costs one atomic load.
+	View() *View
+	// Copy returns the read-only engine that holds the node's committed data of a shard. It is the same engine for
+	// the life of the node. While the node has no copy, the engine's Partial method reports true, and lookups of
+	// missing keys fail with engine.ErrKeyNotReplicated.
+	Copy(shard int) *engine.Engine
+	// Status returns the state of the cluster.
+	Status() Status
+}
+
+// A View is an immutable routing table. It may be outdated, which costs time but not correctness.
+type View struct {
+	Nodes   []cluster.Node  // the reachable nodes, sorted by ID; all are primaries
+	Self    int             // the index of this node in Nodes
+	Shards  []Route         // the length never changes
+	Changed <-chan struct{} // closed when the view has been replaced
+}
+
+// A Route says where the commands of a shard run.
+type Route struct {
+	// Leader is the index in View.Nodes of the node that serves the shard, or cluster.None.
+	Leader int
+	// Fork is the working engine of the shard if Leader is this node, and otherwise nil. Each period of leadership
+	// has a new engine, which is closed after it has left the view.
+	//
+	// No result from it may be exposed until its AwaitCommit, called after the command, has succeeded. That fails
+	// with engine.ErrUnknown if the commit point includes a write, and otherwise with engine.ErrNotLeader.
+	Fork *engine.Engine
+	// Down explains why the shard cannot get a leader. It is empty if there is a leader or one is expected soon.
+	Down string
+}
+
+// OfSlot returns the shard of a hash slot in a cluster with the given number of shards.
+func OfSlot(slot, shards int) int { return slot * shards / cluster.Count }
+
+// OfKey returns the shard of a key in a cluster with the given number of shards.
+func OfKey(key []byte, shards int) int {
+	if shards == 1 {
+		return 0
+	}
+	return OfSlot(cluster.KeySlot(key), shards)
+}
+
+// Slots returns the hash slots of a shard in a cluster with the given number of shards.
+func Slots(shard, shards int) cluster.Range {
+	first := func(shard int) int { return (shard*cluster.Count + shards - 1) / shards }
+	return cluster.Range{First: first(shard), Last: first(shard+1) - 1}
+}

@@ -1,0 +1,2 @@
+// Package cluster embeds a node of a cluster.
+package cluster
