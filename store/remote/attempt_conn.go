@@ -19,6 +19,7 @@ import (
 type attemptConn struct {
 	*conn
 	asking       bool          // the attempt follows an ASK, so commands are preceded by ASKING
+	prefix       [][]byte      // "SHARD n", which send puts before a command without keys, or nil
 	blockTimeout time.Duration // how long the server may block before it replies, in addition to Timeout
 }
 
@@ -29,6 +30,9 @@ var argBuffers = sync.Pool{New: func() any { return new(argBuffer) }}
 
 // send sends one command and returns its reply, which may be an error reply. It fails if no reply arrives.
 func (l attemptConn) send(ctx context.Context, args [][]byte) (reply.Value, error) {
+	if l.prefix != nil {
+		args = slices.Concat(l.prefix, args)
+	}
 	if l.asking || l.kind == exclusive {
 		replies, err := l.roundTrip(ctx, args)
 		return reply.Value{Elems: replies}.At(0), err
@@ -144,6 +148,9 @@ func (l attemptConn) exec(ctx context.Context, commands [][][]byte) (reply.Value
 		return reply.Value{}, err
 	}
 	queued, v := replies[1:len(replies)-1], replies[len(replies)-1]
+	if isUnknown(v) || slices.ContainsFunc(v.Elems, isUnknown) {
+		return reply.Value{}, leaderLost()
+	}
 	if replies[0].Kind == reply.Error && slices.ContainsFunc(queued, func(v reply.Value) bool { return !isError(v) }) {
 		err := errors.Join(errors.New("remote: transaction was not atomic: the server rejected MULTI and ran the commands individually"), command.ParseError(string(replies[0].Text)))
 		return replies[0], &failure{outcome: uncertain, err: err}
@@ -179,5 +186,8 @@ func (l attemptConn) eval(ctx context.Context, script *command.Lua, args [][]byt
 	if script.Raised(v.Text) {
 		return v, l.executedFailure(v)
 	}
-	return v, l.check(v)
+	if err = l.check(v); isUnknown(v) || l.servers.embedded != nil && failureOf(err).transient {
+		return reply.Value{}, err // the cluster has failed, not the script
+	}
+	return v, err
 }

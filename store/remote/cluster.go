@@ -106,6 +106,7 @@ type migration struct {
 type survey struct {
 	*layout
 	migrations []migration
+	epoch      uint64 // see view; 0 unless the store is embedded
 }
 
 // nodes returns the addresses of all primaries that may hold keys, sorted.
@@ -130,6 +131,9 @@ func (s *servers) survey(ctx context.Context) (v survey, err error) {
 // surveyOnce fetches the slot migrations in progress and the cluster topology, without retries. It fetches the
 // migrations first, so that a migration that completes between the two queries shows in the topology.
 func (s *servers) surveyOnce(ctx context.Context) (v survey, err error) {
+	if s.embedded != nil {
+		return s.embedded.survey()
+	}
 	before, err := s.currentLayout(ctx)
 	if err != nil || !before.cluster {
 		return survey{layout: before}, err

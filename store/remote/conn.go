@@ -107,7 +107,7 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 	if o.Username, o.Password, err = s.credentials(ctx, c.kind); err != nil {
 		return err
 	}
-	if c.raw, err = s.o.Dial(ctx, "tcp", c.addr); err != nil {
+	if c.raw, err = s.dial(ctx, c.addr); err != nil {
 		return err
 	}
 	nc := c.raw
@@ -117,6 +117,9 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 		}
 	}
 	c.lifetime, c.cancel = context.WithCancelCause(context.Background())
+	if s.embedded != nil {
+		s.embedded.supervise(c)
+	}
 	stop := context.AfterFunc(ctx, func() { c.close(ctx.Err()) })
 	o.DialCtxFn, o.OnInvalidations = c.dialOnce(nc), invalidate
 	if c.client, err = rueidis.NewClient(o); c.client != nil {
@@ -135,6 +138,13 @@ func (c *conn) open(ctx context.Context, invalidate func([]rueidis.RedisMessage)
 		c.close(err)
 	}
 	return err
+}
+
+func (s *servers) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if s.embedded != nil {
+		return s.embedded.dial(ctx, addr)
+	}
+	return s.o.Dial(ctx, "tcp", addr)
 }
 
 func (s *servers) credentials(ctx context.Context, k kind) (username, password string, err error) {

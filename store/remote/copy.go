@@ -60,6 +60,7 @@ type copier struct {
 	dst, src *store.Store
 	from, to *servers
 	nodes    []string
+	epoch    uint64  // of the survey that found nodes
 	trackers []*conn // one for each node
 
 	mu      sync.Mutex
@@ -77,7 +78,7 @@ func (c *copier) listen(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.nodes = where.nodes()
+		c.nodes, c.epoch = where.nodes(), where.epoch
 		for _, node := range c.nodes {
 			tracker, err := c.from.connect(ctx, endpoint{node, 0, subscriber}, c.invalidate)
 			if err != nil {
@@ -131,7 +132,7 @@ func (c *copier) run(ctx context.Context) error {
 
 func (c *copier) sameNodes(ctx context.Context) error {
 	now, err := c.from.survey(ctx)
-	if err == nil && !slices.Equal(now.nodes(), c.nodes) {
+	if err == nil && (now.epoch != c.epoch || !slices.Equal(now.nodes(), c.nodes)) {
 		err = errors.New("remote: copy may be incomplete: the source's set of primary nodes changed while it was running")
 	}
 	return err

@@ -34,7 +34,11 @@ func (s *servers) Do(ctx context.Context, q *command.Request) (reply.Value, erro
 
 // dispatch runs a request on the node of its keys, or on several nodes of a cluster.
 func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value, error) {
-	if needsFanOut(q) {
+	if s.embedded != nil {
+		if s.embedded.needsDispatch(q) {
+			return s.embedded.dispatch(ctx, q)
+		}
+	} else if needsFanOut(q) {
 		if cluster, err := s.isCluster(ctx); err != nil {
 			return reply.Value{}, err
 		} else if cluster {
@@ -52,7 +56,7 @@ func (s *servers) dispatch(ctx context.Context, q *command.Request) (reply.Value
 // call runs a request for one node, with retries. A blocking request returns null if its wait timed out.
 func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, err error) {
 	// A consumer loop outlasts any outage, but a wrong address must not make it hang.
-	p := policy{writes: writes(q), endless: consumes(q) && s.layout.Load() != nil}
+	p := policy{writes: writes(q), endless: consumes(q) && (s.embedded != nil || s.layout.Load() != nil)}
 	err = s.retry(ctx, p, func(prev *failure) error {
 		if usesChannel(q) {
 			v, err = s.attemptChannel(ctx, q, prev)
@@ -62,7 +66,7 @@ func (s *servers) call(ctx context.Context, q *command.Request) (v reply.Value, 
 		if v = (reply.Value{}); err == nil {
 			v, err = s.attempt(ctx, q, r)
 		}
-		return err
+		return s.explain(err, q.Keys)
 	})
 	return v, err
 }
@@ -80,7 +84,7 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 		return s.attemptDedicated(ctx, q, r)
 	}
 	if addr := s.replicaFor(q, r); addr != "" {
-		v, err := s.attemptShared(ctx, q, endpoint{addr, q.DB, replica}, false)
+		v, err := s.attemptShared(ctx, q, endpoint{addr, q.DB, replica}, route{})
 		if err == nil || ctx.Err() != nil || failureOf(err).outcome == executed {
 			return v, err
 		}
@@ -88,10 +92,10 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 			s.avoid(addr)
 		}
 	}
-	return s.attemptShared(ctx, q, endpoint{r.addr, q.DB, pipelined}, r.asking)
+	return s.attemptShared(ctx, q, endpoint{r.addr, q.DB, pipelined}, r)
 }
 
-func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpoint, asking bool) (reply.Value, error) {
+func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpoint, r route) (reply.Value, error) {
 	c, err := s.sharedConn(ctx, e)
 	if err == nil {
 		err = s.calls.enter()
@@ -100,7 +104,7 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 		return reply.Value{}, err
 	}
 	defer s.calls.leave()
-	return attemptConn{conn: c, asking: asking}.run(ctx, q)
+	return attemptConn{conn: c, asking: r.asking, prefix: r.prefix}.run(ctx, q)
 }
 
 // attemptDedicated sends q once on a connection of its own, because q blocks or must wait for replicas, and would

@@ -3,6 +3,7 @@ package remote
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -44,16 +45,24 @@ func (s *servers) onEveryShard(ctx context.Context, q *command.Request) (all rep
 		all = reply.Value{}
 		for _, i := range rand.Perm(len(nodes)) {
 			v, err := s.attempt(ctx, q, route{addr: nodes[i], cluster: true})
-			if err != nil {
+			if errors.Is(err, errLeaderLost) && writes(q) {
+				return unknown(errLeaderLost)
+			} else if err != nil {
 				return err
 			}
-			if v.NotNull() {
-				all = reply.Value{Kind: v.Kind, Text: v.Text, N: all.N + v.N, Elems: append(all.Elems, v.Elems...)}
-			}
+			all = merge(all, v)
 		}
 		return nil
 	})
 	return all, err
+}
+
+// merge adds v, the reply of one shard, to all, the merged replies of other shards.
+func merge(all, v reply.Value) reply.Value {
+	if !v.NotNull() {
+		return all
+	}
+	return reply.Value{Kind: v.Kind, Text: v.Text, N: all.N + v.N, Elems: append(all.Elems, v.Elems...)}
 }
 
 // slotBySlot runs an MGET or MSET whose keys span several cluster slots. It sends one request per slot, in

@@ -1,14 +1,17 @@
 package remote
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
 
@@ -19,7 +22,7 @@ const (
 	notSent   outcome = iota // no server received the command
 	refused                  // a server rejected the command without running it
 	executed                 // the command ran, and its reply is an error
-	uncertain                // the command was sent, and no reply arrived
+	uncertain                // the command was sent, and no reply arrived or the reply is UNKNOWN
 )
 
 // A failure is the error of one attempt. It does not leave the package: see [failure.public].
@@ -70,6 +73,13 @@ func unsent(err error) *failure {
 	return &f
 }
 
+var errLeaderLost = errors.New("the shard lost its leader before the command was committed")
+
+// leaderLost returns the failure for the reply UNKNOWN, which only Reside's cluster sends.
+func leaderLost() *failure { return &failure{outcome: uncertain, err: errLeaderLost, transient: true} }
+
+func isUnknown(v reply.Value) bool { return isError(v) && bytes.HasPrefix(v.Text, []byte("UNKNOWN ")) }
+
 func codeAndText(v reply.Value) (code, text string) {
 	code, text, _ = strings.Cut(string(v.Text), " ")
 	return code, text
@@ -86,8 +96,13 @@ func (c *conn) check(v reply.Value) error {
 	switch code, text := codeAndText(v); code {
 	case "MOVED", "ASK":
 		c.redirected(f, code, text)
+	case "UNKNOWN":
+		c.servers.refreshSoon()
+		return leaderLost()
 	case "CLUSTERDOWN", "MASTERDOWN":
-		f.transient = true
+		if f.transient = true; c.servers.embedded != nil {
+			f.err = fmt.Errorf("%w: %s", sharding.ErrUnavailable, text)
+		}
 		c.servers.refreshSoon()
 	case "READONLY":
 		f.transient = true

@@ -40,12 +40,9 @@ type sharedConn struct {
 // sharedConn returns the shared connection to an endpoint. Concurrent callers wait for one dial.
 func (s *servers) sharedConn(ctx context.Context, e endpoint) (*conn, error) {
 	p := &s.pool
-	p.mu.RLock()
-	if sc := p.shared[e]; sc != nil && sc.conn != nil && sc.conn.usable() {
-		p.mu.RUnlock()
-		return sc.conn, nil
+	if c := p.usableShared(e); c != nil {
+		return c, nil
 	}
-	p.mu.RUnlock()
 	p.mu.Lock()
 	sc := p.shared[e]
 	if sc == nil || sc.conn != nil && !sc.conn.usable() {
@@ -60,6 +57,16 @@ func (s *servers) sharedConn(ctx context.Context, e endpoint) (*conn, error) {
 	case <-ctx.Done():
 		return nil, &failure{outcome: notSent, err: ctx.Err()}
 	}
+}
+
+// usableShared returns the shared connection to an endpoint if it is open, and otherwise nil.
+func (p *pool) usableShared(e endpoint) *conn {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if sc := p.shared[e]; sc != nil && sc.conn != nil && sc.conn.usable() {
+		return sc.conn
+	}
+	return nil
 }
 
 func (s *servers) dialShared(e endpoint, sc *sharedConn) {

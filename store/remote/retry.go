@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
 
@@ -31,8 +32,12 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 	var prev *failure
 	for redirects := 0; ; {
 		if err := s.stopReason(ctx); err != nil {
+			if prev != nil {
+				return joinCause(err, prev.err)
+			}
 			return err
 		}
+		changed := s.embedded.changed()
 		err := attempt(prev)
 		if err == nil {
 			return nil
@@ -54,19 +59,35 @@ func (s *servers) retry(ctx context.Context, p policy, attempt func(prev *failur
 			return prev.err
 		}
 		s.count.retries.Add(1)
-		if !s.sleep(ctx, b.next()) {
-			return joinCause(s.stopReason(ctx), prev.err)
-		}
+		s.pause(ctx, &b, changed)
+	}
+}
+
+// pause waits before the next attempt of a call. It returns early if ctx is done, the store is closed, or changed is
+// closed because there may be a new leader.
+func (s *servers) pause(ctx context.Context, b *backoff, changed <-chan struct{}) {
+	t := time.NewTimer(b.next())
+	defer t.Stop()
+	select {
+	case <-changed:
+		b.limit = 0
+	case <-t.C:
+	case <-ctx.Done():
+	case <-s.local.Done():
 	}
 }
 
 // joinCause joins reason, which says why a call stopped retrying, with lastErr, the error of its last attempt. It
-// returns only reason if that is store.ErrClosed or if lastErr already matches it.
+// returns only reason if that is store.ErrClosed or if lastErr adds nothing to it.
 func joinCause(reason, lastErr error) error {
-	if reason == store.ErrClosed || errors.Is(lastErr, reason) {
-		return reason
+	switch {
+	case reason == store.ErrClosed:
+	case !errors.Is(lastErr, reason):
+		return errors.Join(reason, lastErr)
+	case errors.Is(lastErr, sharding.ErrUnavailable):
+		return lastErr
 	}
-	return errors.Join(reason, lastErr)
+	return reason
 }
 
 // stopReason returns store.ErrClosed if the store is closed, and ctx.Err() otherwise.

@@ -43,6 +43,9 @@ func (l attemptConn) scan(ctx context.Context, q *command.Request) (reply.Value,
 // that has not been scanned yet to one that has. So that no key is missed, nodes that may have received keys
 // meanwhile are yielded again.
 func (s *servers) Shards(ctx context.Context) iter.Seq2[command.Remote, error] {
+	if s.embedded != nil {
+		return s.embedded.scanShards()
+	}
 	return func(yield func(command.Remote, error) bool) {
 		before, err := s.survey(ctx)
 		if err != nil || !before.cluster {

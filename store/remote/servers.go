@@ -41,6 +41,8 @@ type servers struct {
 	txConfig, watchConfig txn.Config
 
 	topology
+	embedded *embedded // replaces topology in a node of package store/cluster; otherwise nil
+
 	pool       pool
 	calls      inFlight
 	reads      replicaReads
@@ -61,7 +63,7 @@ func newServers(o Options) *servers {
 		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
 	}
 	if o.Logger != nil {
-		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, net.ErrClosed)
+		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed)
 	}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
@@ -95,7 +97,12 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 	return s, s.Close
 }
 
-func (s *servers) String() string { return strings.Join(redacted(s.o.Addresses), ", ") }
+func (s *servers) String() string {
+	if s.embedded != nil {
+		return s.embedded.self().addr
+	}
+	return strings.Join(redacted(s.o.Addresses), ", ")
+}
 
 // ping connects to a primary, without retries. It returns the underlying error, not a *failure.
 func (s *servers) ping(ctx context.Context) error {

@@ -75,8 +75,11 @@ func (s *servers) attemptChannel(ctx context.Context, q *command.Request, prev *
 // since messages are broadcast, but publishers and subscribers should choose the same one. routeChannel therefore
 // prefers the owner of the channel's slot. If the slot is unassigned, or its owner is unreachable and has no
 // replica to take over, it chooses the first reachable primary. prev is the failure of the previous attempt, or
-// nil.
+// nil. An embedded store always uses its own node.
 func (s *servers) routeChannel(ctx context.Context, db int, channel []engine.Key, prev *failure) (route, error) {
+	if s.embedded != nil && db == 0 {
+		return s.embedded.self(), nil
+	}
 	r, err := s.route(ctx, db, channel, prev)
 	l := s.layout.Load()
 	if l == nil || !l.cluster || db != 0 || err == nil && (len(r.replicas) > 0 || !s.avoids(r.addr)) {

@@ -52,11 +52,15 @@ type route struct {
 	replicas []string
 	asking   bool
 	cluster  bool
+	prefix   [][]byte // see attemptConn
 }
 
 // route chooses the node for a command: the primary that serves keys[0], or the node that prev, the failure of the
 // previous attempt, redirects to.
 func (s *servers) route(ctx context.Context, db int, keys []engine.Key, prev *failure) (route, error) {
+	if e := s.embedded; e != nil {
+		return e.route(db, e.shardOf(keys), prev)
+	}
 	l, err := s.currentLayout(ctx)
 	switch {
 	case err != nil:

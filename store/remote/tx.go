@@ -65,7 +65,7 @@ func (s *servers) transact(ctx context.Context, p command.RemoteTx, hook commitH
 			last = &txConn{servers: s, db: p.DB, prev: prev, hook: hook, keys: last.redirectedKeys(prev)}
 			defer last.release()
 			result, err = last.attempt(ctx, s.txConfig, p)
-			return err
+			return s.explain(err, last.keys)
 		})
 		switch {
 		case err != store.ErrChanged:

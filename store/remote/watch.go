@@ -38,7 +38,7 @@ func (s *servers) watch(ctx context.Context, db int, keys []engine.Key, hook com
 		if err != nil {
 			w.tx.release()
 		}
-		return err
+		return s.explain(err, keys)
 	})
 	if s.count.call(err) != nil {
 		w.unpin()

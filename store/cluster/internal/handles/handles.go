@@ -1,0 +1,51 @@
+// Package handles provides the stores on which the typed handles of a cluster node run.
+//
+// Every call of the linearizable store is sent to the server of its shard's leader by package store/remote, even if
+// this node is the leader. Calls therefore behave alike on all nodes, and user code never sees uncommitted data.
+package handles
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/remote"
+)
+
+// Config configures the stores of a node.
+type Config struct {
+	// Node is the node. Its View and Copy methods must work when New is called.
+	Node sharding.Node
+	// Dial opens an authenticated RESP connection to a node of the view, which may be this node.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Timeout is the election timeout. The default is 1 second.
+	Timeout time.Duration
+	// Patience is how long a call is retried, as in remote.Options. The default is 30 seconds.
+	Patience time.Duration
+	// Logger receives messages about lost connections. The default is no logging.
+	Logger *slog.Logger
+}
+
+// New returns the two stores of a node. The local store serves reads from the node's copies where it can, and is
+// otherwise like the linearizable store. The caller must close both, which does not close the copies.
+func New(c Config) (linearizable, local *store.Store) {
+	return newClient(c), newClient(c)
+}
+
+// newClient returns a remote store that follows the views of c.Node.
+func newClient(c Config) *store.Store {
+	election := cmp.Or(c.Timeout, time.Second)
+	s := remote.New(remote.Options{
+		Dial: c.Dial, Patience: c.Patience, Logger: c.Logger,
+		// A server holds a command for up to 3 seconds during an election, and then for up to 10 election timeouts
+		// until it is committed. Failed nodes are detected sooner, because they leave the view.
+		Timeout: 5*time.Second + 10*election,
+	})
+	bridge.Target(s).Remote.(sharding.Client).Embed(c.Node, election)
+	return s
+}
