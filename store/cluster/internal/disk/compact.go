@@ -1,0 +1,145 @@
+package disk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/residedb/reside/persist"
+)
+
+// rewriteGain is the number of bytes that rewriting entries must free for each byte that it writes.
+const rewriteGain = 4
+
+func (d *Dir) segmentFull() bool {
+	s := d.lastSegment()
+	return s.size >= d.segmentSize && s.after < d.position
+}
+
+// compact starts a new segment if the open one is full, and deletes obsolete files. The log must have been prepared.
+func (d *Dir) compact() error {
+	d.removeGarbage() // first, because the other steps need space
+	full := d.segmentFull()
+	if full {
+		_ = d.closeLog() // all records are durable
+		if err := d.startSegment(); err != nil {
+			return err
+		}
+	}
+	if err := d.trim(); err != nil {
+		return err
+	}
+	if ids := d.shardsToRewrite(full); len(ids) > 0 && d.rewrite(ids) == nil {
+		return d.trim()
+	}
+	return nil // a failed rewrite is too expensive to repeat before the next checkpoint or segment
+}
+
+// trim deletes the segments before the oldest entry that is needed.
+func (d *Dir) trim() error {
+	oldest := d.position
+	for _, s := range d.shards {
+		if len(s.spans) > 0 {
+			oldest = min(oldest, s.spans[0].after)
+		}
+	}
+	for len(d.segments) > 1 && d.segments[1].after <= oldest {
+		d.garbage = append(d.garbage, d.segments[0].file())
+		d.segments, d.manifestStale = d.segments[1:], true
+	}
+	d.updateSize()
+	return d.prepare()
+}
+
+// shardsToRewrite returns the shards whose entries are worth appending again so that old segments can be deleted.
+// Shards with committed entries qualify only if committed is true: while the caller takes checkpoints, their turn is
+// likely to come soon.
+func (d *Dir) shardsToRewrite(committed bool) []int {
+	ids := slices.Sorted(maps.Keys(d.shards))
+	var pinning, best []int
+	var cost, gain int64
+	for i, next := range d.segments[1:] {
+		for _, id := range ids {
+			s := d.shards[id]
+			if len(s.spans) == 0 || s.spans[0].after < d.segments[i].after || s.spans[0].after >= next.after {
+				continue
+			}
+			if !committed && s.State.Commit > s.Snapshot.Meta.Index {
+				return best
+			}
+			pinning = append(pinning, id)
+			for _, span := range s.spans {
+				cost += span.size
+			}
+		}
+		if gain += d.segments[i].size; gain >= max(cost*rewriteGain, d.segmentSize) {
+			best = pinning
+		}
+	}
+	return best
+}
+
+// rewrite reads the entries of the given shards from the log and appends them again.
+func (d *Dir) rewrite(ids []int) error {
+	shards, err := d.readEntries(ids)
+	if err != nil {
+		return err
+	}
+	var updates []Update
+	for _, id := range ids {
+		entries, b := shards[id].Entries, d.shards[id].bounds()
+		if uint64(len(entries)) != b.last-b.snapshot || !consecutive(entries, b.snapshot+1) {
+			return missingEntries(id)
+		}
+		updates = append(updates, Update{Shard: id, State: d.shards[id].State, Entries: entries})
+	}
+	return d.write(updates)
+}
+
+// readEntries reads the entries of the given shards, each of which must have some.
+func (d *Dir) readEntries(ids []int) (map[int]*Shard, error) {
+	shards := map[int]*Shard{}
+	first, last := d.position, int64(0)
+	for _, id := range ids {
+		s := d.shards[id]
+		shards[id] = &Shard{Snapshot: s.Snapshot}
+		first, last = min(first, s.spans[0].after), max(last, s.spans[len(s.spans)-1].after)
+	}
+	segments := slices.DeleteFunc(slices.Clone(d.segments), func(s segment) bool { return s.after > last })
+	log, _ := openLog(d.fs, segments)
+	complete := false
+	_, err := replay(context.Background(), log, first, func(u *Update, after int64) {
+		if s := shards[u.Shard]; s != nil && after <= last {
+			s.appendEntries(u.Entries)
+			complete = after == last
+		}
+	})
+	if err == nil && !complete {
+		err = fmt.Errorf("%w: log record %d is unreadable", persist.ErrCorrupt, last+1)
+	}
+	return shards, errors.Join(err, log.Close())
+}
+
+// removeGarbage removes the files in d.garbage that are not in use. A file that cannot be removed, such as an open
+// snapshot on Windows, remains listed.
+func (d *Dir) removeGarbage() {
+	d.garbage = slices.DeleteFunc(d.garbage, func(file string) bool {
+		if file == "" || d.inUse(file) {
+			return true
+		}
+		err := d.fs.Remove(file)
+		return err == nil || errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+func (d *Dir) inUse(file string) bool {
+	for _, s := range d.shards {
+		if s.Snapshot.File == file {
+			return true
+		}
+	}
+	return slices.ContainsFunc(d.segments, func(s segment) bool { return s.file() == file })
+}

@@ -1,0 +1,174 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"sync/atomic"
+
+	"github.com/residedb/reside/persist/appendlog"
+)
+
+// A Dir is an open node directory. Write and SetIdentity must be called by one goroutine at a time, and Close after
+// all other calls have returned. The other methods are safe for concurrent use.
+type Dir struct {
+	fs           directory
+	lock         io.Closer // nil after Close
+	segmentSize  int64
+	size         atomic.Int64
+	lastSnapshot atomic.Uint64 // highest number of a snapshot file
+
+	identity []byte // nil until it is set
+	shards   map[int]*shardIndex
+	segments []segment
+	position int64    // last record of the log
+	garbage  []string // files to remove, unless they are in use, once the log and manifest are durable
+
+	log           *appendlog.Log // may be nil
+	view          *segmentView   // the directory of log
+	appending     bool           // the last segment is open
+	manifestStale bool           // the manifest must be written before the next batch
+	compactDue    bool           // entries or files may have become obsolete
+
+	// Memory that is reused between batches.
+	buf    []byte
+	staged map[int]bounds
+}
+
+// SetIdentity atomically and durably stores the node's identity. It must be called before the first Write to a new
+// directory. After an error, Open may find either the old identity or the new one.
+func (d *Dir) SetIdentity(b []byte) (err error) {
+	if d.lock == nil {
+		return fs.ErrClosed
+	}
+	if len(d.segments) > 0 {
+		err = d.prepare()
+	}
+	if err == nil {
+		err = d.writeManifest(b)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot save the node's identity: %w", err)
+	}
+	d.identity = append([]byte{}, b...)
+	return nil
+}
+
+// Write durably applies the updates in order, and deletes the files that become obsolete. After a crash, Open finds
+// either all of the updates or none. If Write fails, the caller may try again with the same updates, optionally
+// followed by more. Write does not retain the updates.
+func (d *Dir) Write(updates []Update) error {
+	switch {
+	case d.lock == nil:
+		return fs.ErrClosed
+	case d.identity == nil:
+		return fmt.Errorf("cannot write the Raft log before the node's identity: %w", fs.ErrInvalid)
+	}
+	if err := d.write(updates); err != nil {
+		return fmt.Errorf("cannot write the Raft log: %w", err)
+	}
+	if d.compactDue || d.segmentFull() {
+		d.compactDue = d.compact() != nil // the updates are durable even if this fails
+	}
+	return nil
+}
+
+func (d *Dir) write(updates []Update) error {
+	b, err := d.encode(updates)
+	if err != nil {
+		return err
+	}
+	if err := d.prepare(); err != nil {
+		return err
+	}
+	after := d.position
+	if err := d.appendBatch(b); err != nil {
+		return err
+	}
+	for _, u := range updates {
+		s := d.shard(u.Shard)
+		if u.Reset || u.Snapshot != nil {
+			d.garbage, d.compactDue = append(d.garbage, s.Snapshot.File), true
+		}
+		if u.hasStaleSnapshot(s.Snapshot.Meta.Index) {
+			d.garbage, u.Snapshot = append(d.garbage, u.Snapshot.File), nil
+		}
+		s.record(&u, after)
+	}
+	return nil
+}
+
+// shard returns the index of a shard, which it creates if necessary.
+func (d *Dir) shard(id int) *shardIndex {
+	if d.shards[id] == nil {
+		d.shards[id] = new(shardIndex)
+	}
+	return d.shards[id]
+}
+
+// hasStaleSnapshot reports whether u.Snapshot must be ignored, given the index of the current snapshot.
+func (u *Update) hasStaleSnapshot(current uint64) bool {
+	return !u.Reset && u.Snapshot != nil && u.Snapshot.Meta.Index <= current
+}
+
+// encode validates and encodes a batch. The result is valid until the next call.
+func (d *Dir) encode(updates []Update) ([]byte, error) {
+	clear(d.staged)
+	b := d.buf[:0]
+	for _, u := range updates {
+		if err := d.stage(&u); err != nil {
+			return nil, fmt.Errorf("%w: shard %d: %w", fs.ErrInvalid, u.Shard, err)
+		}
+		b = appendUpdate(b, &u)
+	}
+	if cap(b) <= 2*maxRecord {
+		d.buf = b
+	}
+	return b, nil
+}
+
+// stage checks that u can follow the earlier updates of its batch, and clears u.Snapshot if that is stale.
+func (d *Dir) stage(u *Update) error {
+	b, ok := d.staged[u.Shard]
+	switch {
+	case u.Reset:
+		b = bounds{}
+	case ok:
+	case d.shards[u.Shard] == nil:
+		return errors.New("the first update is not a reset")
+	default:
+		b = d.shards[u.Shard].bounds()
+	}
+	if s := u.Snapshot; s != nil && s.File != "" && !isSnapshot(s.File) {
+		return fmt.Errorf("%q is not a snapshot file", s.File)
+	}
+	if u.hasStaleSnapshot(b.snapshot) {
+		u.Snapshot = nil
+	}
+	if s := u.Snapshot; s != nil {
+		b = bounds{s.Meta.Index, max(b.last, s.Meta.Index)}
+	}
+	if n := len(u.Entries); n > 0 {
+		if first := u.Entries[0].Index; first > b.last+1 || !consecutive(u.Entries, first) {
+			return fmt.Errorf("the entries from index %d leave a gap in a log that ends at %d", first, b.last)
+		}
+		b.last = max(b.snapshot, u.Entries[n-1].Index)
+	}
+	d.staged[u.Shard] = b
+	return nil
+}
+
+// Size returns the size of the log in bytes, without blocking. It includes the open segment, so a checkpoint of all
+// shards may leave up to Options.SegmentSize bytes.
+func (d *Dir) Size() int64 { return d.size.Load() }
+
+// Close closes the log and unlocks the directory.
+func (d *Dir) Close() error {
+	if d.lock == nil {
+		return nil
+	}
+	err := errors.Join(d.closeLog(), d.lock.Close())
+	d.lock = nil
+	return err
+}

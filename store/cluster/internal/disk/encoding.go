@@ -1,0 +1,124 @@
+package disk
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// Flags of an encoded update.
+const (
+	flagReset = 1 << iota
+	flagSnapshot
+)
+
+// message is implemented by Raft's protobuf types.
+type message interface {
+	Size() int
+	MarshalToSizedBuffer([]byte) (int, error)
+	Unmarshal([]byte) error
+}
+
+func appendUpdate(b []byte, u *Update) []byte {
+	var flags uint64
+	if u.Reset {
+		flags |= flagReset
+	}
+	if u.Snapshot != nil {
+		flags |= flagSnapshot
+	}
+	b = appendNumbers(b, uint64(u.Shard), flags)
+	if u.Reset {
+		b = appendNumbers(b, u.Member, u.Epoch)
+	}
+	if u.Snapshot != nil {
+		b = appendString(appendMessage(b, &u.Snapshot.Meta), u.Snapshot.File)
+	}
+	b = appendNumbers(b, u.State.Term, u.State.Vote, u.State.Commit, uint64(len(u.Entries)))
+	for i := range u.Entries {
+		b = appendMessage(b, &u.Entries[i])
+	}
+	return b
+}
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+func appendString(b []byte, s string) []byte {
+	return append(appendNumbers(b, uint64(len(s))), s...)
+}
+
+func appendMessage(b []byte, m message) []byte {
+	size := m.Size()
+	b = slices.Grow(appendNumbers(b, uint64(size)), size)
+	_, _ = m.MarshalToSizedBuffer(b[len(b) : len(b)+size]) // never fails
+	return b[:len(b)+size]
+}
+
+// decodeBatch returns the updates encoded in b. They do not alias b.
+func decodeBatch(b []byte) (updates []Update, ok bool) {
+	d := decoder{rest: b}
+	for len(d.rest) > 0 {
+		updates = append(updates, d.update())
+	}
+	return updates, !d.failed
+}
+
+// A decoder reads fields from a buffer. After a failure it returns zero values.
+type decoder struct {
+	rest   []byte
+	failed bool
+}
+
+// check makes the decoder fail unless ok is true. It returns ok.
+func (d *decoder) check(ok bool) bool {
+	if !ok {
+		d.rest, d.failed = nil, true
+	}
+	return ok
+}
+
+func (d *decoder) number() uint64 {
+	v, n := binary.Uvarint(d.rest)
+	if d.check(n > 0) {
+		d.rest = d.rest[n:]
+	}
+	return v
+}
+
+func (d *decoder) bytes() (b []byte) {
+	if n := d.number(); d.check(n <= uint64(len(d.rest))) {
+		b, d.rest = d.rest[:n], d.rest[n:]
+	}
+	return b
+}
+
+func (d *decoder) message(m message) { d.check(m.Unmarshal(d.bytes()) == nil) }
+
+func (d *decoder) update() Update {
+	shard, flags := int64(d.number()), d.number()
+	d.check(shard >= math.MinInt && shard <= math.MaxInt && flags <= flagReset|flagSnapshot)
+	u := Update{Shard: int(shard), Reset: flags&flagReset != 0}
+	if u.Reset {
+		u.Member, u.Epoch = d.number(), d.number()
+	}
+	if flags&flagSnapshot != 0 {
+		u.Snapshot = new(Snapshot)
+		d.message(&u.Snapshot.Meta)
+		u.Snapshot.File = string(d.bytes())
+		d.check(u.Snapshot.File == "" || isSnapshot(u.Snapshot.File))
+	}
+	u.State = pb.HardState{Term: d.number(), Vote: d.number(), Commit: d.number()}
+	for i, n := uint64(0), d.number(); i < n && !d.failed; i++ {
+		u.Entries = append(u.Entries, pb.Entry{})
+		d.message(&u.Entries[i])
+		d.check(u.Entries[i].Index == u.Entries[0].Index+i)
+	}
+	return u
+}

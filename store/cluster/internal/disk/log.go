@@ -1,0 +1,141 @@
+package disk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/appendlog"
+)
+
+// maxRecord is the size at which a batch is split into several records.
+const maxRecord = 2 << 20
+
+// Flags in the clock field of a record.
+const (
+	notFirst = 1 << iota
+	notLast
+)
+
+// prepare makes the log ready for appending: it has an open segment, which the manifest lists. After an error, the
+// next call resumes at the step that failed.
+func (d *Dir) prepare() error {
+	if !d.appending {
+		if err := d.startSegment(); err != nil {
+			return err
+		}
+	}
+	if d.manifestStale {
+		if err := d.writeManifest(d.identity); err != nil {
+			return err
+		}
+		d.removeGarbage()
+	}
+	return nil
+}
+
+// startSegment creates a segment for the records after d.position. After recovery, that also makes the replayed
+// records durable.
+func (d *Dir) startSegment() error {
+	if len(d.segments) == 0 && d.manifestStale { // a segment must never exist without a manifest
+		if err := d.writeManifest(d.identity); err != nil {
+			return err
+		}
+	}
+	if d.log == nil {
+		d.log, d.view = openLog(d.fs, d.segments[max(0, len(d.segments)-1):])
+	}
+	if err := d.log.Begin(history, d.position); err != nil {
+		return err
+	}
+	next, _ := parseSegment(d.view.created)
+	next.size = d.view.written
+	for len(d.segments) > 0 && d.lastSegment().after >= next.after {
+		d.garbage = append(d.garbage, d.lastSegment().file())
+		d.segments = d.segments[:len(d.segments)-1]
+	}
+	d.segments = append(d.segments, next)
+	d.appending, d.manifestStale = true, true
+	d.updateSize()
+	return nil
+}
+
+func (d *Dir) lastSegment() *segment { return &d.segments[len(d.segments)-1] }
+
+func (d *Dir) updateSize() {
+	var size int64
+	for _, s := range d.segments {
+		size += s.size
+	}
+	d.size.Store(size)
+}
+
+// closeLog closes the open segment, if any.
+func (d *Dir) closeLog() (err error) {
+	if d.log != nil {
+		err = d.log.Close()
+	}
+	d.log, d.view, d.appending = nil, nil, false
+	return err
+}
+
+// truncateTail frees the space of an incomplete write. It ignores errors, as the next segment supersedes those bytes.
+func (d *Dir) truncateTail() {
+	if f, err := d.fs.Open(d.lastSegment().file()); err == nil {
+		_ = f.Truncate(d.lastSegment().size)
+		_ = f.Close()
+	}
+}
+
+// appendBatch durably appends an encoded batch to the log, which must have been prepared.
+func (d *Dir) appendBatch(b []byte) (err error) {
+	position := d.position
+	for flags := int64(0); len(b) > 0 && err == nil; flags = notFirst {
+		n := min(len(b), maxRecord)
+		if n < len(b) {
+			flags |= notLast
+		}
+		position++
+		err = d.log.Append([]persist.Record{{Position: position, Clock: flags, Effects: b[:n]}})
+		b = b[n:]
+	}
+	if err == nil {
+		err = d.log.Sync()
+	}
+	if err != nil {
+		err = errors.Join(err, d.closeLog())
+		d.truncateTail()
+		return err
+	}
+	d.position, d.lastSegment().size = position, d.view.written
+	d.updateSize()
+	return nil
+}
+
+// replay calls apply for each update of the complete batches after position from, along with the position after which
+// the update's batch starts. It returns the position of the last record.
+func replay(ctx context.Context, log *appendlog.Log, from int64, apply func(u *Update, after int64)) (int64, error) {
+	var batch []byte
+	var after int64
+	found, err := log.Replay(ctx, history, from, func(r persist.Record) error {
+		if r.Clock&notFirst == 0 {
+			batch, after = batch[:0], r.Position-1
+		}
+		if batch = append(batch, r.Effects...); r.Clock&notLast != 0 {
+			return nil
+		}
+		updates, ok := decodeBatch(batch)
+		if !ok {
+			return fmt.Errorf("%w: log record %d is malformed", persist.ErrCorrupt, r.Position)
+		}
+		for i := range updates {
+			apply(&updates[i], after)
+		}
+		return nil
+	})
+	if c := (*persist.CorruptionError)(nil); errors.As(err, &c) {
+		c.File = filePrefix + c.File
+	}
+	return found.Position, err
+}

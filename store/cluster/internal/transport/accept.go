@@ -1,0 +1,138 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	wire "github.com/residedb/reside/internal/wire/transport"
+)
+
+const (
+	// firstByteTimeout is the time after which a silent connection is taken for a Redis client's.
+	firstByteTimeout = 500 * time.Millisecond
+	// maxSilent limits a listener's connections that wait for their first byte. Further ones wait to be accepted.
+	maxSilent = 1024
+	// maxHandshakes limits the inbound handshakes. A further one closes the oldest, so that stalled handshakes do not
+	// lock peers out.
+	maxHandshakes = 256
+)
+
+// Serve accepts connections on l, and closes l before it returns. It returns nil after Close, and otherwise the
+// listener's error.
+func (t *Transport) Serve(l net.Listener) error {
+	t.mu.Lock()
+	if t.closed {
+		t.mu.Unlock()
+		_ = wire.CloseListener(l)
+		return nil
+	}
+	t.running.Add(1)
+	t.mu.Unlock()
+	defer t.running.Done()
+
+	closeListener := sync.OnceFunc(func() { _ = wire.CloseListener(l) })
+	defer closeListener()
+	defer context.AfterFunc(t.ctx, closeListener)()
+	silent := make(chan struct{}, maxSilent)
+	err := wire.Accept(l, t.ctx.Done(), func(c net.Conn) {
+		silent <- struct{}{}
+		t.running.Add(1)
+		go func() {
+			if contain(t.config.Log, func() error { return t.serveConn(c, silent) }) != nil {
+				_ = c.Close()
+			}
+		}()
+	})
+	if t.isClosed() {
+		return nil
+	}
+	return err
+}
+
+// serveConn serves an accepted connection. It returns nil if it has passed the ownership of c to a callback. It
+// releases the connection's counts in silent and t.running.
+func (t *Transport) serveConn(c net.Conn, silent <-chan struct{}) error {
+	stop := context.AfterFunc(t.ctx, func() { _ = c.Close() })
+	detach := sync.OnceValue(func() bool {
+		defer t.running.Done()
+		return stop()
+	})
+	defer detach()
+
+	first, err := readFirstByte(c)
+	<-silent
+	if err != nil {
+		return err
+	}
+	if len(first) == 0 || first[0] != magic[0] {
+		if t.config.Client == nil || !detach() {
+			return net.ErrClosed
+		}
+		t.config.Client(&prefixConn{c, first})
+		return nil
+	}
+	conn, hi, err := t.authenticate(c)
+	switch {
+	case err != nil:
+		return err
+	case hi.kind == kindLane && t.config.Receive != nil:
+		t.redialFor(hi.node)
+		return t.receive(conn, hi)
+	case hi.kind == kindStream && t.config.Stream != nil && detach():
+		t.config.Stream(hi.node, Service(hi.channel), conn)
+		return nil
+	}
+	return net.ErrClosed
+}
+
+// readFirstByte returns the first byte of c, or no byte if c is silent.
+func readFirstByte(c net.Conn) ([]byte, error) {
+	b := make([]byte, 1)
+	_ = c.SetReadDeadline(time.Now().Add(firstByteTimeout))
+	n, err := io.ReadFull(c, b)
+	_ = c.SetReadDeadline(time.Time{})
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, nil
+	}
+	return b[:n], err
+}
+
+// authenticate performs an inbound handshake, within the limits on their number and duration.
+func (t *Transport) authenticate(c net.Conn) (net.Conn, hello, error) {
+	defer t.trackHandshake(c)()
+	h := handshake{config: &t.config, conn: c}
+	_ = c.SetDeadline(time.Now().Add(t.handshakeTimeout()))
+	hi, err := h.accept()
+	_ = c.SetDeadline(time.Time{})
+	if err != nil && !errors.Is(err, io.EOF) && !t.isClosed() {
+		t.config.Log.Emit("peer refused", slog.LevelWarn, "refused a peer's connection",
+			"addr", c.RemoteAddr().String(), "error", err)
+	}
+	return h.conn, hi, err
+}
+
+// trackHandshake counts c toward maxHandshakes until done is called.
+func (t *Transport) trackHandshake(c net.Conn) (done func()) {
+	var oldest net.Conn
+	t.mu.Lock()
+	if t.handshakes = append(t.handshakes, &c); len(t.handshakes) > maxHandshakes {
+		oldest = *t.handshakes[0]
+		t.handshakes = slices.Delete(t.handshakes, 0, 1)
+	}
+	t.mu.Unlock()
+	if oldest != nil {
+		_ = oldest.Close()
+	}
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.handshakes = slices.DeleteFunc(t.handshakes, func(other *net.Conn) bool { return other == &c })
+	}
+}

@@ -1,0 +1,205 @@
+package transport
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+)
+
+// Handshake errors. Test for them with errors.Is.
+var (
+	// ErrSecret means that the peer has a different secret.
+	ErrSecret = asynclog.Errorf("the peer has a different cluster secret: give all nodes the same secret")
+	// ErrVersion means that the two sides have no protocol version in common.
+	ErrVersion = asynclog.Errorf("the peer uses an incompatible protocol version: upgrade the older node")
+	// ErrTLS means that only one side uses TLS.
+	ErrTLS = asynclog.Errorf("only one side of the connection uses TLS: configure TLS on all nodes or on none")
+
+	errNotPeer  = asynclog.Errorf("the other side is not a cluster node: check the address")
+	errProtocol = asynclog.Errorf("the peer violated the cluster protocol")
+)
+
+const (
+	magic                        = "\xf5RESIDE\n"
+	oldestVersion, newestVersion = 1, 1
+	exporterLabel                = "EXPORTER-reside-cluster"
+
+	nonceSize    = 32
+	preambleSize = len(magic) + 3 + nonceSize
+	helloSize    = 14
+	welcomeSize  = 9
+
+	roleDialer, roleAcceptor = 'D', 'A'
+	kindLane, kindStream     = 0, 1
+	refused, accepted        = 0, 1
+)
+
+// hello is the dialer's description of itself and of the connection.
+type hello struct {
+	kind     uint8
+	channel  uint8         // the Lane or Service
+	interval time.Duration // between keepalives
+	node     uint64
+}
+
+func (h hello) encode() []byte {
+	b := binary.BigEndian.AppendUint32([]byte{h.kind, h.channel}, uint32(h.interval.Milliseconds()))
+	return binary.BigEndian.AppendUint64(b, h.node)
+}
+
+func decodeHello(b []byte) (h hello, ok bool) {
+	interval := time.Duration(max(1, binary.BigEndian.Uint32(b[2:]))) * time.Millisecond
+	h = hello{b[0], b[1], interval, binary.BigEndian.Uint64(b[6:])}
+	return h, h.kind == kindStream || h.kind == kindLane && h.channel < Lanes && h.node != 0
+}
+
+// A handshake authenticates one connection. It reads no bytes beyond its own messages.
+type handshake struct {
+	config     *Config
+	conn       net.Conn // replaced when TLS starts
+	transcript []byte   // the bytes that the next proof covers
+}
+
+// dial performs the dialer's side and returns the acceptor's node ID.
+func (h *handshake) dial(addr string, hi hello) (node uint64, err error) {
+	ours := newPreamble(h.config.ClientTLS != nil)
+	if _, err := h.conn.Write(ours); err != nil {
+		return 0, err
+	}
+	theirs, err := readPreamble(h.conn, 0)
+	if err != nil {
+		return 0, err
+	}
+	if err := h.negotiate(ours, theirs); err != nil {
+		return 0, err
+	}
+	if h.config.ClientTLS != nil {
+		if err := h.startTLS(tlsClient(h.conn, addr, h.config.ClientTLS)); err != nil {
+			return 0, err
+		}
+	}
+	if err := h.send(roleDialer, hi.encode()); err != nil {
+		return 0, err
+	}
+	return h.readWelcome()
+}
+
+// readWelcome reads and verifies the acceptor's answer, and returns its node ID.
+func (h *handshake) readWelcome() (node uint64, err error) {
+	b := make([]byte, welcomeSize+sha256.Size)
+	n, err := io.ReadFull(h.conn, b)
+	switch {
+	case n > 0 && b[0] == refused:
+		return 0, ErrSecret
+	case err != nil:
+		return 0, err
+	case !hmac.Equal(b[welcomeSize:], h.prove(roleAcceptor, b[:welcomeSize])):
+		return 0, ErrSecret
+	}
+	return binary.BigEndian.Uint64(b[1:]), nil
+}
+
+// accept performs the acceptor's side. The first byte of the dialer's preamble has already been read.
+func (h *handshake) accept() (hello, error) {
+	theirs, err := readPreamble(h.conn, 1)
+	if err != nil {
+		return hello{}, err
+	}
+	ours := newPreamble(h.config.ServerTLS != nil)
+	if _, err := h.conn.Write(ours); err != nil {
+		return hello{}, err
+	}
+	if err := h.negotiate(theirs, ours); err != nil {
+		return hello{}, err
+	}
+	if h.config.ServerTLS != nil {
+		if err := h.startTLS(tls.Server(h.conn, h.config.ServerTLS)); err != nil {
+			return hello{}, err
+		}
+	}
+	b := make([]byte, helloSize+sha256.Size)
+	if _, err := io.ReadFull(h.conn, b); err != nil {
+		return hello{}, err
+	}
+	if !hmac.Equal(b[helloSize:], h.prove(roleDialer, b[:helloSize])) {
+		_, _ = h.conn.Write([]byte{refused})
+		return hello{}, ErrSecret
+	}
+	hi, ok := decodeHello(b)
+	if !ok {
+		return hello{}, errProtocol
+	}
+	return hi, h.send(roleAcceptor, binary.BigEndian.AppendUint64([]byte{accepted}, h.config.Node))
+}
+
+func newPreamble(useTLS bool) []byte {
+	b := make([]byte, preambleSize)
+	fields := b[copy(b, magic):]
+	fields[0], fields[1] = oldestVersion, newestVersion
+	if useTLS {
+		fields[2] = 1
+	}
+	_, _ = rand.Read(fields[3:]) // never fails
+	return b
+}
+
+// readPreamble reads a preamble, of whose magic number n bytes have already been read.
+func readPreamble(r io.Reader, n int) ([]byte, error) {
+	b := make([]byte, preambleSize)
+	copy(b, magic)
+	_, err := io.ReadFull(r, b[n:len(magic)])
+	if string(b[:len(magic)]) != magic {
+		return nil, errNotPeer
+	}
+	if err == nil {
+		_, err = io.ReadFull(r, b[len(magic):])
+	}
+	return b, err
+}
+
+// negotiate checks that the two preambles are compatible and adds them to the transcript.
+func (h *handshake) negotiate(dialer, acceptor []byte) error {
+	d, a := dialer[len(magic):], acceptor[len(magic):]
+	switch {
+	case max(d[0], a[0]) > min(d[1], a[1]):
+		return fmt.Errorf("%w (versions %d to %d dialed versions %d to %d)", ErrVersion, d[0], d[1], a[0], a[1])
+	case d[2] != a[2]:
+		return ErrTLS
+	}
+	h.transcript = append(append(h.transcript, dialer...), acceptor...)
+	return nil
+}
+
+// startTLS continues the handshake on c, and binds the proofs to its session.
+func (h *handshake) startTLS(c *tls.Conn) error {
+	if err := c.Handshake(); err != nil {
+		return fmt.Errorf("TLS handshake: %w", err)
+	}
+	state := c.ConnectionState()
+	key, err := state.ExportKeyingMaterial(exporterLabel, nil, sha256.Size)
+	h.conn, h.transcript = c, append(h.transcript, key...)
+	return err
+}
+
+// prove adds a message to the transcript and returns its proof.
+func (h *handshake) prove(role byte, message []byte) []byte {
+	h.transcript = append(h.transcript, message...)
+	mac := hmac.New(sha256.New, []byte(h.config.Secret))
+	mac.Write([]byte{role})
+	mac.Write(h.transcript)
+	return mac.Sum(nil)
+}
+
+// send writes a message and its proof.
+func (h *handshake) send(role byte, message []byte) error {
+	_, err := h.conn.Write(append(message, h.prove(role, message)...))
+	return err
+}
