@@ -180,7 +180,7 @@ func (e *Evaluator) interpret() error {
 	if f == nil {
 		return e.in.Run(e, e, e.job.Script, e.keys, e.job.Args, e.result)
 	}
-	if e.rt.eng.Libraries().Find(f.library.Name) != f.library.Library {
+	if e.tx.Engine().Libraries().Find(f.library.Name) != f.library.Library {
 		return ErrReplaced
 	}
 	return e.in.Call(e, e, e.loaded.Functions[f.index], e.keys, e.job.Args, e.result)
@@ -229,13 +229,15 @@ func (e *Evaluator) Execute(argv [][]byte, proto int) []byte {
 	return e.out.Buf
 }
 
+func (e *Evaluator) table() *command.Table { return cmp.Or(e.client.Table, e.rt.table) }
+
 // replyLimit returns the maximum size of a called command's reply.
 func (e *Evaluator) replyLimit() int { return int(e.rt.eng.ScriptMemory()) }
 
 // call runs the command in argv for the script. cmd is nil if the command is unknown. ran is false if it was
 // rejected, for example because it is not allowed in scripts.
 func (e *Evaluator) call(argv [][]byte) (cmd *command.Named, ran bool, err error) {
-	if cmd, _ = e.rt.table.FindCalled(argv); cmd == nil {
+	if cmd, _ = e.table().FindCalled(argv); cmd == nil {
 		return nil, false, errCalledUnknown
 	}
 	if !cmd.Spec.CheckArity(len(argv)) {
@@ -276,7 +278,7 @@ func (e *Evaluator) checkCall(f command.Flags) error {
 
 // Allowed implements redis.acl_check_cmd.
 func (e *Evaluator) Allowed(argv [][]byte) (bool, error) {
-	switch cmd, _ := e.rt.table.FindCalled(argv); {
+	switch cmd, _ := e.table().FindCalled(argv); {
 	case cmd == nil:
 		return false, errCheckedUnknown
 	case !cmd.Spec.CheckArity(len(argv)):
@@ -310,6 +312,8 @@ func (e *Evaluator) Err() error {
 		e.abortErr = errKilled
 	case e.start.IsZero():
 		e.start = time.Now()
+	case e.client.Shard != nil && e.client.Shard.eng.Closed(): // the next leader is waiting
+		e.abortErr = engine.ErrNotLeader
 	case e.busy && e.rt.eng.Closed(): // closing the store must not wait forever
 		e.abortErr = e.rt.eng.Err()
 	default:

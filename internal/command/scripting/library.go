@@ -3,6 +3,7 @@ package scripting
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,16 @@ import (
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/lua/shebang"
 )
+
+// A Registry compiles and changes the function libraries of one engine. It is safe for concurrent use.
+type Registry struct {
+	eng       *engine.Engine
+	compileMu sync.Mutex // serializes updates of catalog
+	catalog   atomic.Pointer[Catalog]
+}
+
+// NewRegistry returns a registry for the libraries of eng.
+func NewRegistry(eng *engine.Engine) *Registry { return &Registry{eng: eng} }
 
 // A Catalog is the compiled form of one version of the engine's function libraries. It is immutable.
 type Catalog struct {
@@ -49,7 +60,7 @@ const (
 
 // Catalog returns the current libraries. It compiles them on first use after any change, whether that came
 // from a client, a primary or a dump file.
-func (r *Runtime) Catalog() *Catalog {
+func (r *Registry) Catalog() *Catalog {
 	all := r.eng.Libraries()
 	if c := r.catalog.Load(); c != nil && c.source.Same(all) {
 		return c
@@ -82,6 +93,22 @@ func newCatalog(eng *engine.Engine, all engine.Libraries, old *Catalog) *Catalog
 		}
 	}
 	return c
+}
+
+// Union returns a catalog of the libraries and functions in any of the given catalogs. If several have the same
+// name, the first one wins.
+func Union(catalogs []*Catalog) *Catalog {
+	union, libraries := &Catalog{functions: map[string]*Function{}}, map[string]*Library{}
+	for _, c := range slices.Backward(catalogs) {
+		maps.Copy(union.functions, c.functions)
+		for _, l := range c.Libraries {
+			libraries[l.Name] = l
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(libraries)) {
+		union.Libraries = append(union.Libraries, libraries[name])
+	}
+	return union
 }
 
 // library returns the library with the given name, or nil.
@@ -150,7 +177,7 @@ func (c *Catalog) checkSize(limit int64, added ...*Library) error {
 
 // CompileLibrary compiles a library for Load or Restore, and retains source. Unless replace is true,
 // it fails without running the source if a library with the same name exists.
-func (r *Runtime) CompileLibrary(source []byte, replace bool) (*Library, error) {
+func (r *Registry) CompileLibrary(source []byte, replace bool) (*Library, error) {
 	name, err := shebang.Library(source)
 	if err != nil {
 		return nil, replyError(err)
@@ -164,7 +191,7 @@ func (r *Runtime) CompileLibrary(source []byte, replace bool) (*Library, error) 
 }
 
 // Load implements FUNCTION LOAD: it stores l in tx.
-func (r *Runtime) Load(tx *engine.Tx, l *Library, replace bool) error {
+func (r *Registry) Load(tx *engine.Tx, l *Library, replace bool) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
@@ -192,7 +219,7 @@ const (
 )
 
 // Restore implements FUNCTION RESTORE: it stores libs in tx. It checks all of them before it changes anything.
-func (r *Runtime) Restore(tx *engine.Tx, libs []*Library, policy RestorePolicy) error {
+func (r *Registry) Restore(tx *engine.Tx, libs []*Library, policy RestorePolicy) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
@@ -292,7 +319,7 @@ func (l *Library) acquire(eng *engine.Engine) (*Evaluator, error) {
 
 // release returns the evaluator e to the library's idle pool for the next call. If e's Lua variables have grown so
 // that all libraries together exceed the memory limit, it discards e and those variables instead.
-func (l *Library) release(r *Runtime, e *Evaluator) {
+func (l *Library) release(r *Registry, e *Evaluator) {
 	keep := !l.measure(e) || r.catalog.Load().checkSize(r.eng.ScriptMemory()) == nil
 	if !keep {
 		r.eng.Log().Emit("library memory", slog.LevelWarn, "variables of a function library dropped: script memory limit", "bytes", e.libraryMemory)

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -16,19 +17,16 @@ import (
 
 // A Runtime holds the scripting state of one server. It is safe for concurrent use after Init.
 type Runtime struct {
-	Cache Cache
+	Registry // of the server's engine
+	Cache    Cache
 
 	ctx    context.Context // canceled when the server closes
-	eng    *engine.Engine
 	table  *command.Table
 	memory *atomic.Int64 // measured bytes of all running scripts of the engine
 	random lua.Random    // one sequence for all scripts and functions, as in Redis
 
 	idle    sync.Pool // of *Evaluator, for scripts
 	created atomic.Int32
-
-	compileMu sync.Mutex // serializes updates of catalog
-	catalog   atomic.Pointer[Catalog]
 
 	numBusy       atomic.Int32 // len(busy)
 	mu            sync.RWMutex // guards the fields below
@@ -42,6 +40,9 @@ type Runtime struct {
 func (r *Runtime) Init(ctx context.Context, eng *engine.Engine, table *command.Table, memory *atomic.Int64) {
 	r.ctx, r.eng, r.table, r.memory = ctx, eng, table, memory
 }
+
+// RegistryOf returns the registry of the engine on which c's scripts run.
+func (r *Runtime) RegistryOf(c *Client) *Registry { return cmp.Or(c.Shard, &r.Registry) }
 
 // Interpreters returns the number of interpreters that r has created for scripts.
 func (r *Runtime) Interpreters() int { return int(r.created.Load()) }
@@ -76,6 +77,9 @@ type Session interface {
 type Client struct {
 	WriteErr error // the reason why scripts may not write, or nil
 	OOM      bool  // maxmemory is reached and nothing can be evicted
+
+	Shard *Registry      // of the cluster shard on which the next script runs; nil for the runtime's engine
+	Table *command.Table // the commands that scripts can call; nil for the runtime's table
 
 	remote  bool  // the script runs in a remote transaction, whose engine has only some keys
 	lastErr error // the error of the last command that failed in a script
@@ -144,7 +148,7 @@ func (r *Runtime) Release(e *Evaluator) {
 		r.unmarkBusy(e)
 	}
 	r.memory.Add(-e.liveMemory)
-	f := e.job.Function
+	f, registry := e.job.Function, r.RegistryOf(e.client)
 	if e.running {
 		if f != nil {
 			f.library.memory.Add(-e.libraryMemory)
@@ -157,7 +161,7 @@ func (r *Runtime) Release(e *Evaluator) {
 		e.out, e.keys, e.walker = out, keys, walker
 	}
 	if f != nil {
-		f.library.release(r, e)
+		f.library.release(registry, e)
 		return
 	}
 	r.idle.Put(e)
