@@ -184,7 +184,7 @@ func (c *conn) dropRevoked() error {
 			if other == c {
 				c.quit = true
 			} else {
-				other.kill(tx.Cancel)
+				other.kill(tx)
 			}
 		}
 	})

@@ -132,8 +132,11 @@ func (n *member) primaryAddress() string {
 }
 
 // joinCluster makes the server the cluster node that Options.Cluster describes. It does nothing if that option is
-// nil.
+// nil, except on a sharded server.
 func (s *Server) joinCluster() (err error) {
+	if s.shards != nil {
+		return s.shards.start()
+	}
 	if s.opt.Cluster == nil {
 		return nil
 	}
@@ -168,5 +171,8 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 	return nil
 }
 
+// clustered reports whether the server is a node of any kind of cluster.
+func (s *Server) clustered() bool { return s.node != nil || s.shards != nil }
+
 // mode returns the server mode that HELLO and INFO report: "cluster" or "standalone".
-func (s *Server) mode() string { return orElse(s.node != nil, "cluster", "standalone") }
+func (s *Server) mode() string { return orElse(s.clustered(), "cluster", "standalone") }

@@ -22,7 +22,7 @@ var (
 // it also runs on a standalone server if the client is a Guest, a client whose commands a test server intercepts.
 func clusterDef[A, R any](i command.Info, walk func(*A, *arg.Walker), op func(*conn, A) (R, error), codec *reply.Codec[R]) command.Command {
 	return command.DefineSession(i, walk, func(c *conn, a A) (r R, err error) {
-		if c.srv.node == nil && c.guest == nil {
+		if !c.srv.clustered() && c.guest == nil {
 			return r, errNoCluster
 		}
 		return op(c, a)
@@ -37,7 +37,7 @@ func clusterDefs() []command.Command {
 	mode := func(name string, flags command.Flags, summary string, set func(*conn)) command.Command {
 		return command.DefineSession(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
 			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) {
-				if c.srv.node == nil && c.guest == nil && (!c.redirectable || name == "asking") {
+				if !c.srv.clustered() && c.guest == nil && (!c.redirectable || name == "asking") {
 					return r, errNoCluster
 				}
 				c.update(func() { set(c) })

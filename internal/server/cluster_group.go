@@ -53,7 +53,7 @@ func (g *Group) Set(m *cluster.Map) {
 	for _, s := range g.servers {
 		for _, c := range s.clients() {
 			if s.node.failed() {
-				c.kill(s.eng.Cancel)
+				c.kill(nil)
 				continue
 			}
 			c.redirectParked(m)
@@ -127,7 +127,7 @@ func (c *conn) redirectParked(m *cluster.Map) {
 		err = redirection("MOVED", p.slot, m.Node(owner))
 	}
 	p.redirect.Store(&err)
-	p.end(c.srv.eng.Cancel, wokenRedirected)
+	p.end(nil, wokenRedirected)
 }
 
 // dropChannels unsubscribes the client from shard channels that belong to other shards under m. The client's own

@@ -173,6 +173,9 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 // In a simulated cluster, whose nodes are all in this process, it has a second job: if the command is PUBLISH, it
 // saves the message for endRouting, which delivers it to the subscribers on the other shards.
 func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
+	if c.shard != nil {
+		return c.admitOnShard(cmd, args)
+	}
 	c.recordPublish(cmd, args)
 	return refusedInCluster(cmd, args)
 }

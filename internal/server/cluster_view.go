@@ -21,11 +21,18 @@ type view struct {
 
 func (c *conn) view() view {
 	s := c.srv
+	if s.shards != nil {
+		return shardedView(s.shards.node.View())
+	}
 	if s.node == nil {
 		return c.standaloneView()
 	}
 	m := s.node.Map()
-	v := view{m, s.node.self, s.node.down(m), s.repl.Status().Offset, map[int][]cluster.Range{}}
+	return newView(m, s.node.self, s.node.down(m), s.repl.Status().Offset)
+}
+
+func newView(m *cluster.Map, self int, down bool, offset int64) view {
+	v := view{m, self, down, offset, map[int][]cluster.Range{}}
 	for r, owner := range m.Ranges() {
 		v.ranges[owner] = append(v.ranges[owner], r)
 	}

@@ -50,7 +50,7 @@ func (a *authArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) auth(a authArgs) (r reply.None, err error) {
-	if !a.named {
+	if !a.named && !c.trusted {
 		if c.srv.users.Default().Rules().NoPassword() && !c.guest.hasUsers() {
 			return r, errNoPassword
 		}
@@ -61,6 +61,9 @@ func (c *conn) auth(a authArgs) (r reply.None, err error) {
 
 // login authenticates the client as the named user. A failure is recorded in the ACL log under the command's name.
 func (c *conn) login(command string, name, pass []byte) error {
+	if c.trusted {
+		return nil
+	}
 	if c.guest.hasUsers() {
 		return c.guest.login(name, pass)
 	}
@@ -81,8 +84,12 @@ func (c *conn) authenticated() bool {
 	return !c.mustAuthenticate() && (c.guest == nil || c.guest.authenticated())
 }
 
-// setUser sets the client's user and whether it is authenticated, starting with its next command.
+// setUser sets the client's user and whether it is authenticated, starting with its next command. A cluster
+// peer keeps its user.
 func (c *conn) setUser(u *acl.User, authed bool) {
+	if c.trusted {
+		return
+	}
 	c.update(func() { c.user, c.authed = u, authed })
 	c.in.Limits.Auth = !authed
 	if c.guest != nil {

@@ -221,7 +221,7 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 		why = wokenError
 	}
 	err = c.withAllKeys(func(tx *engine.Tx) {
-		ended = target.blocking.end(tx.Cancel, why)
+		ended = target.blocking.end(tx, why)
 	})
 	if ended && why == wokenError { // also counts as a failed call of CLIENT UNBLOCK
 		c.srv.stats.commands[c.cmd.Load()-1].failed.Add(1)

@@ -98,7 +98,7 @@ func (c *conn) killClients(a killArgs) (killed, error) {
 				c.quit = true
 				n++
 			default:
-				target.kill(tx.Cancel)
+				target.kill(tx)
 				n++
 			}
 		}

@@ -126,7 +126,7 @@ func (c *conn) flagLetters() string {
 }
 
 // dirty reports whether a watched key has changed.
-func (c *conn) dirty() bool { return c.watch.Dirty() }
+func (c *conn) dirty() bool { return c.watch.Dirty() || c.shard != nil && c.shard.dirty() }
 
 // lower returns b as a lower-case string.
 func lower(b []byte) string { return string(bytes.ToLower(b)) }

@@ -49,7 +49,7 @@ type memoryStat struct {
 
 func (c *conn) memoryStats(command.NoArgs) (replyFunc, error) {
 	var u *memoryUse
-	err := c.withAllKeys(func(tx *engine.Tx) { u = c.memoryUse(tx) })
+	err := c.withAllKeys(func(tx *engine.Tx) { u = c.memoryUse(c.withForks(tx)) })
 	return func(w *wire.Writer) {
 		head, tail := u.stats()
 		w.Map(len(head) + len(u.databases) + len(tail))
@@ -114,7 +114,10 @@ func (c *conn) clientMemory() (n int64) {
 func (c *conn) memoryDoctor(command.NoArgs) (string, error) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	cfg, data := c.srv.eng.Config(), c.srv.eng.Memory()
+	cfg, data := c.srv.eng.Config(), int64(0)
+	for _, e := range c.srv.engines() {
+		data += e.Memory()
+	}
 	var b bytes.Buffer
 	if cfg.MaxMemory > 0 && data > cfg.MaxMemory/10*9 {
 		fmt.Fprintf(&b, " * The keys take %s of the %s that maxmemory allows (policy %s).\n", humanBytes(data), humanBytes(cfg.MaxMemory), cfg.Policy)

@@ -115,7 +115,7 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if c.multi != nil {
 		return r, arg.Errf("WATCH inside MULTI is not allowed")
 	}
-	if err = runner.Check(c.srv.ctx, c.srv.eng); err != nil { // Watch would not fail if all keys are already watched
+	if err = runner.Check(c.srv.ctx, c.eng); err != nil { // Watch would not fail if all keys are already watched
 		return r, err
 	}
 	var size int64
@@ -125,9 +125,13 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if err = c.checkState(size); err != nil {
 		return r, err
 	}
-	before := len(c.watch.Keys())
-	err = c.srv.eng.Watch(c.srv.ctx, &c.watch, a.keys...)
-	for _, k := range c.watch.Keys()[before:] {
+	if c.shard != nil {
+		c.shard.addWatch()
+	}
+	w := c.currentWatch()
+	before := len(w.Keys())
+	err = c.eng.Watch(c.srv.ctx, w, a.keys...)
+	for _, k := range w.Keys()[before:] {
 		c.state.watched += stateSize(len(k.B))
 	}
 	c.update(func() { c.watching = true })
@@ -136,6 +140,9 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 
 func (c *conn) unwatch() {
 	c.srv.eng.Unwatch(&c.watch)
+	if c.shard != nil {
+		c.shard.unwatch()
+	}
 	c.state.watched = 0
 }
 
@@ -156,15 +163,29 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	if m == nil {
 		return r, arg.Errf("EXEC without MULTI")
 	}
-	defer c.endMulti()
+	defer func() {
+		if !c.lostFork(err) { // otherwise EXEC is routed again
+			c.endMulti()
+		}
+	}()
 	if c.aborted {
 		return r, arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of previous errors."}
 	}
 	if m.flags.Has(command.RunsScript) {
-		c.prepareScripts(true)
+		if c.prepareScripts(true); c.lostFork(c.script.WriteErr) {
+			return r, c.script.WriteErr
+		}
 	}
+	if c.shard != nil && c.shard.watchesOtherForks() {
+		return r, c.execAcrossForks(m)
+	}
+	return r, c.execQueue(m)
+}
+
+// execQueue runs the transaction of an EXEC.
+func (c *conn) execQueue(m *multi) error {
 	db := c.db
-	keys := append(c.keysOf(m), c.watch.Keys()...)
+	keys := append(c.keysOf(m), c.currentWatch().Keys()...)
 	done, err := c.transact(m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
 		c.out.Truncate(c.mark)
 		c.shown.restart()
@@ -175,18 +196,18 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 		err = c.aborting
 		c.restoreDB(db)
 	}
-	if err == context.Canceled { // the server is closed
-		return r, err
+	if err == context.Canceled || c.lostFork(err) { // the server or the fork is closed
+		return err
 	}
 	if err != nil {
-		return r, abortedBy(err)
+		return abortedBy(err)
 	}
 	c.addCommitPoint(done)
 	if m.flags.Has(command.Admin) {
-		c.srv.eng.TryEvict() // CONFIG SET cannot evict inside the transaction
+		c.eng.TryEvict() // CONFIG SET cannot evict inside the transaction
 	}
 	c.trimTracked()
-	return r, nil
+	return nil
 }
 
 // keysOf returns the keys of all queued commands. It skips commands that cannot be decoded; they fail when they
@@ -210,11 +231,11 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 	c.bind(tx)
 	defer c.unbind()
-	stale, err := tx.Stale(&c.watch)
+	stale, err := tx.Stale(c.currentWatch())
 	if err != nil {
 		return err
 	}
-	if stale {
+	if stale || c.shard != nil && c.staleOnOtherForks() {
 		c.out.NullArray()
 		return nil
 	}
@@ -260,7 +281,7 @@ func (c *conn) runQueued(tx *engine.Tx, q queued) error {
 			return err
 		}
 	}
-	if c.srv.node != nil {
+	if c.srv.clustered() {
 		if err := c.admitInner(q.cmd, q.args()); err != nil {
 			return err
 		}

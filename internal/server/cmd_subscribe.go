@@ -94,6 +94,9 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	if c.subs[s.kind] == nil {
 		c.subs[s.kind] = map[string]*pubsub.Subscription{}
 	}
+	if c.shard != nil && !c.isSubscriber() {
+		c.shard.gaps = c.srv.shards.gaps.Load()
+	}
 	c.pushes.held.Store(heldFirst)
 	at := c.out.Len()
 	for _, name := range names {
@@ -219,7 +222,8 @@ func (c *conn) Take(m *pubsub.Message) {
 	if len(m.Subscribers) > maxInlineSubscribers && !n.fanOut.Load() {
 		n.fanOut.Store(true)
 	}
-	n.add(pushItem{recipient: recipient{c, published}, all: m.Subscribers, message: n.encode(m)}, m.Answered)
+	answered := m.Answered && c.shard == nil // a cluster may deliver the message after the publisher's reply
+	n.add(pushItem{recipient: recipient{c, published}, all: m.Subscribers, message: n.encode(m)}, answered)
 }
 
 // messageBufferSize is the size of the buffers in which published messages are encoded back to back.

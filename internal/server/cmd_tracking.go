@@ -34,6 +34,10 @@ type tracking struct {
 	prefixes []string // sorted
 }
 
+func (t *tracking) mode() engine.TrackMode {
+	return engine.TrackMode{On: t.on, Broadcast: t.bcast, NoLoop: t.noLoop, Prefixes: t.prefixes}
+}
+
 type trackingArgs struct {
 	mode       uint8
 	redirected bool
@@ -189,16 +193,21 @@ func (c *conn) setTracking(next tracking) error {
 		return err
 	}
 	if c.tracker == nil {
-		c.tracker = &engine.Tracker{Invalidate: c.invalidate}
+		c.tracker = &engine.Tracker{Invalidate: func(keys []string, own, served bool) {
+			c.invalidate(c.tracking.target, keys, own, served)
+		}}
 	}
 	if next.on && !c.tracking.on {
 		c.pushes.held.Store(heldFirst)
+	}
+	if c.shard != nil {
+		defer c.trackForks()
 	}
 	return c.withAllKeys(func(tx *engine.Tx) {
 		c.update(func() { c.tracking = next })
 		c.state.prefixes = size
 		c.broken.Store(false)
-		tx.Track(c.tracker, engine.TrackMode{On: next.on, Broadcast: next.bcast, NoLoop: next.noLoop, Prefixes: next.prefixes})
+		tx.Track(c.tracker, next.mode())
 	})
 }
 
@@ -208,15 +217,15 @@ func (c *conn) setTracking(next tracking) error {
 // own is true if the client's own running command changed the keys. wasServed is true if the client's blocking
 // command, such as BLPOP, changed them when it was served. In both cases the client receives the message after that
 // command's reply.
-func (c *conn) invalidate(keys []string, own, wasServed bool) {
+func (c *conn) invalidate(target int64, keys []string, own, wasServed bool) {
 	by := direct
 	if wasServed {
 		by = served
 	}
 	var connected bool
-	if id := c.tracking.target; id == 0 {
+	if target == 0 {
 		connected = c.push(own, by, func(w *wire.Writer) { putInvalidation(w, keys) })
-	} else if to := c.srv.client(id); to != nil {
+	} else if to := c.srv.client(target); to != nil {
 		connected = to.pushFor(c, keys, own, by)
 	}
 	if !connected {
@@ -224,7 +233,7 @@ func (c *conn) invalidate(keys []string, own, wasServed bool) {
 		c.push(own, by, func(w *wire.Writer) {
 			w.Push(2)
 			w.BulkString("tracking-redir-broken")
-			w.Int(c.tracking.target)
+			w.Int(target)
 		})
 	}
 }
@@ -295,17 +304,20 @@ func (t *tracking) caches() bool {
 // trimTracked enforces tracking-table-max-keys after a command, if the client uses tracking.
 func (c *conn) trimTracked() {
 	if c.tracker != nil {
-		c.srv.trimTracked(c.tracker)
+		c.srv.trimTracked(c.eng, c.tracker)
 	}
 }
 
-func (s *Server) trimTracked(by *engine.Tracker) {
-	s.eng.TrimTracked(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
+func (s *Server) trimTracked(e *engine.Engine, by *engine.Tracker) {
+	e.TrimTracked(cmp.Or(s.settings.Load().trackedKeys, math.MaxInt64), by)
 }
 
 // untrack stops push messages and key tracking for a client that is disconnecting.
 func (c *conn) untrack() {
 	c.pushes.close()
+	if c.shard != nil && c.tracker != nil {
+		c.untrackForks()
+	}
 	if c.tracker != nil {
 		c.srv.eng.RemoveTracker(c.tracker)
 	}

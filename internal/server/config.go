@@ -103,9 +103,9 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	if err := d.reconfigureProcess(chosen); err != nil {
 		return r, err
 	}
-	defer srv.trimTracked(c.tracker)
+	defer srv.trimTracked(srv.eng, c.tracker)
 	if c.tx == nil {
-		defer srv.eng.TryEvict() // maxmemory or its policy may have changed
+		defer srv.tryEvict() // maxmemory or its policy may have changed
 	}
 	if err = srv.applyConfig(d, c.tx != nil); err != nil { // the log could not be started
 		_ = old.reconfigureProcess(chosen)
@@ -122,8 +122,18 @@ func (s *Server) applyConfig(d *draft, inTx bool) error {
 	}
 	s.configure(func(s *settings) { *s = d.settings })
 	s.eng.Configure(func(e *engine.Config) { *e = d.engine })
+	if s.shards != nil {
+		s.shards.configure()
+	}
 	s.repl.Configure(d.repl)
 	return s.applyPersistence(d.persistence, inTx)
+}
+
+// tryEvict evicts keys from each engine that is over its memory limit.
+func (s *Server) tryEvict() {
+	for _, e := range s.engines() {
+		e.TryEvict()
+	}
 }
 
 // findParam returns the parameter with the given lower-case name, or nil.
@@ -163,5 +173,8 @@ func (c *conn) resetStat(command.NoArgs) (r reply.None, err error) {
 	c.counter.flush()
 	c.srv.config.stats.reset()
 	c.srv.repl.ResetCounts()
+	if c.shard != nil {
+		c.srv.shards.resetStats()
+	}
 	return r, c.withAllKeys(func(tx *engine.Tx) { tx.ResetStats() })
 }

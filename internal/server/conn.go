@@ -23,11 +23,16 @@ import (
 // conn is the server's state for one client connection.
 type conn struct {
 	srv        *Server
+	eng        *engine.Engine // the engine of the running command: the server's, or a fork
+	shard      *shardClient   // nil unless the server is sharded
+	table      *command.Table
+	hook       Hook
 	sock       *transport.Conn
 	net        net.Conn       // sock, or TLS on top of it
 	mayIdle    bool           // no byte of the next command has arrived
 	received   bool           // the client has sent data since it was last idle
 	local      bool           // connected through a UNIX socket
+	trusted    bool           // connected through ServePeer
 	turnWanted transport.Turn // when to send the replies, if they are deferred
 	id         int64
 	created    int64 // unix ms
@@ -78,7 +83,7 @@ type conn struct {
 	routing      routing
 	guest        *Guest // nil unless the client has a Host
 	killed       atomic.Bool
-	killedCh     chan struct{} // closed when killed is set; nil unless the server has a hook
+	killedCh     chan struct{} // closed when killed is set; nil unless the server has a hook or is sharded
 }
 
 const (
@@ -108,7 +113,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 		c.net = c.sock
 	}
 	c.openInput()
-	if s.opt.Hook != nil {
+	if s.opt.Hook != nil || s.shards != nil {
 		c.killedCh = make(chan struct{})
 	}
 	return c
@@ -122,7 +127,11 @@ func (c *conn) openInput() {
 
 // newClient returns a conn that has no network connection yet.
 func newClient(s *Server) *conn {
-	c := &conn{srv: s, id: s.lastID.Add(1)}
+	c := &conn{srv: s, eng: s.eng, table: s.table, hook: s.opt.Hook, id: s.lastID.Add(1)}
+	if s.shards != nil {
+		c.shard = &shardClient{addressed: noShard}
+		c.calls.wrap = c.wrapScan
+	}
 	c.blocking.pause = &s.pause
 	c.calls.index = make([]uint8, s.table.Len())
 	c.created = s.eng.WallMillis()
@@ -139,14 +148,13 @@ func newClient(s *Server) *conn {
 // finish makes the connection close once it has answered the commands that it has received.
 func (c *conn) finish() {
 	c.idleTimeout.finish()
-	c.blocking.end(c.srv.eng.Cancel, wokenGone)
+	c.blocking.end(nil, wokenGone)
 }
 
-// kill closes the connection. If the client is blocked, kill unblocks it by calling cancel, which is the Cancel
-// method of the engine or of the caller's transaction.
-func (c *conn) kill(cancel func(*engine.Waiter) bool) {
+// kill closes the connection, and unblocks the client. tx is the caller's transaction on all keys, or nil.
+func (c *conn) kill(tx *engine.Tx) {
 	c.markKilled()
-	c.blocking.end(cancel, wokenGone)
+	c.blocking.end(tx, wokenGone)
 	c.srv.unregister(c)
 	_ = c.sock.Close()
 }
@@ -247,7 +255,7 @@ func (c *conn) prefetch(n int) {
 		c.hashes = append(c.hashes, hash)
 	}
 	if len(distinct) > 1 {
-		c.srv.eng.Prefetch(c.db, distinct)
+		c.srv.likelyEngine().Prefetch(c.db, distinct)
 	}
 }
 
@@ -272,6 +280,9 @@ func (c *conn) tryIdle() bool {
 func (c *conn) releaseArgs() {
 	c.calls.reset()
 	c.walker = arg.Walker{}
+	if c.shard != nil {
+		c.shard.walker = arg.Walker{}
+	}
 }
 
 // beginBatch starts a batch of commands. The clock is read once for the whole batch.
@@ -288,7 +299,7 @@ func (c *conn) beginBatch() {
 // and closes the socket.
 func (c *conn) cleanup() {
 	c.counter.endBatch()
-	c.srv.eng.Unwatch(&c.watch)
+	c.unwatch()
 	c.unsubscribeAll()
 	c.setMonitor(false)
 	c.untrack()
@@ -383,7 +394,7 @@ func (c *conn) serveContained() (err error) {
 // the reply of the interrupted one, and makes the connection close.
 func (c *conn) reportPanic(err error) {
 	c.quit = true
-	c.blocking.end(c.srv.eng.Cancel, wokenGone)
+	c.blocking.end(nil, wokenGone)
 	if c.dispatching && c.replica == nil {
 		c.out.Truncate(min(c.mark, c.out.Len()))
 		c.writeError(err)

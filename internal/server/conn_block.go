@@ -46,16 +46,17 @@ func (b *blocking) waitsForNoKey() bool {
 // even if the client has not woken up yet.
 func (b *blocking) isPostponed() bool { return b.postponed.Load() && b.pause.on.Load() }
 
-// end unblocks the client and records reason. cancel is the Cancel method of the engine or of the caller's
-// transaction. It reports false if the client is not in a blocking command, or was already served or unblocked.
-func (b *blocking) end(cancel func(*engine.Waiter) bool, reason int32) bool {
+// end unblocks the client and records reason. tx is the caller's transaction on all keys, or nil.
+// It reports false if the client is not in a blocking command, or was already served or unblocked.
+func (b *blocking) end(tx *engine.Tx, reason int32) bool {
 	p := b.parked.Load()
-	return p != nil && p.end(cancel, reason)
+	return p != nil && p.end(tx, reason)
 }
 
 // parking is the state of a client that waits in a blocking command.
 type parking struct {
 	waiter *engine.Waiter // nil if the client is not waiting for keys
+	eng    *engine.Engine // the engine of waiter
 	stop   func()         // cancels the timeout
 	woken  chan struct{}  // closed by end
 	served atomic.Bool    // the command has produced a reply or an error, or is about to
@@ -81,14 +82,21 @@ const (
 
 var errUnblocked = arg.Error{Code: "UNBLOCKED", Text: "client unblocked via CLIENT UNBLOCK"}
 
-// end unblocks the waiting client and records reason, a constant such as wokenGone. cancel is the Cancel method of
-// the engine or of the caller's transaction. It reports false if the client was already served or unblocked.
-func (p *parking) end(cancel func(*engine.Waiter) bool, reason int32) bool {
-	if p.waiter != nil && !cancel(p.waiter) || !p.why.CompareAndSwap(0, reason) {
+// end unblocks the waiting client and records reason, a constant such as wokenGone. tx is the caller's transaction
+// on all keys, or nil. It reports false if the client was already served or unblocked.
+func (p *parking) end(tx *engine.Tx, reason int32) bool {
+	if p.waiter != nil && !p.cancel(tx) || !p.why.CompareAndSwap(0, reason) {
 		return false
 	}
 	close(p.woken)
 	return true
+}
+
+func (p *parking) cancel(tx *engine.Tx) bool {
+	if tx != nil && tx.Engine() == p.eng {
+		return tx.Cancel(p.waiter)
+	}
+	return p.eng.Cancel(p.waiter)
 }
 
 // park registers the client as a waiter on the keys of a blocking command that found no data. It returns
@@ -100,6 +108,9 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	call := c.calls.get(cmd).keyed
 	// Copy the arguments, because the network buffer is reused while the client is blocked.
 	argv = cloneArgs(argv)
+	if c.shard != nil {
+		c.shard.parkedArgs = argv
+	}
 	if err := call.Decode(&c.walker, argv[cmd.Meta().NameLen():], c.db); err != nil {
 		return nil, err
 	}
@@ -108,7 +119,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	if how.Before != nil {
 		how.Before(tx)
 	}
-	p := &parking{woken: make(chan struct{}), slot: c.routing.slot, demoted: c.srv.eng.Demotion()}
+	p := &parking{eng: c.eng, woken: make(chan struct{}), slot: c.routing.slot, demoted: c.eng.Demotion()}
 	p.out.Proto = c.out.Proto
 	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, WakeOnDelete: how.WakeOnDelete, Try: func(tx *engine.Tx) error {
 		tx.SetTracker(c.tracker)
@@ -141,8 +152,8 @@ func (c *conn) block(p *parking) error {
 // blockUntil blocks the client in a command that has no keys, such as WAIT, until done is closed or millis
 // milliseconds have passed. Zero means no timeout.
 func (c *conn) blockUntil(done <-chan struct{}, millis int64) error {
-	p := &parking{woken: make(chan struct{}), demoted: c.srv.eng.Demotion()}
-	if c.srv.eng.Replica() { // demoted since the command was admitted
+	p := &parking{woken: make(chan struct{}), demoted: c.eng.Demotion()}
+	if c.eng.Replica() { // demoted since the command was admitted
 		c.quit = true
 		return errDemoted
 	}
@@ -158,15 +169,15 @@ func (c *conn) blockUntil(done <-chan struct{}, millis int64) error {
 		c.quit = true
 		return errDemoted
 	case why == wokenClosed:
-		return c.srv.eng.Err()
+		return c.eng.Err()
 	}
 	return nil
 }
 
 // closeSilently discards pending replies and makes the connection close without sending more.
 func (c *conn) closeSilently() {
-	c.out.Reset()
-	c.mark, c.mute, c.quit = 0, skipEvery, true
+	c.discardReplies()
+	c.mute, c.quit = skipEvery, true
 }
 
 // serveParked retries a blocked command in the transaction that made its key ready. It checks the user's permissions
@@ -193,7 +204,7 @@ func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 	if seconds <= 0 || seconds >= maxWaitSeconds {
 		return func() {}
 	}
-	timer := afterWait(c.srv.eng.Clock(), time.Duration(seconds*float64(time.Second)), func() { p.end(c.srv.eng.Cancel, wokenTimeout) })
+	timer := afterWait(c.eng.Clock(), time.Duration(seconds*float64(time.Second)), func() { p.end(nil, wokenTimeout) })
 	return func() { timer.Stop() }
 }
 
@@ -204,7 +215,7 @@ func (c *conn) await(p *parking, done <-chan struct{}) (connected bool) {
 	c.unpin()
 	connected = c.flush()
 	if !connected {
-		p.end(c.srv.eng.Cancel, wokenGone)
+		p.end(nil, wokenGone)
 	}
 	c.waitParked(p, done)
 	p.stop()
@@ -217,7 +228,7 @@ func (c *conn) waitParked(p *parking, done <-chan struct{}) {
 	stop, gone := c.watchDisconnect(true)
 	defer stop()
 	if c.idleTimeout.finishing.Load() || c.killed.Load() {
-		p.end(c.srv.eng.Cancel, wokenGone)
+		p.end(nil, wokenGone)
 	}
 	select {
 	case <-done:
@@ -225,11 +236,11 @@ func (c *conn) waitParked(p *parking, done <-chan struct{}) {
 	case <-p.woken:
 		return
 	case <-gone:
-		p.end(c.srv.eng.Cancel, wokenGone)
+		p.end(nil, wokenGone)
 	case <-p.demoted:
-		p.end(c.srv.eng.Cancel, wokenDemoted)
-	case <-c.srv.eng.Done():
-		p.end(c.srv.eng.Cancel, wokenClosed)
+		p.end(nil, wokenDemoted)
+	case <-c.eng.Done():
+		p.end(nil, wokenClosed)
 	}
 	// Either the client was served first or end succeeded; wait for the signal.
 	select {
@@ -249,7 +260,7 @@ func (c *conn) writeBlockedReply(p *parking) error {
 		c.quit = true
 		return errDemoted
 	case wokenClosed:
-		return c.srv.eng.Err()
+		return c.eng.Err()
 	case wokenRedirected:
 		return *p.redirect.Load()
 	case wokenGone:

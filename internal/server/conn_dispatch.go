@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"math"
 	"strings"
 
 	"github.com/residedb/reside/internal/command"
@@ -29,6 +28,9 @@ func (c *conn) dispatch(argv [][]byte) {
 		argv = cloneArgs(argv)
 	}
 	cmd, rest, err := c.find(argv)
+	if cmd == nil && c.trusted && lower(argv[0]) == "shard" {
+		cmd, argv, rest, err = c.findAddressed(argv)
+	}
 	if err == nil {
 		if id := int32(cmd.ID) + 1; c.cmd.Load() != id {
 			c.cmd.Store(id)
@@ -36,7 +38,7 @@ func (c *conn) dispatch(argv [][]byte) {
 		err = c.admit(cmd, argv)
 	}
 	var cut Cut
-	if c.srv.opt.Hook != nil {
+	if c.hook != nil {
 		cut, err = c.callHook(cmd, argv, err)
 	}
 	switch {
@@ -70,6 +72,8 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 	if c.srv.node != nil {
 		c.endRouting(cmd)
+	} else if c.shard != nil {
+		c.endOnShard(cmd)
 	}
 }
 
@@ -78,7 +82,13 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 	if c.subs != nil {
 		c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
 	}
-	if err := c.run(cmd, argv, rest); c.out.Overflowed() {
+	var err error
+	if c.shard == nil {
+		err = c.run(cmd, argv, rest)
+	} else {
+		err = c.runSharded(cmd, argv)
+	}
+	if c.out.Overflowed() {
 		c.dropReply()
 	} else if err != nil {
 		c.fail(cmd, arg.AsTyped(err, argv))
@@ -114,21 +124,24 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 			return err
 		}
 	}
-	if c.srv.node != nil {
-		if err := c.route(cmd, argv); err != nil {
-			return err
-		}
-	} else if c.redirectable {
-		if err := c.redirection(flags); err != nil {
-			return err
-		}
+	var err error
+	switch {
+	case c.srv.node != nil:
+		err = c.route(cmd, argv)
+	case c.shard != nil:
+		err = c.routeSharded(cmd, argv)
+	case c.redirectable:
+		err = c.redirection(flags)
+	}
+	if err != nil {
+		return err
 	}
 	if c.srv.scripts.Busy() && !flags.Has(command.AllowBusy) {
 		if err := c.srv.scripts.BusyErr(); err != nil {
 			return err
 		}
 	}
-	err := c.mayStart(cmd)
+	err = c.mayStart(cmd)
 	if err == nil && c.inSubscribeMode() && !flags.Has(command.AllowSubscribed) {
 		return arg.Errf("Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", cmd.Meta().Name)
 	}
@@ -147,15 +160,17 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 // mayStart returns an error if the state of the store does not allow cmd to be run or queued. For a write it may
 // wait for the disk. As in Redis, PING also fails while a disk error blocks writes.
 func (c *conn) mayStart(cmd *command.Named) error {
-	if c.srv.eng.Unrestricted() {
+	if c.eng.Unrestricted() {
 		return nil
 	}
 	needs := c.needs(cmd)
-	if needs.Has(runner.Writes) && c.srv.eng.MustWaitToWrite() {
+	if needs.Has(runner.Writes) && c.eng.MustWaitToWrite() {
 		c.sock.HandOver()
 	}
-	err := runner.Admit(c.srv.ctx, c.srv.eng, needs)
+	err := runner.Admit(c.srv.ctx, c.eng, needs)
 	switch {
+	case c.lostFork(err):
+		return c.readmit(cmd)
 	case err == engine.ErrClosed && needs == 0:
 		return nil // the command concerns only the connection, or fails when it runs
 	case err == engine.ErrInconsistent && needs&^runner.AllKeys == 0 && cmd.ID != c.srv.pingID:
@@ -165,7 +180,7 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	case err == nil && c.srv.repl.Stale() && c.needsFreshData(cmd):
 		return scripting.ErrStale
 	case err == nil && cmd.ID == c.srv.pingID:
-		return c.srv.eng.DiskError()
+		return c.eng.DiskError()
 	}
 	return err
 }
@@ -263,7 +278,7 @@ func (c *conn) run(cmd *command.Named, argv, rest [][]byte) error {
 	}
 	if c.tracker == nil && c.guest == nil {
 		// The server's context only ends waits, which a fast path never has. Background is cheaper to check.
-		if m, ok := call.keyed.RunFast(context.Background(), c.srv.eng, c.accessTime(cmd.Meta().Flags), &c.out); ok {
+		if m, ok := call.keyed.RunFast(context.Background(), c.eng, c.accessTime(cmd.Meta().Flags), &c.out); ok {
 			c.addCommitPoint(m)
 			if cmd.Meta().Flags.Has(command.PubSub) {
 				c.lastPublished = c.srv.messages.last.Load()
@@ -296,7 +311,7 @@ func (c *conn) runInTx(cmd *command.Named, keyed command.Keyed, argv [][]byte) e
 // transact runs work in a new transaction on behalf of the client.
 func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.CommitPoint, error) {
 	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
-	return runner.Run(&c.keyWait, c.srv.eng, n, keys, work)
+	return runner.Run(&c.keyWait, c.eng, n, keys, work)
 }
 
 // attempt runs a decoded command once in tx, and tracks its keys, which are in w.Keys. It returns engine.ErrRestart
@@ -362,11 +377,11 @@ type statistics interface {
 func (c *conn) statistics() (statistics, error) {
 	switch {
 	case c.tx != nil:
-		return c.tx, c.tx.NeedAll()
-	case c.srv.eng.Err() == engine.ErrClosed:
+		return c.withForks(c.tx), c.tx.NeedAll()
+	case c.eng.Err() == engine.ErrClosed:
 		return nil, engine.ErrClosed
 	}
-	return c.srv.eng, nil
+	return c.withForks(c.eng), nil
 }
 
 // replyMode is the mode set by CLIENT REPLY.
@@ -392,79 +407,4 @@ func (m *replyMode) apply(out *wire.Writer, mark int) {
 	case skipThis:
 		*m = repliesOn
 	}
-}
-
-// find looks up the command in argv and checks its arity. rest holds the arguments after the command name. If the
-// arity is wrong, find returns both the command and an error.
-func (c *conn) find(argv [][]byte) (cmd *command.Named, rest [][]byte, err error) {
-	n := 1
-	if cmd = c.last; cmd == nil || !cmd.Is(argv[0]) {
-		cmd, n = c.srv.table.FindCalled(argv)
-		switch {
-		case cmd == nil && n == 1:
-			return nil, nil, unknownCommand(argv)
-		case cmd == nil:
-			return nil, nil, arg.Errf("unknown subcommand '%s'. Try %s HELP.", arg.CString(argv[1], 128), strings.ToUpper(string(argv[0])))
-		case cmd.Subs == nil && n == 1 && cmd.Is(argv[0]): // not a renamed command
-			c.last = cmd
-		}
-	}
-	if !cmd.Spec.CheckArity(len(argv)) {
-		return cmd, nil, arg.ErrArity(cmd.Meta().Name)
-	}
-	return cmd, argv[n:], nil
-}
-
-// unknownCommand returns Redis's error for an unknown command, which quotes the name and the first arguments.
-func unknownCommand(argv [][]byte) error {
-	var args []byte
-	for _, a := range argv[1:] {
-		if len(args) >= 128 {
-			break
-		}
-		args = append(args, '\'')
-		args = append(args, arg.CString(a, 128-len(args)+1)...)
-		args = append(args, "' "...)
-	}
-	return arg.Errf("unknown command '%s', with args beginning with: %s", arg.CString(argv[0], 128), args)
-}
-
-// calls caches one command.Call for each command that a client has used. They are created on first use, because
-// most clients use few commands.
-type calls struct {
-	index []uint8 // 1-based index into made, by command ID
-	made  []*call
-}
-
-// call is a connection's reusable command.Call for one command, into which the arguments are decoded. Either keyed
-// or session is the same Call, which saves a type assertion for each command.
-type call struct {
-	command.Call
-	keyed   command.Keyed
-	session command.SessionCall[*conn]
-}
-
-// get returns the call for cmd.
-func (c *calls) get(cmd *command.Named) *call {
-	if c.index[cmd.ID] == 0 {
-		c.add(cmd)
-	}
-	return c.made[c.index[cmd.ID]-1]
-}
-
-func (c *calls) add(cmd *command.Named) {
-	if len(c.made) == math.MaxUint8 {
-		c.reset()
-	}
-	made := &call{Call: cmd.NewCall()}
-	made.keyed, _ = made.Call.(command.Keyed)
-	made.session, _ = made.Call.(command.SessionCall[*conn])
-	c.made = append(c.made, made)
-	c.index[cmd.ID] = uint8(len(c.made))
-}
-
-// reset drops the connection's reusable command.Call values, and with them the arguments that they hold.
-func (c *calls) reset() {
-	clear(c.index)
-	c.made = nil
 }

@@ -116,7 +116,7 @@ func (g *Guest) EndScript() { g.c.script.Kill() }
 // Kill closes the client's connection, and cancels its blocking command, such as BLPOP, if it is in one. Kill
 // itself may block briefly, because canceling needs the stripe locks of that command's keys, which another running
 // command may hold.
-func (g *Guest) Kill() { g.c.kill(g.c.srv.eng.Cancel) }
+func (g *Guest) Kill() { g.c.kill(nil) }
 
 // hasUsers reports whether g is non-nil and its Host defines users. If so, clients must authenticate as one of
 // those users, and the server's password is not used.

@@ -145,7 +145,7 @@ func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, 
 	if refused != nil {
 		call.Refused = command.ErrorText(refused)
 	}
-	v := c.srv.opt.Hook.Command(call)
+	v := c.hook.Command(call)
 	if v.Delay > 0 && !c.delay(v.Delay) {
 		return CutBefore, errDisconnected
 	}
@@ -231,7 +231,7 @@ func (c Call) Elements(key []byte) (n int) {
 		_ = look(tx) // if the key is not locked, the command itself restarts the script
 		return n
 	}
-	if _, err := runner.RunKey(c.conn.srv.ctx, c.conn.srv.eng, runner.SharedRead, c.conn.key(key), look); err != nil {
+	if _, err := runner.RunKey(c.conn.srv.ctx, c.conn.eng, runner.SharedRead, c.conn.key(key), look); err != nil {
 		return 0
 	}
 	return n

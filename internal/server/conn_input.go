@@ -162,7 +162,7 @@ func (c *conn) applyBackpressure() bool {
 	if limit.hard > 0 || c.sock.Buffered() <= limit.soft {
 		return true
 	}
-	return c.waitReading(c.sock.NotifyDrained(maxWaiting/2), c.set.timeout, false)
+	return c.waitReading(c.sock.NotifyDrained(maxWaiting/2), orElse(c.trusted, 0, c.set.timeout), false)
 }
 
 // waitReading waits until done is closed, and keeps reading the client's input to detect a disconnect. It reports
@@ -210,6 +210,7 @@ type idleTimeout struct {
 	in       *wire.Reader
 	eng      *engine.Engine
 	settings *atomic.Pointer[settings]
+	exempt   bool // a cluster peer never times out
 
 	mu         sync.Mutex  // guards the read deadline
 	finishing  atomic.Bool // no further commands are to be read
@@ -226,7 +227,7 @@ func (h *idleTimeout) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var end time.Time
-	if timeout := h.settings.Load().timeout; timeout > 0 && !h.disabled.Load() && !h.subscribed.Load() {
+	if timeout := h.settings.Load().timeout; timeout > 0 && !h.exempt && !h.disabled.Load() && !h.subscribed.Load() {
 		end = time.Now().Add(timeout)
 	}
 	h.setDeadline(end)

@@ -27,7 +27,7 @@ func (c *conn) maxOutputSize() int {
 	size := c.maxReply()
 	if c.tx == nil && c.runsWrite() {
 		// The command cannot be undone, and its reply may be the only copy of the removed elements.
-		size = max(size, replyPerStoredByte*c.srv.eng.PeakMemory())
+		size = max(size, replyPerStoredByte*c.eng.PeakMemory())
 	}
 	size = min(size, math.MaxInt-int64(c.mark)) + int64(c.mark)
 	if hard, ok := c.hardLimitLeft(); ok {
@@ -73,7 +73,7 @@ func (c *conn) dropReply() {
 // undo log is too large, or it has pushed memory use above maxmemory by more than script-memory-limit. After an
 // error the caller must roll tx back.
 func (c *conn) checkGrowth(tx *engine.Tx) error {
-	e := c.srv.eng
+	e := c.eng
 	limit := e.ScriptMemory()
 	// Undo may keep everything that the transaction deletes, and the log everything that it adds.
 	if undo := int64(tx.UndoBytes()); undo > limit && (undo-limit)/2 > e.PeakMemory() {

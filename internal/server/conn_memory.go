@@ -27,7 +27,7 @@ type clientMemory struct {
 type connMemory struct {
 	retained atomic.Int64 // bytes of the MULTI queue, watched keys, tracking prefixes and subscriptions
 	counted  atomic.Int64 // the client's share of clientMemory.total
-	exempt   atomic.Bool  // CLIENT NO-EVICT, or a replica
+	exempt   atomic.Bool  // CLIENT NO-EVICT, a replica, or a cluster peer
 }
 
 func clientMemoryParam() param {
@@ -83,7 +83,7 @@ func (c *conn) updateRetained() {
 		c.subsMu.Unlock()
 	}
 	storeIfChanged(&c.use.retained, int(n))
-	if exempt := c.noEvict || c.replica != nil; c.use.exempt.Load() != exempt {
+	if exempt := c.noEvict || c.replica != nil || c.trusted; c.use.exempt.Load() != exempt {
 		c.use.exempt.Store(exempt)
 	}
 }

@@ -84,10 +84,18 @@ func (c *conn) awaitCommitAndNotify() {
 
 // abortConn discards unsent output and closes the connection immediately. Only the client's goroutine may call it.
 func (c *conn) abortConn() {
-	c.out.Reset()
-	c.mark = 0
+	c.discardReplies()
 	c.quit = true
 	c.disconnect()
+}
+
+// discardReplies empties the output buffer.
+func (c *conn) discardReplies() {
+	c.out.Reset()
+	c.mark = 0
+	if c.shard != nil {
+		c.shard.pending.reset()
+	}
 }
 
 // disconnect closes the connection immediately. It may be called from any goroutine.
@@ -122,7 +130,7 @@ var errLater = errors.New("server: internal signal: defer this client's replies 
 // never gets transport.Soon, because an invalidation that overtakes an unsent reply has to be sent a second time.
 func (c *conn) turn() transport.Turn {
 	switch {
-	case !c.sock.InLoop() || !c.betweenCommands():
+	case !c.sock.InLoop() || !c.betweenCommands() || c.shard != nil:
 	case c.commitPoint.Position != 0 && c.srv.eng.MustWait(c.commitPoint):
 		return transport.Last
 	case c.tracker == nil && 0 < c.out.Len() && c.out.Len() <= maxHeld:
@@ -134,6 +142,10 @@ func (c *conn) turn() transport.Turn {
 // awaitCommit waits, once per batch, until the changes that the buffered replies depend on are committed. If the
 // commit fails, it replaces each reply with the error.
 func (c *conn) awaitCommit() {
+	if c.shard != nil {
+		c.awaitForks()
+		return
+	}
 	m := c.commitPoint
 	if m == (engine.CommitPoint{}) {
 		return

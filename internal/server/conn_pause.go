@@ -120,7 +120,7 @@ func (c *conn) mayChangeData(cmd *command.Named, args [][]byte) bool {
 	case flags.Has(command.RunsQueue) && c.multi != nil:
 		return slices.ContainsFunc(c.multi.queue, func(q queued) bool { return c.mayChangeData(q.cmd, q.args()) })
 	case flags.Has(command.RunsScript):
-		return !flags.Has(command.ReadOnly) && c.srv.declaredFlags(cmd, args[0])&lua.NoWrites == 0
+		return !flags.Has(command.ReadOnly) && c.declaredFlags(cmd, args[0])&lua.NoWrites == 0
 	default:
 		return flags.Has(command.Write | command.MayReplicate)
 	}

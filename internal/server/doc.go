@@ -35,6 +35,21 @@
 // need no other knowledge of event loops. While a command blocks, the server keeps reading from the client to
 // detect a disconnect.
 //
+// # Shards
+//
+// A server from [NewSharded] serves a node of a Raft cluster. Its own engine, the front, stays empty, and runs the
+// commands that use no data. Every other command runs on a fork, the working engine of a shard that the node leads:
+//
+//	routeSharded ▸ enterShard ▸ admit ▸ run ▸ endOnShard ┄ flush ▸ awaitForks
+//	                   ▴          │      │
+//	                   └──────────┴──────┘ the fork has ended, and the command had no effect
+//
+// A fork may hold uncommitted or stale data. Commands need not know that: endOnShard records which bytes of the
+// output came from which fork, and awaitForks replaces those that the fork cannot confirm. Only diagnostics (INFO,
+// MONITOR and the like) and invalidation messages do not wait.
+//
+// A goroutine that holds locks of the front may lock a fork, but not the reverse. Only execAcrossForks locks two forks.
+//
 // # Files
 //
 //	conn_     the life of a connection: input, dispatch, output, limits, hooks
@@ -43,6 +58,7 @@
 //	script_   EVAL, SCRIPT, FCALL and FUNCTION, on top of package scripting
 //	repl_     replication commands
 //	cluster_  cluster commands and routing
+//	shard_    serving a node of a Raft cluster
 //	config_   CONFIG and the configuration file
 //	info_     INFO and its counters
 //	monitoring  SLOWLOG, LATENCY and MONITOR

@@ -56,7 +56,7 @@ var infoSections = []infoSection{
 	{"Commandstats", false, infoCommandStats},
 	{"Errorstats", true, infoErrorStats},
 	{"Latencystats", false, infoLatencyStats},
-	{"Cluster", true, func(r *report) { r.line("cluster_enabled", flag(r.c.srv.node != nil)) }},
+	{"Cluster", true, func(r *report) { r.line("cluster_enabled", flag(r.c.srv.clustered())) }},
 	{"Keyspace", true, infoKeyspace},
 }
 

@@ -31,7 +31,11 @@ type database struct {
 }
 
 func (c *conn) memoryUse(store statistics) *memoryUse {
-	u := &memoryUse{keys: c.srv.eng.Memory(), peak: c.srv.eng.PeakMemory(), clients: c.clientMemory(), machine: machineMemory()}
+	u := &memoryUse{clients: c.clientMemory(), machine: machineMemory()}
+	for _, e := range c.srv.engines() {
+		u.keys += e.Memory()
+		u.peak += e.PeakMemory()
+	}
 	for db := range c.srv.eng.Databases() {
 		if k := store.Keyspace(db); k.Keys > 0 {
 			u.databases = append(u.databases, database{db, k})
@@ -100,7 +104,7 @@ func infoScripts(r *report) {
 	r.line("used_memory_lua_human", humanBytes(0))
 	r.line("used_memory_scripts_eval", sources)
 	r.line("number_of_cached_scripts", n)
-	now := r.c.srv.scripts.Catalog()
+	now := r.c.srv.catalog()
 	functions := int64(0)
 	for _, l := range now.Libraries {
 		functions += int64(len(l.Source))

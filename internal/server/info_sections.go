@@ -71,7 +71,7 @@ func infoClients(r *report) {
 	r.line("blocked_clients", blocked)
 	r.line("tracking_clients", r.store.TrackStats().Clients)
 	r.line("clients_in_timeout_table", 0)
-	keys, onNoKey := s.eng.BlockingKeys()
+	keys, onNoKey := s.blockingKeys()
 	r.line("total_blocking_keys", keys)
 	r.line("total_blocking_keys_on_nokey", onNoKey)
 }

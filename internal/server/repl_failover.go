@@ -148,7 +148,7 @@ func millis(n int64) time.Duration {
 // primary again and returns the error.
 func (s *Server) promoteOther(ctx context.Context, l *repl.Link) (err error) {
 	s.repl.SetFailover(repl.InProgress)
-	s.unblockAll(s.eng.Cancel)
+	s.unblockAll(nil)
 	promoted := make(chan error, 1)
 	s.runLink(l, func(err error) { promoted <- err })
 	select {

@@ -84,15 +84,15 @@ func (c *conn) replicaOf(a primaryArgs) (string, error) {
 		return "OK Already connected to specified master", nil
 	}
 	return "OK", c.withAllKeys(func(tx *engine.Tx) {
-		s.unblockAll(tx.Cancel)
+		s.unblockAll(tx)
 		s.runLink(s.repl.Follow(s.following, tx, address, repl.Part{}), nil)
 	})
 }
 
 // unblockAll unblocks all clients with an UNBLOCKED error, because the store is becoming a replica.
-func (s *Server) unblockAll(cancel func(*engine.Waiter) bool) {
+func (s *Server) unblockAll(tx *engine.Tx) {
 	for _, c := range s.clients() {
-		c.blocking.end(cancel, wokenDemoted)
+		c.blocking.end(tx, wokenDemoted)
 	}
 }
 
@@ -224,7 +224,7 @@ func (h host) Announced() (string, int) {
 	return set.Host, set.Port
 }
 
-func (h host) Clustered() bool   { return h.s.opt.Cluster != nil }
+func (h host) Clustered() bool   { return h.s.opt.Cluster != nil || h.s.shards != nil }
 func (h host) HasReplicas() bool { return h.s.hasReplicas() }
 
 func (h host) Failover(ctx context.Context, f repl.Failover) (string, error) {

@@ -43,6 +43,9 @@ func (c *conn) wait(a waitArgs) (int64, error) {
 	if c.srv.isReplica() {
 		return 0, errWaits
 	}
+	if c.shard != nil {
+		return c.srv.shards.guaranteedReplicas(), nil
+	}
 	acks, simulated := c.srv.eng.Acks(), c.srv.node.simulatedReplicas()
 	if c.tx == nil && acks.Count(c.wrote)+simulated < a.replicas {
 		done, stop := acks.Await(a.replicas-simulated, c.wrote)

@@ -113,7 +113,7 @@ var (
 
 func (c *conn) callFunction(a fcallArgs, readOnly bool) (r reply.None, err error) {
 	for {
-		f := c.srv.scripts.Catalog().Lookup(a.script)
+		f := c.registry().Catalog().Lookup(a.script)
 		if f == nil {
 			return r, errNoFunction
 		}
@@ -128,16 +128,16 @@ func (c *conn) callFunction(a fcallArgs, readOnly bool) (r reply.None, err error
 
 // declaredFlags returns the flags of the script or function that cmd would run, or none if there is no such script
 // or function. code is the command's first argument: a source, a digest or a name.
-func (s *Server) declaredFlags(cmd *command.Named, code []byte) lua.Flags {
+func (c *conn) declaredFlags(cmd *command.Named, code []byte) lua.Flags {
 	switch cmd.Meta().Name {
 	case "eval", "eval_ro":
 		return lua.DeclaredFlags(code)
 	case "evalsha", "evalsha_ro":
-		if script := s.scripts.Cache.Lookup(code); script != nil {
+		if script := c.srv.scripts.Cache.Lookup(code); script != nil {
 			return script.Flags
 		}
 	case "fcall", "fcall_ro":
-		if f := s.scripts.Catalog().Lookup(code); f != nil {
+		if f := c.registry().Catalog().Lookup(code); f != nil {
 			return f.Flags
 		}
 	}

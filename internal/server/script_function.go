@@ -38,6 +38,9 @@ func functionDefs() []command.Command {
 	}
 }
 
+// registry returns the function registry of the running command's engine.
+func (c *conn) registry() *scripting.Registry { return c.srv.scripts.RegistryOf(&c.script) }
+
 // changeLibraries runs change, which modifies the function libraries, in a transaction on the whole store. During
 // EXEC it uses the client's current transaction.
 func (c *conn) changeLibraries(change func(*engine.Tx) error) error {
@@ -72,11 +75,11 @@ func (a *loadFunctionsArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) loadFunctions(a loadFunctionsArgs) (string, error) {
-	l, err := c.srv.scripts.CompileLibrary(bytes.Clone(a.code), a.replace)
+	l, err := c.registry().CompileLibrary(bytes.Clone(a.code), a.replace)
 	if err != nil {
 		return "", err
 	}
-	return l.Name, c.changeLibraries(func(tx *engine.Tx) error { return c.srv.scripts.Load(tx, l, a.replace) })
+	return l.Name, c.changeLibraries(func(tx *engine.Tx) error { return c.registry().Load(tx, l, a.replace) })
 }
 
 type libraryArgs struct{ name []byte }
@@ -113,7 +116,7 @@ func (c *conn) flushFunctions(flushFunctionsArgs) (r reply.None, err error) {
 
 func (c *conn) dumpFunctions(command.NoArgs) ([]byte, error) {
 	var sources [][]byte
-	for _, l := range c.srv.eng.Libraries() {
+	for _, l := range c.catalog().Libraries {
 		sources = append(sources, l.Source)
 	}
 	return rdb.AppendLibraries(nil, sources), nil
@@ -147,12 +150,12 @@ func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error
 	}
 	libs := make([]*scripting.Library, len(sources))
 	for i, s := range sources {
-		if libs[i], err = c.srv.scripts.CompileLibrary(s, true); err != nil { // Restore checks the names
+		if libs[i], err = c.registry().CompileLibrary(s, true); err != nil { // Restore checks the names
 			return r, err
 		}
 	}
 	return r, c.changeLibraries(func(tx *engine.Tx) error {
-		return c.srv.scripts.Restore(tx, libs, scripting.RestorePolicy(a.policy))
+		return c.registry().Restore(tx, libs, scripting.RestorePolicy(a.policy))
 	})
 }
 
@@ -200,7 +203,7 @@ func (a *listFunctionsArgs) walk(w *arg.Walker) {
 
 func (c *conn) listFunctions(a listFunctionsArgs) (r reply.None, err error) {
 	var found []*scripting.Library
-	for _, l := range c.srv.scripts.Catalog().Libraries {
+	for _, l := range c.catalog().Libraries {
 		if !a.named || glob.MatchFold(a.pattern, []byte(l.Name)) {
 			found = append(found, l)
 		}
@@ -270,7 +273,7 @@ func (c *conn) functionStats(command.NoArgs) (r reply.None, err error) {
 		c.out.BulkString("duration_ms")
 		c.out.Int(busy.Duration.Milliseconds())
 	}
-	now := c.srv.scripts.Catalog()
+	now := c.srv.catalog()
 	c.out.BulkString("engines")
 	c.out.Map(1)
 	c.out.BulkString("LUA")

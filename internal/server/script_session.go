@@ -96,25 +96,25 @@ func (c *conn) restoreDB(db int) {
 // their transaction begins, because the transaction's locks would prevent eviction.
 func (c *conn) prepareScripts(writes bool) {
 	s := &c.script
-	if s.WriteErr, s.OOM = nil, false; c.srv.eng.Unrestricted() {
+	if s.WriteErr, s.OOM = nil, false; c.eng.Unrestricted() {
 		return
 	}
 	if !writes {
-		s.OOM = c.srv.eng.Evict() != nil
+		s.OOM = c.eng.Evict() != nil
 		return
 	}
 	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
-	if s.AwaitMemory(&c.keyWait, c.srv.eng); s.WriteErr == nil {
+	if s.AwaitMemory(&c.keyWait, c.eng); s.WriteErr == nil {
 		s.WriteErr = c.mayWrite()
 	}
 }
 
 // mayWrite waits until the store accepts writes, or returns the reason why it rejects them.
 func (c *conn) mayWrite() error {
-	if c.srv.eng.MustWaitToWrite() {
+	if c.eng.MustWaitToWrite() {
 		c.sock.HandOver()
 	}
-	return c.srv.eng.Admit(c.srv.ctx)
+	return c.eng.Admit(c.srv.ctx)
 }
 
 // keyWait is the context in which a client waits for key locks. It is canceled when the server closes,
@@ -154,6 +154,9 @@ func (s *scriptSession) Admit(e *scripting.Evaluator) (replica bool, err error) 
 	if c.tx == nil {
 		c.prepareScripts(!e.HasFlag(lua.NoWrites))
 	}
+	if c.shard != nil {
+		return false, c.admitScriptOnShard(e)
+	}
 	if c.srv.node != nil {
 		return c.admitScriptInCluster(e)
 	}
@@ -177,8 +180,11 @@ func (s *scriptSession) Allowed(cmd *command.Named, argv [][]byte) bool {
 
 func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
 	c := (*conn)(s)
-	if h, ok := c.srv.opt.Hook.(ScriptHook); ok {
+	if h, ok := c.hook.(ScriptHook); ok {
 		h.Called(c.toHook(cmd, argv), e.Keys(), e.Line())
+	}
+	if c.shard != nil {
+		return c.checkScriptCall(e, cmd, argv)
 	}
 	if c.srv.node != nil {
 		return c.routeScriptCall(e, cmd, argv)

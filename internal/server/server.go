@@ -60,7 +60,8 @@ type Server struct {
 	table        *command.Table
 	config       *Server // the server that CONFIG applies to: this one, except for an AdminServer
 	opt          Options
-	node         *member // nil outside a cluster
+	node         *member // nil outside a static or simulated cluster
+	shards       *shards // nil unless the server was created by NewSharded
 	settings     atomic.Pointer[settings]
 	stats        stats
 	monitoring   monitoring
@@ -97,6 +98,7 @@ type Server struct {
 
 	mu        sync.Mutex
 	conns     map[int64]*conn
+	peers     int // the number of conns from ServePeer
 	listeners map[net.Listener]struct{}
 	lastID    atomic.Int64
 	closing   bool
@@ -152,7 +154,7 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 // so no password and no hook, and its CONFIG commands apply to s.
 func (s *Server) AdminServer() *Server {
 	aside := New(s.eng, s.persist, Options{})
-	aside.config = s
+	aside.config, aside.shards = s, s.shards
 	return aside
 }
 
@@ -221,16 +223,19 @@ func (s *Server) register(c *conn) (refusal string) {
 	if s.closing || s.node.failed() {
 		return "-ERR server is shutting down\r\n"
 	}
-	if int64(len(s.conns)) >= s.settings.Load().maxClients {
+	if !c.trusted && int64(len(s.conns)-s.peers) >= s.settings.Load().maxClients {
 		s.stats.rejected.Add(1)
 		return "-ERR max number of clients reached\r\n"
 	}
-	if s.protects(c.sock.RemoteAddr()) {
+	if !c.trusted && s.protects(c.sock.RemoteAddr()) {
 		s.stats.rejected.Add(1)
 		return protectedRefusal
 	}
 	s.stats.connections.Add(1)
 	s.conns[c.id] = c
+	if c.trusted {
+		s.peers++
+	}
 	s.done.Add(1)
 	return ""
 }
@@ -238,6 +243,9 @@ func (s *Server) register(c *conn) (refusal string) {
 func (s *Server) unregister(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if c.trusted && s.conns[c.id] != nil {
+		s.peers--
+	}
 	delete(s.conns, c.id)
 	select {
 	case s.left <- struct{}{}:
@@ -310,7 +318,7 @@ func (s *Server) Close() error {
 	s.stopAccepting()
 	s.mu.Unlock()
 	for _, c := range s.clients() {
-		c.kill(s.eng.Cancel)
+		c.kill(nil)
 	}
 	s.done.Wait()
 	s.loops.Wait()

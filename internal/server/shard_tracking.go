@@ -1,0 +1,115 @@
+package server
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// A forkTracker is the CLIENT TRACKING state of a client on one fork. A client in broadcast mode has one on every
+// fork. Other clients get one when they first use the fork.
+type forkTracker struct {
+	engine.Tracker
+	target int64 // ID of the REDIRECT client, or 0; written under all of the fork's stripes
+}
+
+// trackingOptions returns the client's tracking options. It may be called from any goroutine.
+func (p *profile) trackingOptions() tracking {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.tracking
+}
+
+func (f *fork) lookupTracker(c *conn) *forkTracker {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	return f.trackers[c]
+}
+
+// trackerOf returns the tracker for the commands of c on f.
+func (f *fork) trackerOf(c *conn) *engine.Tracker {
+	t := f.lookupTracker(c)
+	if t == nil && c.tracking.on {
+		f.track(c)
+		t = f.lookupTracker(c)
+	}
+	if t == nil { // tracking is off, or the fork is closed
+		return &f.untracked
+	}
+	return &t.Tracker
+}
+
+// track applies the tracking options of c to f, unless f is closed. It may be called from any goroutine.
+func (f *fork) track(c *conn) {
+	_, _ = runner.Run(c.srv.ctx, f.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		t, options := f.trackers[c], c.trackingOptions()
+		if t == nil {
+			if !options.on {
+				return nil
+			}
+			t = new(forkTracker)
+			t.Invalidate = func(keys []string, own, served bool) { c.invalidate(t.target, keys, own, served) }
+			f.trackers[c] = t
+		}
+		t.target = options.target
+		tx.Track(&t.Tracker, options.mode())
+		return nil
+	})
+}
+
+// trackForks applies a change of the client's tracking options to the forks.
+func (c *conn) trackForks() {
+	for _, f := range c.srv.shards.routes().led {
+		if c.tracking.bcast || f.lookupTracker(c) != nil {
+			f.track(c)
+		}
+	}
+}
+
+// untrackForks removes the trackers of a client that is disconnecting.
+func (c *conn) untrackForks() {
+	c.leaveFork() // in case a command has panicked
+	c.update(func() { c.tracking.on = false })
+	for _, f := range c.srv.shards.routes().led {
+		f.mu.Lock()
+		t := f.trackers[c]
+		delete(f.trackers, c)
+		f.mu.Unlock()
+		if t != nil {
+			f.eng.RemoveTracker(&t.Tracker)
+		}
+	}
+}
+
+// serveTrackers registers the clients in broadcast mode with the new fork f. When f ends, it invalidates the caches of
+// all clients that f has tracked.
+func (s *shards) serveTrackers(f *fork) {
+	for _, c := range s.srv.clients() {
+		if c.trackingOptions().bcast {
+			f.track(c)
+			c.invalidateAll() // the fork may have changed keys already
+		}
+	}
+	select {
+	case <-f.eng.Done():
+	case <-s.srv.shutting:
+		return
+	}
+	f.mu.RLock()
+	clients := slices.Collect(maps.Keys(f.trackers))
+	f.mu.RUnlock()
+	for _, c := range clients {
+		c.invalidateAll()
+	}
+}
+
+// invalidateAll tells a tracking client that all keys may have changed. It may be called from any goroutine.
+func (c *conn) invalidateAll() {
+	if t := c.trackingOptions(); t.on {
+		c.invalidate(t.target, nil, false, false)
+	}
+}
