@@ -1,0 +1,87 @@
+package node
+
+import (
+	"bytes"
+	"sync"
+
+	"github.com/residedb/reside/internal/pubsub"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// A broker sends published messages to all nodes, at most once. Each node numbers its messages, so that receivers
+// detect a loss. It implements engine.Broker.
+type broker struct {
+	node *Node
+	hub  pubsub.Hub
+	sent uint64 // the value of seq at the last broadcast; belongs to the loop
+
+	mu     sync.Mutex
+	seq    uint64
+	queue  []numberedMessage
+	queued int // bytes in queue
+}
+
+type numberedMessage struct {
+	pubsub.Message
+	seq uint64
+}
+
+func (b *broker) Hub() *pubsub.Hub { return &b.hub }
+
+func (b *broker) Notify(m pubsub.Message) { b.hub.Publish(m) }
+
+func (b *broker) Publish(m pubsub.Message) int64 {
+	const messageOverhead = 128
+	own := pubsub.Message{Kind: m.Kind, Channel: bytes.Clone(m.Channel), Payload: bytes.Clone(m.Payload)}
+	b.mu.Lock()
+	if b.seq++; b.queued < maxBacklog {
+		b.queue = append(b.queue, numberedMessage{own, b.seq})
+		b.queued += messageOverhead + len(m.Channel) + len(m.Payload)
+	}
+	b.mu.Unlock()
+	b.node.signal()
+	return b.hub.Publish(m)
+}
+
+// reportGap notifies the subscribers on all nodes that messages may have been lost, by skipping a sequence number.
+func (b *broker) reportGap() {
+	b.mu.Lock()
+	b.seq++
+	b.mu.Unlock()
+	b.node.cfg.OnGap()
+}
+
+// broadcast sends the queued messages to the other members.
+func (b *broker) broadcast() {
+	b.mu.Lock()
+	queue := b.queue
+	b.queue, b.queued, b.sent = nil, 0, b.seq
+	b.mu.Unlock()
+	for _, m := range queue {
+		for _, p := range b.node.peers.list {
+			if b.node.inCluster(p) {
+				b.node.send(p, transport.Bulk, &protocol.Message{Kind: protocol.KindPublish, Seq: m.seq, Published: m.Message})
+			}
+		}
+	}
+}
+
+// sendSeq sends p the number of the last broadcast message.
+func (b *broker) sendSeq(p *peer) {
+	if b.sent > 0 {
+		b.node.send(p, transport.Bulk, &protocol.Message{Kind: protocol.KindPublished, Seq: b.sent})
+	}
+}
+
+func (b *broker) receive(from *peer, m *protocol.Message) {
+	if m.Seq <= from.published {
+		return
+	}
+	if m.Kind == protocol.KindPublished || m.Seq != from.published+1 {
+		b.node.cfg.OnGap()
+	}
+	if from.published = m.Seq; m.Kind == protocol.KindPublish {
+		b.hub.Publish(m.Published)
+	}
+}

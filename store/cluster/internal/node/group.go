@@ -1,0 +1,214 @@
+package node
+
+import (
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// A group is a node's member of one shard's Raft group.
+type group struct {
+	node   *Node
+	shard  int
+	member uint64
+	epoch  uint64
+	raft   *raft.RawNode
+	log    raftLog
+	data   *replica
+	lead   *leadership // nil unless the member is the leader
+
+	state   pb.HardState // the latest, which may not be on disk yet
+	last    entryID      // the end of the log, which may not be on disk yet
+	applied entryID      // the last entry that was submitted to data
+	config  pb.ConfState // the members as of applied
+	rounds  uint64       // the number of rounds started
+	writes  int          // writes that wait for the disk
+
+	leaderSeen Ticks
+	campaignAt Ticks
+	snapshots  snapshots
+
+	touched    bool // Raft may have output
+	recovering bool // see beginRecovery; Raft no longer runs
+	replaced   bool // the node has a newer member of the shard
+}
+
+type entryID struct{ term, index uint64 }
+
+// advance sets id to that of the last of the entries, if there are any.
+func (id *entryID) advance(entries []pb.Entry) {
+	if n := len(entries); n > 0 {
+		*id = entryID{entries[n-1].Term, entries[n-1].Index}
+	}
+}
+
+// receive handles a message from another member.
+func (g *group) receive(m *pb.Message) {
+	if m.To != g.member || g.recovering || !g.accepts(m) {
+		return
+	}
+	g.step(m)
+	if m.Type == pb.MsgApp || m.Type == pb.MsgHeartbeat || m.Type == pb.MsgSnap {
+		if s := g.raft.BasicStatus(); s.Lead == m.From && s.Term == m.Term {
+			g.resetElectionTimer()
+		}
+	}
+}
+
+// accepts reports false for a message that would lengthen a full queue, or that refers to entries that cannot exist.
+func (g *group) accepts(m *pb.Message) bool {
+	switch m.Type {
+	case pb.MsgHeartbeat:
+		return m.Commit <= g.last.index
+	case pb.MsgHeartbeatResp:
+		return true
+	case pb.MsgAppResp:
+		return m.Index <= g.last.index
+	case pb.MsgApp:
+		return g.node.writer.fault == "" && !g.congested()
+	}
+	return g.node.writer.fault == ""
+}
+
+// congested reports whether too many entries wait for the disk or for the copy.
+func (g *group) congested() bool {
+	return g.node.writer.bytes > maxBacklog || g.data.backlog.Load() > maxBacklog
+}
+
+func (g *group) step(m *pb.Message) {
+	_ = g.raft.Step(*m) // fails only for a response from a former member
+	g.touched = true
+}
+
+// advance handles Raft's output until there is none.
+func (g *group) advance() {
+	if g.recovering || !g.touched && !g.lead.wantsRound() {
+		return
+	}
+	for {
+		if g.checkLeadership(); !g.raft.HasReady() {
+			break
+		}
+		g.handleReady(g.raft.Ready())
+	}
+	if g.touched = false; g.lead != nil {
+		g.lead.whenIdle()
+	}
+}
+
+func (g *group) handleReady(rd raft.Ready) {
+	if g.lead != nil {
+		g.lead.observe(&rd)
+	}
+	for i := range rd.Messages {
+		switch m := &rd.Messages[i]; m.Type {
+		case pb.MsgStorageAppend:
+			g.store(m)
+		case pb.MsgStorageApply:
+			g.apply(m.Entries)
+			g.deliver(m.Responses)
+		case pb.MsgSnap:
+			g.sendSnapshot(*m)
+		default:
+			g.send(m)
+		}
+	}
+}
+
+// apply applies committed entries. Membership changes take effect at once, and data changes in the background.
+func (g *group) apply(entries []pb.Entry) {
+	for i := range entries {
+		if entries[i].Type == pb.EntryConfChangeV2 {
+			var change pb.ConfChangeV2
+			must(change.Unmarshal(entries[i].Data))
+			g.config, g.node.changed = *g.raft.ApplyConfChange(change), true
+		}
+	}
+	g.data.apply(entries)
+	g.applied.advance(entries)
+}
+
+// deliver sends the messages that waited for a storage operation.
+func (g *group) deliver(responses []pb.Message) {
+	for i := range responses {
+		if m := &responses[i]; m.To == g.member {
+			g.step(m)
+		} else {
+			g.send(m)
+		}
+	}
+}
+
+func (g *group) send(m *pb.Message) {
+	lane := transport.Control
+	if m.Type == pb.MsgApp || m.Type == pb.MsgTimeoutNow {
+		lane = transport.Bulk
+	}
+	if to := protocol.NodeOf(m.To); to != g.node.id { // otherwise it is for a former member on this node
+		g.node.send(g.node.peer(to), lane, &protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: *m})
+	}
+}
+
+// reportUnreachable makes a leader stop streaming entries to a node until it answers.
+func (g *group) reportUnreachable(id protocol.NodeID) {
+	for member := range members(&g.config) {
+		if g.lead != nil && protocol.NodeOf(member) == id {
+			g.raft.ReportUnreachable(member)
+		}
+	}
+}
+
+func (g *group) tick(t *Topology) {
+	g.touched = true
+	switch s := &t.shards[g.shard]; {
+	case g.obsolete(s):
+		g.discard(s.epoch)
+		return
+	case g.recovering:
+		g.continueRecovery()
+		return
+	case g.lead != nil:
+		g.lead.tick(t)
+		g.raft.Tick()
+		g.resetElectionTimer()
+	default:
+		g.tickElection()
+	}
+	g.log.compact()
+	g.checkpoint()
+}
+
+// tickElection replaces Raft's own election timer. That one draws timeouts from crypto/rand, which a simulation cannot
+// repeat, and waits for up to twice the election timeout.
+func (g *group) tickElection() {
+	n := g.node
+	if n.now-g.leaderSeen >= ElectionTimeout {
+		must(g.raft.ForgetLeader()) // from now on, the member grants votes
+	}
+	if n.now >= g.campaignAt && g.writes == 0 && n.writer.fault == "" && isVoter(&g.config, g.member) {
+		must(g.raft.Campaign())
+		g.campaignAt = n.now + ElectionTimeout/3 + n.jitter() // a pre-vote disturbs no leader, so it is repeated soon
+	}
+}
+
+func (g *group) resetElectionTimer() {
+	if n := g.node; g.leaderSeen != n.now || g.campaignAt <= n.now+ElectionTimeout {
+		g.leaderSeen, g.campaignAt = n.now, n.now+ElectionTimeout+1+n.jitter()
+	}
+}
+
+// jitter returns a random delay that keeps members from campaigning together.
+func (n *Node) jitter() Ticks { return Ticks(n.cfg.Rand.Int64N(int64(ElectionTimeout * 2 / 5))) }
+
+func (g *group) report() protocol.Copy {
+	c := protocol.Copy{
+		Member: g.member, Epoch: g.epoch, Term: g.state.Term, LastTerm: g.last.term, LastIndex: g.last.index,
+		Applied: g.applied.index, Config: g.config, Keys: max(g.data.eng.Len(0), 0), Memory: max(g.data.eng.Memory(), 0),
+	}
+	if l := g.lead; l != nil {
+		c.Serving, c.Incoming, c.Progress = l.phase == serving, l.incoming, l.progress
+	}
+	return c
+}

@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/store/cluster/internal/disk"
+	"github.com/residedb/reside/store/cluster/internal/plan"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// startGroups creates the node's member of each shard, from its stored state if there is any.
+func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) error {
+	for shard, initial := range plan.Initial(n.identity.Cluster) {
+		s := stored[shard]
+		if s == nil {
+			s = n.firstMember(initial.Voters)
+		}
+		if s.Snapshot.Meta.Index > 0 {
+			data, err := n.copies[shard].loadFile(ctx, s.Snapshot.File)
+			if err != nil {
+				return fmt.Errorf("cluster: cannot load shard %d: %w", shard, err)
+			}
+			n.copies[shard].install(data)
+		}
+		g := n.newGroup(shard, s)
+		if n.groups = append(n.groups, g); stored[shard] == nil {
+			n.persist(write{group: g, update: resetTo(shard, s)})
+		}
+		if initial.Leader == n.id {
+			g.campaignAt = n.now
+		}
+	}
+	return nil
+}
+
+// firstMember returns the initial state of the node's member of a shard that was founded with the given voters.
+func (n *Node) firstMember(voters []protocol.NodeID) *disk.Shard {
+	s := &disk.Shard{Member: n.id.FirstMember()}
+	if slices.Contains(voters, n.id) {
+		members := make([]uint64, len(voters))
+		for i, id := range voters {
+			members[i] = id.FirstMember()
+		}
+		bootstrap(s, members...)
+	}
+	return s
+}
+
+// bootstrap makes s a member of a new Raft group, whose log begins with a snapshot.
+func bootstrap(s *disk.Shard, voters ...uint64) {
+	s.Snapshot.Meta = pb.SnapshotMetadata{Index: 1, Term: 1, ConfState: pb.ConfState{Voters: voters}}
+	s.State = pb.HardState{Term: 1, Commit: 1}
+}
+
+// resetTo returns the update that replaces the stored state of a shard with s, which has no entries.
+func resetTo(shard int, s *disk.Shard) *disk.Update {
+	u := &disk.Update{Shard: shard, Reset: true, Member: s.Member, Epoch: s.Epoch, State: s.State}
+	if s.Snapshot.Meta.Index > 0 {
+		u.Snapshot = &s.Snapshot
+	}
+	return u
+}
+
+// raftLogger discards Raft's messages, which may quote entries. Its Panic methods still panic.
+var raftLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
+
+func (n *Node) newGroup(shard int, s *disk.Shard) *group {
+	g := &group{node: n, shard: shard, member: s.Member, epoch: s.Epoch, data: n.copies[shard], state: s.State, touched: true}
+	g.log = raftLog{MemoryStorage: raft.NewMemoryStorage(), group: g}
+	g.campaignAt = n.now + ElectionTimeout/2 + n.jitter()
+	if meta := s.Snapshot.Meta; meta.Index > 0 {
+		g.restore(meta)
+		g.last = g.applied
+	}
+	g.log.append(s.Entries)
+	g.last.advance(s.Entries)
+	must(g.log.SetHardState(s.State))
+	var err error
+	g.raft, err = raft.NewRawNode(&raft.Config{
+		ID: g.member, Storage: &g.log, Applied: g.applied.index, Logger: raftLogger,
+		ElectionTick: int(ElectionTimeout), HeartbeatTick: 1,
+		MaxSizePerMsg: protocol.MaxAppendBytes, MaxInflightMsgs: 1024, MaxInflightBytes: 16 << 20,
+		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true, DisableProposalForwarding: true,
+		AsyncStorageWrites: true, ReadOnlyOption: raft.ReadOnlySafe,
+	})
+	must(err)
+	return g
+}
+
+// must panics, and so stops the node, if a call fails that can fail only when an invariant is violated.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// nextMember returns the ID of the member that will replace g on this node.
+func (g *group) nextMember() uint64 {
+	if protocol.NodeOf(g.member+1) != g.node.id {
+		panic("cluster: the node has used all of its member IDs")
+	}
+	return g.member + 1
+}
+
+// obsolete reports whether the removal of g from its shard is committed, or the shard has been recovered without it.
+func (g *group) obsolete(s *shardInfo) bool {
+	return s.epoch > g.epoch || g.applied.index > 0 && !isMember(&s.config, g.member)
+}
+
+// discard deletes the copy, and replaces g with an empty member in the given epoch.
+func (g *group) discard(epoch uint64) {
+	n, s := g.node, &disk.Shard{Member: g.nextMember(), Epoch: epoch}
+	if g.applied.index > 0 {
+		n.log(slog.LevelInfo, "copy deleted", "shard", g.shard, "recovered", epoch != g.epoch)
+	}
+	g.data.discard()
+	g.replace(s)
+	n.persist(write{group: n.groups[g.shard], update: resetTo(g.shard, s)})
+}
+
+// replace ends g, and starts a member with the state s in its place.
+func (g *group) replace(s *disk.Shard) {
+	g.endLeadership()
+	g.replaced, g.node.changed = true, true
+	g.node.groups[g.shard] = g.node.newGroup(g.shard, s)
+}

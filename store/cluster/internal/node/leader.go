@@ -1,0 +1,247 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"log/slog"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store/cluster/internal/journal"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// A leadership is the life of one fork. It ends with the Raft term, or earlier if a round fails. A member that is still
+// the leader then begins another.
+type leadership struct {
+	*group
+	term    uint64
+	phase   phase
+	fork    *engine.Engine   // nil before serving
+	journal *journal.Journal // nil before serving and after sealing
+	options *engine.Config   // the configuration that fork has inherited
+
+	roundIndex uint64 // the entry of the round in flight; 0 if it has none, or none yet
+	roundStart Ticks
+	barriers   []barrier
+
+	successor   uint64 // the member that leadership is transferred to
+	incoming    uint64 // see protocol.Copy
+	changeIndex uint64 // the entry of the last proposed membership change
+	progress    []protocol.Progress
+	commits     [ElectionTimeout / 2]uint64 // the commit index at each recent tick
+}
+
+// A phase is a step in the life of a leadership. Those after serving hand the shard over without failing any call.
+type phase uint8
+
+const (
+	catchingUp   phase = iota // applying the log
+	forking                   // copying the data
+	serving                   // running commands
+	draining                  // waiting for the running commands
+	drained                   // waiting to start the last round
+	sealing                   // waiting for the last round
+	transferring              // waiting for the successor's election
+)
+
+// A barrier is a caller that waits until the copy has applied an entry.
+type barrier struct {
+	index uint64
+	done  chan<- error
+}
+
+// checkLeadership follows a change of Raft's role or term. On a leader, it then ends and starts rounds.
+func (g *group) checkLeadership() {
+	s := g.raft.BasicStatus()
+	leader := s.RaftState == raft.StateLeader
+	if l := g.lead; l != nil && (!leader || s.Term != l.term || l.phase == transferring && s.LeadTransferee == raft.None) {
+		g.endLeadership()
+	}
+	if !leader {
+		return
+	}
+	if g.lead == nil {
+		g.lead = &leadership{group: g, term: s.Term}
+		for i := range g.lead.commits {
+			g.lead.commits[i] = s.Commit
+		}
+	}
+	l := g.lead
+	if l.roundIndex != 0 && s.Commit >= l.roundIndex {
+		l.commitRound()
+	}
+	if l.wantsRound() {
+		l.startRound()
+	}
+}
+
+// endLeadership discards the fork, if there is one. Calls whose rounds have not been committed fail.
+func (g *group) endLeadership() {
+	l := g.lead
+	if l == nil {
+		return
+	}
+	g.lead, g.node.changed = nil, true
+	for _, b := range l.barriers {
+		b.done <- engine.ErrNotLeader
+	}
+	if l.journal != nil {
+		g.node.withdraw(g.shard)
+		l.journal.Abort()
+		g.node.broker.reportGap() // the last round may still be committed, but its messages are dropped
+		g.node.spawn(func() error { l.fork.Close(); return nil })
+	}
+}
+
+// abandon ends the leadership although the member is still Raft's leader.
+func (l *leadership) abandon(reason string) {
+	l.node.log(slog.LevelWarn, "uncommitted calls failed", "shard", l.shard, "reason", reason)
+	l.endLeadership()
+}
+
+// whenIdle is called when Raft has no more output, so that l.last is the true end of the log.
+func (l *leadership) whenIdle() {
+	if l.phase == catchingUp && l.applied == l.last {
+		l.startFork()
+	}
+	for len(l.barriers) > 0 && l.barriers[0].index <= l.applied.index {
+		done := l.barriers[0].done
+		l.barriers = l.barriers[1:]
+		l.data.submit(func() error { done <- nil; return nil })
+	}
+}
+
+// addBarrier sends nil to done, which must be buffered, once the copy has applied the entries that are committed now.
+func (g *group) addBarrier(done chan<- error) {
+	if g.lead == nil {
+		done <- engine.ErrNotLeader
+		return
+	}
+	g.lead.barriers, g.touched = append(g.lead.barriers, barrier{g.state.Commit, done}), true
+}
+
+func (l *leadership) startFork() {
+	n, front := l.node, l.node.cfg.Front
+	l.phase = forking
+	l.data.submit(func() error {
+		fork := l.data.eng.Fork(front.Clock())
+		keep := context.AfterFunc(n.ctx, fork.Close) // a stopped loop does not call the posted function
+		n.post(func() {
+			if !keep() || l.lead != l || l.phase != forking {
+				fork.Close()
+				return
+			}
+			l.fork, l.journal = fork, journal.New(front.Clock(), &n.broker, n.signal)
+			l.inheritOptions()
+			fork.Lead(l.journal, l.journal, front.Log())
+			l.phase, n.changed = serving, true
+		})
+		return nil
+	})
+}
+
+func (l *leadership) inheritOptions() {
+	if front := l.node.cfg.Front; l.options != front.Config() {
+		l.options = front.Config()
+		l.fork.InheritConfig(front, l.node.cfg.Shards)
+	}
+}
+
+// wantsRound reports whether a round should start now. l may be nil.
+func (l *leadership) wantsRound() bool {
+	return l != nil && l.journal != nil && !l.journal.InFlight() && (l.phase == drained || l.journal.Wanted() && !l.congested())
+}
+
+func (l *leadership) startRound() {
+	if l.phase == drained {
+		l.phase = sealing
+	}
+	l.rounds++
+	l.roundStart = l.node.now
+	switch data := l.journal.Take(); {
+	case len(data) == 0:
+		l.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, l.rounds))
+	case len(data) > maxEntryBytes:
+		l.abandon("concurrent transactions changed more than 1 GiB")
+	case l.raft.Propose(data) != nil:
+		l.abandon("Raft dropped the proposal")
+	}
+}
+
+// observe finds the entry or the confirmation of the round in flight in Raft's output.
+func (l *leadership) observe(rd *raft.Ready) {
+	if l.journal == nil || !l.journal.InFlight() {
+		return
+	}
+	for i := range rd.Entries {
+		if e := &rd.Entries[i]; e.Type == pb.EntryNormal && len(e.Data) > 0 {
+			l.roundIndex = e.Index
+		}
+	}
+	for _, read := range rd.ReadStates {
+		if binary.BigEndian.Uint64(read.RequestCtx) == l.rounds {
+			l.commitRound()
+		}
+	}
+}
+
+func (l *leadership) commitRound() {
+	if l.roundIndex = 0; l.phase != sealing {
+		l.journal.Commit()
+		return
+	}
+	l.journal.Seal()
+	l.journal, l.fork = nil, nil
+	l.transfer()
+}
+
+// handOver transfers leadership to a voter, after the calls in progress have been committed.
+func (l *leadership) handOver(successor uint64) {
+	n, fork := l.node, l.fork
+	if l.successor = successor; l.phase != serving {
+		l.transfer()
+		return
+	}
+	l.phase, n.changed = draining, true
+	n.withdraw(l.shard)
+	n.spawn(func() error {
+		fork.Close()
+		n.post(func() { l.phase = drained })
+		return nil
+	})
+}
+
+func (l *leadership) transfer() {
+	l.phase = transferring
+	l.raft.TransferLeader(l.successor)
+}
+
+func (l *leadership) tick(t *Topology) {
+	if l.journal != nil {
+		if reason := l.failure(t); reason != "" {
+			l.abandon(reason)
+			return
+		}
+		l.inheritOptions()
+		l.journal.Flush()
+	}
+	if l.measureProgress(t); l.phase <= serving {
+		l.reconcile(t)
+	}
+}
+
+// failure returns the reason why the fork must be abandoned, or the empty string.
+func (l *leadership) failure(t *Topology) string {
+	waited := l.node.now - l.roundStart
+	switch {
+	case l.fork.Failure() != nil:
+		return "a panic interrupted a write"
+	case !l.journal.InFlight():
+	case waited > stallTimeout, waited > ElectionTimeout && !t.hasMajority(l.shard, (*nodeInfo).healthy):
+		return "no majority stored them in time"
+	}
+	return ""
+}

@@ -1,0 +1,228 @@
+package node
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// peers is a node's knowledge of other nodes, including those outside its cluster.
+type peers struct {
+	list      []*peer  // sorted by ID
+	addrs     []string // the addresses that the network connects to
+	seeds     []transport.Probe
+	seedsErr  error
+	reportSeq uint64
+}
+
+type peer struct {
+	id         protocol.NodeID
+	run        uint64
+	report     *protocol.Report // nil until one arrives
+	reachable  bool
+	connected  bool // frames can be sent to it
+	discovered Ticks
+	seen       Ticks  // the time of its last report, or of its discovery
+	healthy    Ticks  // the same, for a report without a fault
+	published  uint64 // the sequence number of its last published message
+	out        [transport.Lanes][]byte
+}
+
+// peer returns the peer with the given ID, and adds it if it is unknown.
+func (n *Node) peer(id protocol.NodeID) *peer {
+	i, ok := slices.BinarySearchFunc(n.peers.list, id, func(p *peer, id protocol.NodeID) int { return cmp.Compare(p.id, id) })
+	if !ok {
+		n.peers.list = slices.Insert(n.peers.list, i, &peer{id: id, discovered: n.now, seen: n.now, healthy: n.now})
+	}
+	return n.peers.list[i]
+}
+
+// inCluster reports whether p has accepted this node's cluster.
+func (n *Node) inCluster(p *peer) bool {
+	return p.report != nil && p.report.Cluster.ID == n.identity.Cluster.ID && p.report.Cluster.Shards == n.cfg.Shards
+}
+
+func (n *Node) handleFrame(from protocol.NodeID, frame []byte) {
+	if from == n.id || from == 0 || from > protocol.MaxNodeID {
+		return
+	}
+	p := n.peer(from)
+	err := protocol.Decode(from, frame, func(h protocol.Header, m *protocol.Message) { n.handleMessage(p, h, m) })
+	if err != nil {
+		n.log(slog.LevelWarn, "malformed message dropped", "node", from.String())
+	}
+}
+
+func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
+	switch {
+	case m.Kind == protocol.KindReport:
+		n.handleReport(p, h.Run, m.Report)
+	case h.Cluster != n.identity.Cluster.ID:
+	case m.Kind == protocol.KindPublish, m.Kind == protocol.KindPublished:
+		if h.Run == p.run {
+			n.broker.receive(p, m)
+		}
+	case m.Shard >= len(n.groups) || m.Epoch != n.groups[m.Shard].epoch:
+	case m.Kind == protocol.KindRecover:
+		n.groups[m.Shard].beginRecovery()
+	case m.Raft.Type != pb.MsgSnap: // a snapshot arrives together with its data
+		n.groups[m.Shard].receive(&m.Raft)
+	}
+}
+
+func (n *Node) handleReport(p *peer, run uint64, r *protocol.Report) {
+	if run != p.run {
+		n.setReachable(p, false) // it has restarted
+		p.run, p.published = run, 0
+	} else if p.report != nil && r.Seq <= p.report.Seq {
+		return
+	}
+	if p.report, p.seen, n.stale = r, n.now, true; r.Fault == "" {
+		p.healthy = n.now
+	}
+	n.setReachable(p, r.State != protocol.Closed)
+}
+
+func (n *Node) setReachable(p *peer, reachable bool) {
+	if p.reachable == reachable {
+		return
+	}
+	p.reachable, n.changed = reachable, true
+	args := []any{"node", p.id.String(), "address", p.report.Addr}
+	switch {
+	case reachable:
+		n.log(slog.LevelInfo, "node is reachable", args...)
+		n.connect()
+	case !n.inCluster(p):
+	case p.report.State == protocol.Closed:
+		n.log(slog.LevelInfo, "node has closed", args...)
+		n.cfg.OnGap()
+	default:
+		n.log(slog.LevelWarn, "node is unreachable", args...)
+		n.cfg.OnGap()
+	}
+}
+
+func (n *Node) tickPeers() {
+	for _, p := range n.peers.list {
+		if n.now-p.seen > peerTimeout {
+			n.setReachable(p, false)
+		}
+	}
+	n.peers.list = slices.DeleteFunc(n.peers.list, func(p *peer) bool {
+		return n.now-p.seen > forgetAfter && !p.connected && n.Topology().copiesOn(p.id) == 0
+	})
+	n.connect()
+}
+
+// connect passes all known addresses to the network, and records the nodes that it has reached.
+func (n *Node) connect() {
+	ps, network := &n.peers, n.cfg.Network
+	seeds, err := network.Seeds()
+	if addrs := n.knownAddrs(seeds); !slices.Equal(addrs, ps.addrs) {
+		ps.addrs = addrs
+		network.SetAddrs(addrs)
+	}
+	ps.seeds, ps.seedsErr = nil, err
+	var reached []*peer
+	for _, addr := range ps.addrs {
+		probe := network.Probe(addr)
+		id := protocol.NodeID(probe.Node)
+		if id != n.id && slices.Contains(seeds, addr) {
+			ps.seeds = append(ps.seeds, probe)
+		}
+		if id != n.id && id != 0 {
+			reached = append(reached, n.peer(id))
+		}
+	}
+	for _, p := range ps.list {
+		if connected := slices.Contains(reached, p); connected != p.connected {
+			p.connected, n.changed = connected, true
+		}
+	}
+}
+
+// knownAddrs returns the seeds and the addresses that peers have reported, sorted and without the node's own.
+func (n *Node) knownAddrs(seeds []string) []string {
+	addrs := slices.Clone(seeds)
+	for _, p := range n.peers.list {
+		if p.reachable || n.inCluster(p) {
+			addrs = append(addrs, p.report.Addr)
+		}
+		if p.reachable && n.inCluster(p) {
+			addrs = append(addrs, p.report.Peers...)
+		}
+	}
+	slices.Sort(addrs)
+	return slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == n.cfg.Addr })
+}
+
+// report returns the current state of this node.
+func (n *Node) report() *protocol.Report {
+	n.peers.reportSeq++
+	r := &protocol.Report{
+		Identity: n.identity, Seq: n.peers.reportSeq, Addr: n.cfg.Addr, State: n.state, Durable: n.cfg.Dir != nil,
+		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
+	}
+	for _, p := range n.peers.list {
+		if p.reachable && n.inCluster(p) && p.report.Phase == protocol.Active && len(r.Peers) < protocol.MaxNodes {
+			r.Peers = append(r.Peers, p.report.Addr)
+		}
+	}
+	for i, g := range n.groups {
+		r.Copies[i] = g.report()
+	}
+	return r
+}
+
+func (n *Node) sendReport() {
+	for _, p := range n.peers.list {
+		if p.connected || p.reachable {
+			n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindReport, Report: n.Topology().self})
+			n.broker.sendSeq(p)
+		}
+	}
+}
+
+func (n *Node) header() protocol.Header {
+	return protocol.Header{Cluster: n.identity.Cluster.ID, Run: n.run}
+}
+
+// frameBytes is the size at which a frame is sent before the end of the loop's iteration.
+const frameBytes = 256 << 10
+
+// send adds m to the next frame for p.
+func (n *Node) send(p *peer, lane transport.Lane, m *protocol.Message) {
+	if len(p.out[lane]) == 0 {
+		p.out[lane] = n.header().Append(p.out[lane])
+	}
+	if p.out[lane] = m.Append(p.out[lane]); len(p.out[lane]) >= frameBytes {
+		n.sendFrame(p, lane)
+	}
+}
+
+func (n *Node) sendFrames() {
+	for _, p := range n.peers.list {
+		for lane, frame := range p.out {
+			if len(frame) > 0 {
+				n.sendFrame(p, transport.Lane(lane))
+			}
+		}
+	}
+}
+
+func (n *Node) sendFrame(p *peer, lane transport.Lane) {
+	if !n.cfg.Network.Send(uint64(p.id), lane, p.out[lane]) && lane == transport.Bulk {
+		for _, g := range n.groups {
+			g.reportUnreachable(p.id)
+		}
+	}
+	if p.out[lane] = p.out[lane][:0]; cap(p.out[lane]) > 2*frameBytes {
+		p.out[lane] = nil
+	}
+}

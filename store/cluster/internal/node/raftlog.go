@@ -1,0 +1,97 @@
+package node
+
+import (
+	"math"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// A raftLog holds the end of a group's log in memory. The log on disk is read only at startup.
+type raftLog struct {
+	*raft.MemoryStorage
+	group *group
+	grown int64 // bytes appended since the last compaction
+}
+
+// sizeOf returns the approximate memory of entries.
+func sizeOf(entries []pb.Entry) (size int64) {
+	const entryOverhead = 128
+	for i := range entries {
+		size += entryOverhead + int64(len(entries[i].Data))
+	}
+	return size
+}
+
+// Snapshot implements raft.Storage. It returns only metadata; sendSnapshot reads the data.
+func (l *raftLog) Snapshot() (pb.Snapshot, error) {
+	if !l.group.canExport() {
+		return pb.Snapshot{}, raft.ErrSnapshotTemporarilyUnavailable
+	}
+	return pb.Snapshot{Metadata: l.group.metadata()}, nil
+}
+
+func (l *raftLog) append(entries []pb.Entry) {
+	must(l.Append(entries))
+	l.grown += sizeOf(entries)
+}
+
+// between returns the entries from first to last, inclusive.
+func (l *raftLog) between(first, last uint64) []pb.Entry {
+	if first > last {
+		return nil
+	}
+	entries, err := l.Entries(first, last+1, math.MaxUint64)
+	must(err)
+	return entries
+}
+
+// compact drops the applied entries beyond RetainBytes. A leader keeps more for a member that is catching up, until a
+// new snapshot would be smaller.
+func (l *raftLog) compact() {
+	g, retain := l.group, l.group.node.cfg.RetainBytes
+	if l.grown < retain/2 {
+		return
+	}
+	first, err := l.FirstIndex()
+	must(err)
+	entries, needed := l.between(first, g.applied.index), l.firstNeeded()
+	l.grown = sizeOf(l.unapplied())
+	limit, size := max(4*maxBacklog, g.data.eng.Memory()), int64(0)
+	for i := len(entries) - 1; i >= 0; i-- {
+		switch size += sizeOf(entries[i : i+1]); {
+		case size <= retain:
+		case entries[i].Index < needed || size > limit:
+			must(l.Compact(entries[i].Index))
+			return
+		default:
+			l.grown = retain // try again, even if the shard becomes idle
+		}
+	}
+}
+
+// unapplied returns the stored entries that have not been applied.
+func (l *raftLog) unapplied() []pb.Entry {
+	last, err := l.LastIndex()
+	must(err)
+	return l.between(l.group.applied.index+1, last)
+}
+
+// firstNeeded returns the index of the first entry that a leader has yet to send to a healthy member.
+func (l *raftLog) firstNeeded() uint64 {
+	g, first := l.group, uint64(math.MaxUint64)
+	if g.lead != nil {
+		g.raft.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
+			if p.State != tracker.StateProbe {
+				p.Next = max(p.Match, p.PendingSnapshot) + 1
+			}
+			if g.node.Topology().node(protocol.NodeOf(member)).healthy() {
+				first = min(first, p.Next)
+			}
+		})
+	}
+	return first
+}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"cmp"
+	"log/slog"
+
+	"github.com/residedb/reside/store/cluster/internal/disk"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// A shard that has lost its majority is recovered by founding a new Raft group, in a higher epoch, whose only voter
+// has the most advanced surviving copy. All other nodes discard their copies when they learn of the epoch, and the new
+// leader adds voters as usual.
+
+// A Loss describes a shard that has lost its majority.
+type Loss struct {
+	Shard    int
+	Survivor protocol.NodeID // the reachable node with the most advanced copy
+	Empty    bool            // no reachable node has a copy
+	epoch    uint64
+}
+
+func (t *Topology) majorityLost(shard int) bool {
+	return !t.Starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable)
+}
+
+// Losses returns the shards that have lost their majority.
+func (t *Topology) Losses() (losses []Loss) {
+	for shard := range t.shards {
+		var best *protocol.Copy
+		for _, node := range t.nodes {
+			if _, c := t.copyOf(shard, t.memberOn(shard, node.Node)); c != nil && node.reachable &&
+				(best == nil || cmp.Or(cmp.Compare(c.LastTerm, best.LastTerm), cmp.Compare(c.LastIndex, best.LastIndex)) > 0) {
+				best = c
+			}
+		}
+		if best != nil && t.majorityLost(shard) {
+			losses = append(losses, Loss{shard, protocol.NodeOf(best.Member), best.LastIndex == 0, best.Epoch})
+		}
+	}
+	return losses
+}
+
+// Recovered reports whether the shard of a loss is being served again, and whether that is due to a recovery.
+func (t *Topology) Recovered(l Loss) (serving, recovered bool) {
+	s := &t.shards[l.Shard]
+	return s.leader != nil, s.epoch > l.epoch
+}
+
+// Decided reports whether each shard either is being served or has lost its majority.
+func (t *Topology) Decided() bool {
+	for shard, s := range t.shards {
+		if (s.leader == nil || !t.hasMajority(shard, isReachable)) && !t.majorityLost(shard) {
+			return false
+		}
+	}
+	return len(t.shards) > 0
+}
+
+// Recover asks the survivor of each loss to restart the shard. The requests may be lost, and are safe to repeat.
+func (n *Node) Recover(losses []Loss) {
+	n.post(func() {
+		for _, l := range losses {
+			if l.Survivor != n.id {
+				m := protocol.Message{Kind: protocol.KindRecover, Shard: l.Shard, Epoch: l.epoch}
+				n.send(n.peer(l.Survivor), transport.Control, &m)
+			} else if g := n.groups[l.Shard]; g.epoch == l.epoch {
+				g.beginRecovery()
+			}
+		}
+	})
+}
+
+// beginRecovery stops the member and applies its whole log, because entries that it does not know to be committed may
+// have been acknowledged. It does nothing unless this node, too, finds the majority lost.
+func (g *group) beginRecovery() {
+	if g.advance(); g.recovering || g.writes > 0 || !g.node.Topology().majorityLost(g.shard) {
+		return
+	}
+	g.endLeadership()
+	if g.recovering = true; g.applied.index == 0 {
+		g.data.install(g.data.eng.NewTemp())
+	}
+	g.data.apply(g.log.unapplied())
+}
+
+// continueRecovery saves the copy and then starts the new group. Only then do other nodes learn of the new epoch.
+func (g *group) continueRecovery() {
+	n := g.node
+	restart := func(saved disk.Snapshot) {
+		// The random half decides between recoveries on different sides of a partition.
+		s := &disk.Shard{Member: g.nextMember(), Epoch: (g.epoch>>32+1)<<32 | uint64(n.cfg.Rand.Uint32()), Snapshot: saved}
+		bootstrap(s, s.Member)
+		n.persist(write{group: g, update: resetTo(g.shard, s), then: func() {
+			n.log(slog.LevelWarn, "shard recovered from this node's copy", "shard", g.shard)
+			g.replace(s)
+		}})
+	}
+	if n.cfg.Dir == nil {
+		restart(disk.Snapshot{})
+	} else if g.writes == 0 && g.canExport() {
+		g.saveSnapshot(restart)
+	}
+}

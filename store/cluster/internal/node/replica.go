@@ -1,0 +1,107 @@
+package node
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// A replica is a node's copy of one shard's data. It runs the jobs that the loop gives it in order, in the background.
+// A job therefore sees exactly the entries that were submitted before it.
+type replica struct {
+	node    *Node
+	shard   int
+	eng     *engine.Engine
+	applier *engine.Applier
+	backlog atomic.Int64 // bytes of the entries that have been submitted but not applied
+
+	mu      sync.Mutex
+	jobs    []func() error
+	running bool
+}
+
+func newReplica(n *Node, shard int) *replica {
+	e := engine.New(engine.Options{Databases: 1, Clock: n.cfg.Front.Clock(), Replica: true, Seed: n.cfg.Rand.Uint64()})
+	e.SetKeyFilter(noKeys)
+	return &replica{node: n, shard: shard, eng: e, applier: engine.NewApplier(e)}
+}
+
+func noKeys(int, []byte) bool { return false }
+
+// submit queues a job. If it fails, the node stops and no later job runs.
+func (r *replica) submit(job func() error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.jobs = append(r.jobs, job); !r.running {
+		r.running = true
+		r.node.spawn(r.run)
+	}
+}
+
+func (r *replica) run() error {
+	for {
+		r.mu.Lock()
+		jobs := r.jobs
+		r.jobs, r.running = nil, len(jobs) > 0
+		r.mu.Unlock()
+		if len(jobs) == 0 {
+			return nil
+		}
+		for _, job := range jobs {
+			if err := job(); err != nil {
+				return fmt.Errorf("cluster: shard %d: %w", r.shard, err)
+			}
+		}
+	}
+}
+
+// apply submits the records in entries.
+func (r *replica) apply(entries []pb.Entry) {
+	size := sizeOf(entries)
+	r.backlog.Add(size)
+	r.submit(func() error {
+		defer r.backlog.Add(-size)
+		for i := range entries {
+			if err := r.applyEntry(&entries[i]); err != nil {
+				return fmt.Errorf("cannot apply log entry %d, which may come from a newer version: %w", entries[i].Index, err)
+			}
+		}
+		return nil
+	})
+}
+
+func (r *replica) applyEntry(e *pb.Entry) error {
+	if e.Type != pb.EntryNormal {
+		return nil
+	}
+	for record, err := range protocol.Records(e.Data) {
+		if err == nil {
+			err = r.applier.Apply(record)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// install submits the replacement of all data with that of temp, a result of NewTemp.
+func (r *replica) install(temp *engine.Engine) {
+	r.submit(func() error {
+		defer r.eng.SetKeyFilter(nil)
+		return r.eng.SwapData(temp)
+	})
+}
+
+// discard submits the deletion of all data.
+func (r *replica) discard() {
+	r.submit(func() error {
+		r.eng.SetKeyFilter(noKeys)
+		return r.eng.SwapData(r.eng.NewTemp())
+	})
+}

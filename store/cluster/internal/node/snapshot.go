@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/store/cluster/internal/disk"
+)
+
+// snapshots is the state of a group's snapshots.
+type snapshots struct {
+	exporting bool
+	retryAt   Ticks
+	failure   string // the reason why the last export failed, or empty
+	due       bool   // a checkpoint is wanted
+	saved     uint64 // the index of the snapshot on disk
+	received  *receivedSnapshot
+}
+
+// metadata describes a snapshot that is submitted to the copy now.
+func (g *group) metadata() pb.SnapshotMetadata {
+	return pb.SnapshotMetadata{Index: g.applied.index, Term: g.applied.term, ConfState: g.config}
+}
+
+// restore makes the log begin at a stored snapshot.
+func (g *group) restore(meta pb.SnapshotMetadata) {
+	must(g.log.ApplySnapshot(pb.Snapshot{Metadata: meta}))
+	g.applied, g.config, g.snapshots.saved = entryID{meta.Term, meta.Index}, meta.ConfState, meta.Index
+}
+
+func (g *group) canExport() bool {
+	return !g.snapshots.exporting && g.node.exports < maxExports && g.node.now >= g.snapshots.retryAt
+}
+
+// export takes a snapshot of the copy at g.applied, and passes it to consume in the background. It then calls done in
+// the loop. action describes the purpose in messages.
+func (g *group) export(action string, consume func(*engine.Snapshot) error, done func(error)) {
+	n, s := g.node, &g.snapshots
+	s.exporting = true
+	n.exports++
+	finish := func(err error) {
+		s.exporting, s.failure = false, ""
+		if n.exports--; err != nil {
+			s.retryAt = n.now + ElectionTimeout
+		}
+		if err != nil && err != engine.ErrSnapshotInProgress { // otherwise a backup is running
+			s.failure = "cannot " + action + ": " + err.Error()
+			n.log(slog.LevelWarn, "cannot "+action, "shard", g.shard, "error", err.Error())
+		}
+		done(err)
+	}
+	g.data.submit(func() error {
+		snap, err := g.data.eng.TrySnapshot()
+		n.spawn(func() error {
+			if err == nil {
+				err = consume(snap)
+				snap.Close()
+			}
+			n.post(func() { finish(err) })
+			return nil
+		})
+		return nil
+	})
+}
+
+// saveSnapshot writes the copy to a new file. If that succeeds, it calls done, which must persist an update that names
+// the file.
+func (g *group) saveSnapshot(done func(disk.Snapshot)) {
+	n, saved := g.node, disk.Snapshot{Meta: g.metadata()}
+	g.export("save a snapshot", func(snap *engine.Snapshot) (err error) {
+		saved.File, err = n.cfg.Dir.SaveSnapshot(func(w io.Writer) error { return n.WriteSnapshot(w, snap) })
+		return err
+	}, func(err error) {
+		if g.replaced {
+			n.discardFile(saved.File)
+		} else if err == nil {
+			done(saved)
+		}
+	})
+}
+
+// checkpoint saves a snapshot if one is due, so that the log on disk can be truncated.
+func (g *group) checkpoint() {
+	if !g.snapshots.due || !g.canExport() || g.node.writer.fault != "" {
+		return
+	}
+	g.saveSnapshot(func(saved disk.Snapshot) {
+		g.snapshots.due, g.snapshots.saved = false, saved.Meta.Index
+		g.node.persist(write{group: g, update: &disk.Update{Shard: g.shard, Snapshot: &saved, State: g.state}})
+	})
+}
+
+// discardFile deletes a snapshot file that no update has named. It does nothing for the empty name.
+func (n *Node) discardFile(file string) {
+	if file != "" {
+		n.spawn(func() error { n.cfg.Dir.Discard(file); return nil })
+	}
+}
+
+// WriteSnapshot writes a snapshot of a copy in the format of package snapshot. It uses one processor, because the node
+// is serving meanwhile.
+func (n *Node) WriteSnapshot(to io.Writer, snap *engine.Snapshot) error {
+	w, err := snapshot.NewWriter(to, persist.Snapshot{
+		History: strings.Repeat("0", 32), Clock: n.cfg.Front.Now(), Databases: 1,
+		Keys: snap.Keys, Parts: snap.Parts(), Timed: snap.FieldTTLHashes,
+	}, snapshot.Options{})
+	for part := 0; err == nil && part < snap.Parts(); part++ {
+		err = snap.Export(n.ctx, part, func(keys int, effects []byte) error {
+			return w.Write(persist.Chunk{Part: part, Keys: keys, Effects: effects})
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// load reads a snapshot into a temporary engine. name identifies it in errors. It is safe for concurrent use.
+func (r *replica) load(ctx context.Context, from io.Reader, name string) (*engine.Engine, error) {
+	in, err := snapshot.NewReader(from, snapshot.Options{Name: name})
+	if err != nil {
+		return nil, err
+	}
+	return durable.LoadTemp(ctx, r.eng, in, nil)
+}
+
+// loadFile is like load for a file in the node's directory. The empty name stands for no data.
+func (r *replica) loadFile(ctx context.Context, file string) (*engine.Engine, error) {
+	if file == "" {
+		return r.eng.NewTemp(), nil
+	}
+	f, err := r.node.cfg.Dir.OpenSnapshot(file)
+	if err != nil {
+		return nil, err
+	}
+	data, err := r.load(ctx, f, file)
+	return data, errors.Join(err, f.Close())
+}

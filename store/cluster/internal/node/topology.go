@@ -1,0 +1,222 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/store/cluster/internal/plan"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// A Topology is a node's knowledge of its cluster at one moment. It is immutable.
+type Topology struct {
+	Admission
+	// Changed is closed when there is a newer topology, which is at least once per tick while the node runs.
+	Changed chan struct{}
+
+	now       Ticks
+	joined    Ticks // when the node became Active, or 0 after a restart
+	self      *protocol.Report
+	nodes     []*nodeInfo // sorted by ID
+	shards    []shardInfo // empty until the node is Active
+	stopped   error       // the reason why the node has stopped, or nil
+	wasReady  bool
+	unsettled Ticks // the last time at which the cluster was not settled
+	counters  counters
+	failures  []string // of this node's snapshots
+
+	// These are computed on first use.
+	placement      func() *plan.Placement
+	move, transfer func() plan.Step
+}
+
+type counters struct{ leaderChanges, snapshotsSent, snapshotsReceived int64 }
+
+type nodeInfo struct {
+	*protocol.Report // has only the ID if the node has never reported
+	reachable        bool
+	gone             bool // its copies should be replaced
+}
+
+// healthy reports whether the node can store entries.
+func (n *nodeInfo) healthy() bool { return n.reachable && n.Fault == "" }
+
+// eligible reports whether the node may be given copies and leadership.
+func (n *nodeInfo) eligible() bool { return n.healthy() && n.State == protocol.Up }
+
+type shardInfo struct {
+	epoch   uint64
+	applied uint64         // the highest index that any member has applied
+	config  pb.ConfState   // the members as of applied
+	leader  *protocol.Copy // nil if no reachable node serves the shard
+}
+
+// Topology returns the node's current knowledge of the cluster.
+func (n *Node) Topology() *Topology { return n.topology.Load() }
+
+// Now returns the node's time when the topology was built.
+func (t *Topology) Now() Ticks { return t.now }
+
+// Reaches reports whether a reachable member has the given address.
+func (t *Topology) Reaches(addr string) bool {
+	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool { return n.reachable && n.Addr == addr })
+}
+
+// refresh rebuilds the topology and the routes from the latest reports.
+func (n *Node) refresh() {
+	old := cmp.Or(n.Topology(), &Topology{Changed: make(chan struct{})})
+	t := &Topology{
+		Admission: n.admission(), Changed: make(chan struct{}), now: n.now, joined: n.founding.since, self: n.report(),
+		stopped: context.Cause(n.ctx), unsettled: old.unsettled, shards: make([]shardInfo, len(n.groups)),
+	}
+	t.addNode(&nodeInfo{Report: t.self, reachable: !n.stopped, gone: n.state == protocol.Leaving})
+	for _, p := range n.peers.list {
+		if n.inCluster(p) && p.report.Phase == protocol.Active {
+			t.addNode(&nodeInfo{Report: p.report, reachable: p.reachable && !n.stopped, gone: n.gone(p)})
+		}
+	}
+	for shard, g := range n.groups {
+		t.shards[shard] = t.summarize(shard)
+		if failure := g.snapshots.failure; failure != "" && n.now < g.snapshots.retryAt+stallTimeout {
+			t.failures = append(t.failures, fmt.Sprintf("shard %d: %s", shard, failure))
+		}
+	}
+	n.addSilentMembers(t)
+	if t.wasReady = old.wasReady || t.complete(); !t.settled() {
+		t.unsettled = n.now
+	}
+	t.placement, t.move, t.transfer = sync.OnceValue(t.newPlacement), sync.OnceValue(t.nextMove), sync.OnceValue(t.nextTransfer)
+	n.updateView(t)
+	t.counters, n.stale = n.counters, false
+	n.topology.Store(t)
+	close(old.Changed)
+}
+
+// gone reports whether a peer that has reported is not expected to keep its copies.
+func (n *Node) gone(p *peer) bool {
+	r := p.report
+	replaced := !p.reachable && slices.ContainsFunc(n.peers.list, func(q *peer) bool {
+		return q.reachable && q.report.Addr == r.Addr && q.discovered >= p.seen // a new node has taken its address
+	})
+	return replaced || r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable ||
+		(!p.reachable || r.Fault != "") && n.now-p.healthy > n.cfg.ReplaceAfter(r.Durable)
+}
+
+// addSilentMembers adds the nodes that have copies but have never reported to this node.
+func (n *Node) addSilentMembers(t *Topology) {
+	for i := range t.shards {
+		for member := range members(&t.shards[i].config) {
+			if id := protocol.NodeOf(member); t.node(id) == unknownNode {
+				gone := n.now-n.peer(id).healthy > max(n.cfg.ReplaceAfter(t.self.Durable), peerTimeout)
+				t.addNode(&nodeInfo{Report: &protocol.Report{Identity: protocol.Identity{Node: id}}, gone: gone})
+			}
+		}
+	}
+}
+
+// summarize combines the reports about a shard.
+func (t *Topology) summarize(shard int) (s shardInfo) {
+	for _, node := range t.nodes {
+		switch c := &node.Copies[shard]; {
+		case c.Epoch < s.epoch:
+			continue
+		case c.Epoch > s.epoch:
+			s = shardInfo{epoch: c.Epoch, applied: c.Applied, config: c.Config}
+		case c.Applied > s.applied:
+			s.applied, s.config = c.Applied, c.Config
+		}
+		if c := &node.Copies[shard]; c.Serving && node.reachable && (s.leader == nil || c.Term > s.leader.Term) {
+			s.leader = c
+		}
+	}
+	return s
+}
+
+func (t *Topology) search(id protocol.NodeID) (int, bool) {
+	return slices.BinarySearchFunc(t.nodes, id, func(n *nodeInfo, id protocol.NodeID) int { return cmp.Compare(n.Node, id) })
+}
+
+func (t *Topology) addNode(node *nodeInfo) {
+	i, _ := t.search(node.Node)
+	t.nodes = slices.Insert(t.nodes, i, node)
+}
+
+var unknownNode = &nodeInfo{Report: new(protocol.Report)}
+
+// node returns the node with the given ID, or unknownNode.
+func (t *Topology) node(id protocol.NodeID) *nodeInfo {
+	if i, ok := t.search(id); ok {
+		return t.nodes[i]
+	}
+	return unknownNode
+}
+
+// memberOn returns a node's current member of a shard, or 0 if that is unknown.
+func (t *Topology) memberOn(shard int, id protocol.NodeID) uint64 {
+	if copies := t.node(id).Copies; len(copies) > 0 && copies[shard].Epoch == t.shards[shard].epoch {
+		return copies[shard].Member
+	}
+	return 0
+}
+
+// copyOf returns the node of a member, and the member's last report. The report is nil if there is none, or if the
+// member no longer exists.
+func (t *Topology) copyOf(shard int, member uint64) (*nodeInfo, *protocol.Copy) {
+	node := t.node(protocol.NodeOf(member))
+	if member == 0 || t.memberOn(shard, node.Node) != member {
+		return node, nil
+	}
+	return node, &node.Copies[shard]
+}
+
+// lost reports whether a member should be replaced.
+func (t *Topology) lost(shard int, member uint64) bool {
+	id := protocol.NodeOf(member)
+	return t.node(id).gone || t.memberOn(shard, id) > member
+}
+
+// copiesOn returns the number of shards that have a member on a node.
+func (t *Topology) copiesOn(id protocol.NodeID) (count int) {
+	for i := range t.shards {
+		for member := range members(&t.shards[i].config) {
+			if protocol.NodeOf(member) == id {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// count returns the number of voters that exist, and whose nodes satisfy ok.
+func (t *Topology) count(shard int, voters []uint64, ok func(*nodeInfo) bool) (count int) {
+	for _, member := range voters {
+		if node, c := t.copyOf(shard, member); c != nil && ok(node) {
+			count++
+		}
+	}
+	return count
+}
+
+// hasMajority reports whether the nodes that satisfy ok have a majority of a shard's votes.
+func (t *Topology) hasMajority(shard int, ok func(*nodeInfo) bool) bool {
+	c := &t.shards[shard].config
+	majority := func(voters []uint64) bool { return 2*t.count(shard, voters, ok) > len(voters) }
+	return majority(c.Voters) && (len(c.VotersOutgoing) == 0 || majority(c.VotersOutgoing))
+}
+
+func isReachable(n *nodeInfo) bool { return n.reachable }
+
+// countNodes returns the number of nodes that satisfy ok.
+func (t *Topology) countNodes(ok func(*nodeInfo) bool) (count int) {
+	for _, node := range t.nodes {
+		if ok(node) {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,110 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// View implements [sharding.Node].
+func (n *Node) View() *sharding.View { return n.view.Load() }
+
+// updateView derives the routes from t, and publishes them if they have changed.
+func (n *Node) updateView(t *Topology) {
+	v := &sharding.View{Shards: make([]sharding.Route, n.cfg.Shards)}
+	var ids []protocol.NodeID
+	for _, node := range t.nodes {
+		if node.Node == n.id || node.reachable && !n.superseded(t, node) {
+			ids, v.Nodes = append(ids, node.Node), append(v.Nodes, redisNode(node.Report))
+		}
+	}
+	v.Self = slices.Index(ids, n.id)
+	for shard := range v.Shards {
+		r := &v.Shards[shard]
+		if r.Leader = cluster.None; shard >= len(t.shards) || t.shards[shard].leader == nil {
+			r.Down = t.Outage(shard)
+		} else if r.Leader = slices.Index(ids, protocol.NodeOf(t.shards[shard].leader.Member)); r.Leader == v.Self {
+			r.Fork = n.groups[shard].lead.fork
+		}
+	}
+	if old := n.View(); old == nil || !slices.Equal(v.Nodes, old.Nodes) || !slices.Equal(v.Shards, old.Shards) {
+		n.setView(v)
+	}
+}
+
+// superseded reports whether another node has taken the address of a node that has not timed out yet.
+func (n *Node) superseded(t *Topology, node *nodeInfo) bool {
+	return slices.ContainsFunc(t.nodes, func(other *nodeInfo) bool {
+		return other != node && other.reachable && other.Addr == node.Addr && !n.peer(node.Node).connected
+	})
+}
+
+// redisNode describes a node to Redis clients, which expect an ID of 40 hexadecimal digits.
+func redisNode(r *protocol.Report) cluster.Node {
+	host, service, _ := net.SplitHostPort(r.Addr)
+	port, _ := strconv.Atoi(service)
+	return cluster.Node{ID: fmt.Sprintf("%s%029x", r.Node, r.Cluster.ID), Host: host, Port: port, Primary: cluster.None}
+}
+
+// withdraw removes the fork of a shard from the view, so that it can be closed.
+func (n *Node) withdraw(shard int) {
+	if v := *n.View(); v.Shards[shard].Fork != nil {
+		v.Shards = slices.Clone(v.Shards)
+		v.Shards[shard] = sharding.Route{Leader: cluster.None}
+		n.setView(&v)
+	}
+}
+
+func (n *Node) setView(v *sharding.View) {
+	changed := n.viewChanged
+	n.viewChanged = make(chan struct{})
+	v.Changed = n.viewChanged
+	if old := n.view.Swap(v); old != nil {
+		close(changed)
+		n.logRoutes(old, v)
+	}
+}
+
+func (n *Node) logRoutes(old, v *sharding.View) {
+	for shard, r := range v.Shards {
+		switch was := old.Shards[shard]; {
+		case r.Leader != cluster.None && (was.Leader == cluster.None || old.Nodes[was.Leader] != v.Nodes[r.Leader]):
+			n.counters.leaderChanges++
+			n.log(slog.LevelInfo, "shard has a new leader", "shard", shard, "address", v.Nodes[r.Leader].Addr())
+		case r.Down != "" && r.Down != was.Down && n.state == protocol.Up:
+			n.log(slog.LevelError, "shard is unavailable", "shard", shard, "reason", r.Down)
+		}
+	}
+}
+
+// Outage returns the reason why a shard cannot get a leader, or the empty string if it has one or one is expected.
+func (t *Topology) Outage(shard int) string {
+	switch {
+	case t.stopped != nil:
+		return "this node has stopped"
+	case len(t.shards) == 0:
+		return "this node has not joined a cluster yet"
+	case t.shards[shard].leader != nil || t.Starting() || t.hasMajority(shard, (*nodeInfo).healthy):
+		return ""
+	case t.shards[shard].applied == 0:
+		return "no reachable node has a copy"
+	}
+	config := &t.shards[shard].config
+	for member := range members(config) {
+		if node := t.node(protocol.NodeOf(member)); node.reachable && node.Fault != "" && isVoter(config, member) {
+			return fmt.Sprintf("no majority: the node at %s cannot write to its disk: %s", node.Addr, node.Fault)
+		}
+	}
+	voters := slices.Concat(config.Voters, config.LearnersNext)
+	return fmt.Sprintf("no majority: %d of %d voters are reachable; start the missing nodes or, if their data is lost, "+
+		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
+}
+
+// Starting reports whether the node has joined so recently that running peers may not have reported to it yet.
+func (t *Topology) Starting() bool { return len(t.shards) == 0 || t.now-t.joined < 2*ElectionTimeout }

@@ -1,0 +1,178 @@
+// Package protocol defines the messages between the nodes of a cluster, and their encoding.
+//
+//	frame     cluster ID, run ID, message ...
+//	message   kind, fields
+//	entry     record ...                        the data of a Raft entry; it is also stored on disk
+//	record    time in Unix ms, effects
+//
+// Numbers are unsigned varints. Byte strings and lists begin with their length. The walk method of each type gives the
+// order of its fields. Decoders do not trust their input.
+package protocol
+
+import (
+	"iter"
+	"math"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/pubsub"
+)
+
+// A Header begins each frame.
+type Header struct {
+	Cluster uint64
+	Run     uint64 // drawn at random each time the sender starts
+}
+
+// Append appends the encoding of h to b.
+func (h Header) Append(b []byte) []byte {
+	c := codec{buf: b}
+	c.numbers(&h.Cluster, &h.Run)
+	return c.buf
+}
+
+// A Kind is the type of a Message.
+type Kind uint8
+
+// The kinds of message, and the fields that they use.
+const (
+	KindRaft      Kind = iota + 1 // Shard, Epoch, Raft
+	KindReport                    // Report
+	KindPublish                   // Seq, Published
+	KindPublished                 // Seq: that of the sender's last KindPublish, so that its loss is detected
+	KindRecover                   // Shard, Epoch: asks the receiver to restart the shard from its own copy
+)
+
+// A Message is one item of a frame.
+type Message struct {
+	Kind      Kind
+	Shard     int
+	Epoch     uint64
+	Raft      pb.Message
+	Report    *Report
+	Seq       uint64
+	Published pubsub.Message
+}
+
+// Append appends the encoding of m to a frame.
+func (m *Message) Append(frame []byte) []byte {
+	c := codec{buf: frame}
+	m.walk(&c)
+	return c.buf
+}
+
+// Decode calls handle with each message of a frame from the given node, until it meets a malformed one. The Message
+// is reused, and its byte strings alias the frame.
+func Decode(from NodeID, frame []byte, handle func(Header, *Message)) error {
+	var h Header
+	var m Message
+	c := codec{buf: frame, decoding: true}
+	for c.numbers(&h.Cluster, &h.Run); len(c.buf) > 0; m = (Message{}) {
+		m.walk(&c)
+		c.check(m.Kind != KindRaft || NodeOf(m.Raft.From) == from && validRaft(&m.Raft))
+		if c.check(m.Kind != KindReport || m.Report.Node == from); c.err == nil {
+			handle(h, &m)
+		}
+	}
+	return c.err
+}
+
+func (m *Message) walk(c *codec) {
+	switch bounded(c, &m.Kind, KindRaft, KindRecover); m.Kind {
+	case KindRaft, KindRecover:
+		bounded(c, &m.Shard, 0, MaxShards-1)
+		if c.numbers(&m.Epoch); m.Kind == KindRaft {
+			walkRaft(c, &m.Raft)
+		}
+	case KindReport:
+		if c.decoding {
+			m.Report = new(Report)
+		}
+		m.Report.walk(c)
+	case KindPublish:
+		c.numbers(&m.Seq)
+		bounded(c, &m.Published.Kind, pubsub.Channel, pubsub.Shard)
+		c.check(m.Published.Kind != pubsub.Pattern)
+		c.bytes(&m.Published.Channel)
+		c.bytes(&m.Published.Payload)
+	case KindPublished:
+		c.numbers(&m.Seq)
+	}
+}
+
+// MaxAppendBytes limits the entries of one Raft message, unless it has only one.
+const MaxAppendBytes = 1 << 20
+
+// walkRaft visits the fields that Raft sends between nodes. Unlike Raft's own decoder, it does not recurse or copy
+// entries, and it bounds its allocations.
+func walkRaft(c *codec, m *pb.Message) {
+	const maxCounter = 1 << 62 // far from overflowing
+	bounded(c, &m.Type, 0, math.MaxInt32)
+	c.member(&m.From)
+	c.member(&m.To)
+	bounded(c, &m.Term, 1, maxCounter)
+	for _, p := range [...]*uint64{&m.LogTerm, &m.Index, &m.Commit, &m.RejectHint} {
+		bounded(c, p, 0, maxCounter)
+	}
+	c.flag(&m.Reject)
+	c.bytes(&m.Context)
+	index, term := m.Index, max(m.LogTerm, 1)
+	list(c, &m.Entries, MaxAppendBytes/4, func(e *pb.Entry) {
+		bounded(c, &e.Index, index+1, index+1)
+		bounded(c, &e.Term, term, m.Term)
+		bounded(c, &e.Type, pb.EntryNormal, pb.EntryConfChangeV2)
+		c.bytes(&e.Data)
+		index, term = e.Index, e.Term
+	})
+	if m.Type == pb.MsgSnap {
+		if c.decoding {
+			m.Snapshot = new(pb.Snapshot)
+		}
+		bounded(c, &m.Snapshot.Metadata.Index, 1, maxCounter)
+		bounded(c, &m.Snapshot.Metadata.Term, 1, m.Term)
+		walkConfig(c, &m.Snapshot.Metadata.ConfState)
+	}
+}
+
+// validRaft reports whether m is of a type that one member may send to another, and its entries are well-formed.
+func validRaft(m *pb.Message) bool {
+	const maxConfChange = 1 << 10
+	for i := range m.Entries {
+		if e := &m.Entries[i]; e.Type == pb.EntryConfChange ||
+			e.Type == pb.EntryConfChangeV2 && (len(e.Data) > maxConfChange || new(pb.ConfChangeV2).Unmarshal(e.Data) != nil) {
+			return false
+		}
+	}
+	switch m.Type {
+	case pb.MsgApp:
+		return m.LogTerm != 0 // every log begins with a snapshot
+	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgPreVote, pb.MsgPreVoteResp, pb.MsgVote,
+		pb.MsgVoteResp, pb.MsgSnap, pb.MsgTimeoutNow:
+		return true
+	}
+	return false
+}
+
+// AppendRecord appends the record of one transaction to the data of an entry.
+func AppendRecord(data []byte, r engine.Record) []byte {
+	c, clock := codec{buf: data}, uint64(r.Clock)
+	c.numbers(&clock)
+	c.bytes(&r.Effects)
+	return c.buf
+}
+
+// Records yields the records in the data of an entry. Their Seq is 0.
+func Records(data []byte) iter.Seq2[engine.Record, error] {
+	return func(yield func(engine.Record, error) bool) {
+		for c := (codec{buf: data, decoding: true}); len(c.buf) > 0; {
+			var clock uint64
+			var effects []byte
+			c.numbers(&clock)
+			c.bytes(&effects)
+			if !yield(engine.Record{Clock: int64(clock), Effects: effects}, c.err) {
+				return
+			}
+		}
+	}
+}

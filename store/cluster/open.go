@@ -1,0 +1,154 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"path/filepath"
+	"time"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster/internal/disk"
+	"github.com/residedb/reside/store/cluster/internal/handles"
+	"github.com/residedb/reside/store/cluster/internal/node"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// Open starts a node, and waits until it has founded or joined a cluster. The first Size nodes must therefore be opened
+// concurrently. A node that restarts from its directory does not wait for its peers. ctx applies only to Open; if it is
+// done first, the error says why the node was still waiting.
+//
+// The stores can be used at once: their calls wait for the election of a leader. See also [Node.Ready].
+func Open(ctx context.Context, o Options) (*Node, error) {
+	o.setDefaults()
+	n := &Node{opts: o}
+	n.onClose(func() {
+		if l := n.opts.Listener; l != nil {
+			_ = l.Close()
+		}
+	})
+	for _, step := range []func(context.Context) error{n.prepare, n.load, n.start, n.join} {
+		if err := step(ctx); err != nil {
+			n.release()
+			return nil, err
+		}
+	}
+	return n, nil
+}
+
+// prepare checks the options and opens the listener.
+func (n *Node) prepare(ctx context.Context) error {
+	o := &n.opts
+	if err := o.check(); err != nil {
+		return err
+	}
+	front := store.New(store.Options{Databases: 1, MaxMemory: o.MaxMemory, Eviction: o.Eviction, Clock: o.Clock, Logger: o.Logger})
+	n.front, n.network.node = bridge.Engine(front), n
+	n.onClose(func() { _ = front.Close() })
+	if err := o.listen(); err != nil {
+		return err
+	}
+	return n.network.resolve(ctx)
+}
+
+// load creates the node's state, from its directory if it has one.
+func (n *Node) load(ctx context.Context) (err error) {
+	o := &n.opts
+	cfg := node.Config{
+		Addr: o.Addr, Size: o.Size, Shards: o.Shards, Copies: o.Copies, Everywhere: o.Everywhere,
+		ReplaceAfter: o.replaceAfter, RetainBytes: max(16<<20/int64(o.Shards), 1<<20), CheckpointBytes: 64 << 20,
+		Front: n.front, Network: &n.network, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		Go: n.tasks.Go, OnGap: func() { n.server.DropSubscribers() },
+	}
+	var stored disk.Contents
+	if o.Dir != "" {
+		if cfg.Dir, stored, err = openDir(ctx, o.Dir); err != nil {
+			return fmt.Errorf("cluster: cannot open directory %s: %w", o.Dir, err)
+		}
+		n.onClose(func() { n.closeErr = cfg.Dir.Close() })
+	}
+	n.onClose(n.tasks.Wait)
+	n.core, err = node.New(ctx, cfg, stored)
+	return err
+}
+
+func openDir(ctx context.Context, path string) (*disk.Dir, disk.Contents, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return nil, disk.Contents{}, err
+	}
+	fs, err := vfs.OS(path)
+	if err != nil {
+		return nil, disk.Contents{}, err
+	}
+	return disk.Open(ctx, fs, disk.Options{})
+}
+
+// start starts serving peers, clients and handles.
+func (n *Node) start(context.Context) error {
+	o := &n.opts
+	n.server = server.NewSharded(n.front, n.core, server.Options(o.Server))
+	n.onClose(func() { _ = n.server.Close() })
+	if err := n.server.Start(nil); err != nil {
+		return err
+	}
+	n.network.Transport = transport.New(transport.Config{
+		Node: uint64(n.core.ID()), Secret: o.Secret, ServerTLS: o.Server.TLS, ClientTLS: o.PeerTLS, Dial: o.Dial,
+		Timeout: o.Timeout, Log: n.front.Log(), Stream: n.serveStream, Client: n.server.ServeConn,
+		Receive: func(from uint64, frame []byte) error { n.core.Receive(protocol.NodeID(from), frame); return nil },
+	})
+	n.onClose(n.network.Close)
+	n.tasks.Go(func() { n.accept(o.Listener) })
+	n.tasks.Go(n.network.followPeers)
+
+	stopped := make(chan struct{})
+	n.tasks.Go(func() {
+		defer close(stopped)
+		n.front.Contained("Raft loop", n.loop)()
+	})
+	n.onClose(func() { n.core.Stop(); <-stopped })
+
+	n.store, n.local = handles.New(handles.Config{
+		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, Patience: o.RetryTimeout, Logger: o.Logger,
+	})
+	n.onClose(n.drain)
+	return nil
+}
+
+func (n *Node) accept(l net.Listener) {
+	if err := n.network.Serve(l); err != nil {
+		n.core.Fail(fmt.Errorf("cluster: cannot accept connections: %w", err))
+	}
+}
+
+// loop drives the node's state machine until it stops. A process that is paused misses ticks, so its node does not
+// conclude that the peers were silent.
+func (n *Node) loop() {
+	ticker := time.NewTicker(n.opts.tick())
+	defer ticker.Stop()
+	for running := n.core.Tick(); running; {
+		select {
+		case <-ticker.C:
+			running = n.core.Tick()
+		case <-n.core.Wake():
+			running = n.core.Process()
+		}
+	}
+}
+
+// join waits until the node belongs to a cluster.
+func (n *Node) join(ctx context.Context) error {
+	t, err := n.await(ctx, func(t *node.Topology) bool { return t.Waiting == nil })
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("cluster: cannot join a cluster: %w: %w", err, t.Waiting)
+	}
+	if err != nil {
+		return err
+	}
+	return t.Rejected
+}

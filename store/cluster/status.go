@@ -1,0 +1,51 @@
+package cluster
+
+import "github.com/residedb/reside/internal/sharding"
+
+// Status returns the state of the cluster as this node knows it. Facts about reachable nodes are usually less than half
+// an election timeout old. It does not block.
+func (n *Node) Status() Status { return n.core.Status() }
+
+// Status is the state of a cluster. Its fields are:
+//
+//	Cluster  string        // the cluster's ID; empty until the node has joined
+//	Self     string        // the ID of the reporting node
+//	Ready    bool          // the result of the node's Ready method
+//	Nodes    []NodeStatus  // sorted by ID
+//	Shards   []ShardStatus // indexed by shard
+//	Problems []string      // conditions that need an operator's attention
+//
+//	LeaderChanges     int64 // changes of leader that this node has observed
+//	SnapshotsSent     int64 // copies that this node has sent
+//	SnapshotsReceived int64 // copies that this node has received
+type Status = sharding.Status
+
+// NodeStatus describes a node. Its fields are:
+//
+//	ID      string
+//	Addr    string // empty if the node has never been reachable
+//	State   string // "up", "closing", "leaving", "closed" or "unreachable"
+//	Durable bool   // the node has a directory
+//	Copies  int    // the number of shards that it stores
+//	Leads   int    // the number of shards that it leads
+//	Keys    int64  // the keys in its copies
+//	Memory  int64  // the accounted bytes of its copies
+type NodeStatus = sharding.NodeStatus
+
+// ShardStatus describes a shard. Its fields are:
+//
+//	FirstSlot, LastSlot int
+//	Leader              string // the ID of the node that serves the shard; empty if there is none
+//	Term                uint64 // the Raft term
+//	Keys                int64
+//	Members             []MemberStatus
+//	MovingTo            string // the ID of a node that is receiving a copy in order to become a voter, or empty
+type ShardStatus = sharding.ShardStatus
+
+// MemberStatus describes one copy of a shard. Its fields are:
+//
+//	Node     string // the ID of the node that stores the copy
+//	Voter    bool
+//	CaughtUp bool   // the copy is reachable and keeps up with the leader
+//	Lag      uint64 // the committed log entries that the copy lacks; 0 without a leader
+type MemberStatus = sharding.MemberStatus
