@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
 	"github.com/residedb/reside/internal/engine/runner"
@@ -31,7 +32,7 @@ type EventOptions struct {
 // is done, or when the store is closed. If several goroutines read it, each event goes to one of them.
 type Events struct {
 	ctx           context.Context
-	s             *Store
+	eng           *engine.Engine
 	queue         *pubsub.Queue[Event]
 	stop          func()      // removes the listener from the engine
 	stopAfterFunc func() bool // cancels the unsubscription that is scheduled for when ctx is done
@@ -55,6 +56,9 @@ type Events struct {
 // their place. A subscription slows down only the writes whose events it selects, by pattern and by
 // [EventOptions.Names].
 //
+// The local store of a cluster node reports the changes that the node applies to its copies. It omits other shards,
+// and changes that a copy receives as part of a snapshot.
+//
 // Events waits for transactions in progress. Inside a transaction it returns ErrInTx.
 //
 // Redis: PSUBSCRIBE __keyevent@0__:*, CONFIG SET notify-keyspace-events
@@ -64,7 +68,11 @@ func (s *Store) Events(ctx context.Context, pattern string) (*Events, error) {
 
 // EventsWith is like Events but takes options.
 func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) (*Events, error) {
-	if err := runner.Check(ctx, s.eng); err != nil {
+	own, sources := s.eng, []*engine.Engine{s.eng}
+	if c, ok := s.tgt.Remote.(*command.Copies); ok {
+		own, sources = s.tgt.Engine, c.Engines()
+	}
+	if err := runner.Check(ctx, own); err != nil {
 		return nil, err
 	}
 	if o.Buffer < 0 || o.OldBytes < 0 {
@@ -76,19 +84,25 @@ func (s *Store) EventsWith(ctx context.Context, pattern string, o EventOptions) 
 	if o.OldBytes == 0 {
 		o.OldBytes = 16 << 20
 	}
-	e := &Events{ctx: ctx, s: s, queue: pubsub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
+	e := &Events{ctx: ctx, eng: own, queue: pubsub.NewQueue[Event](o.Buffer, o.OldBytes), done: make(chan struct{})}
 	f := o.filter(s.tgt.DB, pattern)
-	stop, err := s.eng.ListenFor(ctx, f, func(list []engine.Event) { e.enqueue(list, f) })
-	if err != nil {
-		return nil, err
-	}
-	e.stop = stop
-	if slices.Contains(o.Names, EventKeyMiss) {
-		s.eng.WatchMisses(true)
-		e.stop = sync.OnceFunc(func() {
-			s.eng.WatchMisses(false)
+	var stops []func()
+	e.stop = sync.OnceFunc(func() {
+		for _, stop := range stops {
 			stop()
-		})
+		}
+	})
+	for _, source := range sources {
+		stop, err := source.ListenFor(ctx, f, func(list []engine.Event) { e.enqueue(list, f) })
+		if err != nil {
+			e.stop()
+			return nil, err
+		}
+		stops = append(stops, stop)
+		if slices.Contains(o.Names, EventKeyMiss) {
+			source.WatchMisses(true)
+			stops = append(stops, func() { source.WatchMisses(false) })
+		}
 	}
 	e.stopAfterFunc = context.AfterFunc(ctx, e.unsubscribe)
 	return e, nil
@@ -137,7 +151,7 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 			return Event{}, err
 		}
 		if e.queue.Ready() { // an event reveals a write, so the write must be durable first
-			if err := e.s.eng.AwaitCommit(ctx, e.s.eng.Latest()); err != nil {
+			if err := e.eng.AwaitCommit(ctx, e.eng.Latest()); err != nil {
 				return Event{}, err
 			}
 		}
@@ -150,11 +164,11 @@ func (e *Events) Next(ctx context.Context) (Event, error) {
 		case <-e.ctx.Done():
 		case <-ctx.Done():
 			return Event{}, ctx.Err()
-		case <-e.s.eng.Done():
+		case <-e.eng.Done():
 			if ev, err, ok := e.dequeue(); ok {
 				return ev, err
 			}
-			return Event{}, e.s.eng.Err()
+			return Event{}, e.eng.Err()
 		}
 	}
 }

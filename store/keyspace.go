@@ -110,6 +110,9 @@ func (k keyspace) Move(ctx context.Context, key string, db int) (bool, error) {
 //
 // Redis: DBSIZE
 func (k keyspace) Len(ctx context.Context) (int64, error) {
+	if shards := k.tgt.LocalShards(); shards != nil {
+		return localShards(shards).len(ctx)
+	}
 	return command.ValueKeys(ctx, k.tgt, command.DBSize, nil, command.DBArgs{DB: k.tgt.DB})
 }
 

@@ -37,6 +37,9 @@ func (k keyspace) Type(ctx context.Context, key string) (Type, error) {
 //
 // Redis: KEYS
 func (k keyspace) Keys(ctx context.Context, pattern string) (keys []string, err error) {
+	if shards := k.tgt.LocalShards(); shards != nil {
+		return localShards(shards).keys(ctx, pattern)
+	}
 	err = command.DoKeys(ctx, k.tgt, command.Keys, nil, command.PatternArgs{DB: k.tgt.DB, Pattern: []byte(pattern)}, func(found [][]byte) error {
 		keys = make([]string, len(found))
 		for i, b := range found {
@@ -109,6 +112,9 @@ func scanOne(ctx context.Context, at *command.Target, a command.ScanArgs, yield 
 //
 // Redis: RANDOMKEY
 func (k keyspace) RandomKey(ctx context.Context) (key string, ok bool, err error) {
+	if shards := k.tgt.LocalShards(); shards != nil {
+		return localShards(shards).randomKey(ctx)
+	}
 	err = command.DoKeys(ctx, k.tgt, command.RandomKey, nil, command.DBArgs{DB: k.tgt.DB}, func(b []byte) error {
 		key, ok = string(b), b != nil
 		return nil

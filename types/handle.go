@@ -25,7 +25,7 @@ type handle struct {
 const codecShift = 48
 
 func open(db store.DB, key string, codecs uint64) handle {
-	return handle{bridge.Target(db), unsafe.StringData(key), uint64(len(key)) | codecs<<codecShift, engine.HashString(key)}
+	return handle{bridge.Target(db).ForKey(key), unsafe.StringData(key), uint64(len(key)) | codecs<<codecShift, engine.HashString(key)}
 }
 
 // in returns a copy of the handle that operates on tx, with the same codecs.

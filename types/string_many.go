@@ -41,6 +41,14 @@ func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys 
 	for i, k := range keys {
 		list[i] = engine.StringKey(k).In(at.DB)
 	}
+	if at.Remote != nil {
+		if at.SpansCopies(list) {
+			return getEach(ctx, db, custom, keys)
+		}
+		if len(keys) == 1 || at.LocalShards() == nil {
+			at = at.ForKey(keys[0])
+		}
+	}
 	c := codecOr(custom)
 	if at.Tx == nil {
 		if values, handled, err := getManyFast(ctx, at.Engine, &c, m); handled {
@@ -51,6 +59,21 @@ func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys 
 	err := command.DoKeys(ctx, at, command.MGet, list, command.KeysArgs{Keys: list}, func(parts [][]byte) error { return r.take(&c, parts) })
 	values, err := r.maybes(&c, err)
 	return values, withErrorKey(err, keys[r.first])
+}
+
+// getEach is like GetManyWith, but reads one key at a time.
+func getEach[T any](ctx context.Context, db store.DB, custom Codec[T], keys []string) (all []Maybe[T], first error) {
+	all = make([]Maybe[T], 0, len(keys))
+	for i := range keys {
+		one, err := GetManyWith(ctx, db, custom, keys[i:i+1]...)
+		if len(one) == 0 {
+			return nil, err
+		}
+		if all = append(all, one...); first == nil {
+			first = err
+		}
+	}
+	return all, first
 }
 
 // SetMany atomically sets several keys, overwriting values of any type and removing their TTLs. On a cluster, the

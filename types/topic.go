@@ -162,7 +162,8 @@ type subscriber struct {
 // subscribe starts a subscription to the handle's channel or pattern. The subscription ends when ctx is done, or
 // when the caller stops iterating over its messages with subscriber.each.
 func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
-	r := &subscriber{ctx: ctx, eng: h.tgt.Engine, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
+	eng, _ := h.tgt.Client()
+	r := &subscriber{ctx: ctx, eng: eng, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {
 		r.err = r.eng.CheckBegin(ctx)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
 
@@ -45,3 +46,12 @@ func MemoryBackends(d store.Durability) store.Durability { return store.InMemory
 // FakeOptions returns o adapted to a test fake. The store has few stripes, which makes it cheap to create but less
 // concurrent, and it deletes keys exactly at their expiration time.
 func FakeOptions(o store.Options) store.Options { return store.Small(o) }
+
+// Node returns the cluster node that s belongs to, or nil.
+func Node(s *store.Store) sharding.Node {
+	_, remote := Target(s).Client()
+	if c, ok := remote.(sharding.Client); ok {
+		return c.Node()
+	}
+	return nil
+}

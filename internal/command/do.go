@@ -14,7 +14,7 @@ type Target struct {
 	Tx     *runner.Session // nil outside a transaction
 	DB     int
 	// Remote is nil unless the keys are stored on a remote server. In that case Engine holds the near cache or, in
-	// a transaction, copies of the keys that the transaction uses.
+	// a transaction, copies of the keys that the transaction uses. See also [Copies].
 	Remote Remote
 }
 

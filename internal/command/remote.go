@@ -148,7 +148,7 @@ func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 // command's arguments. If the near cache (the client-side cache) can serve the command, or if t's transaction must
 // run it on local copies of the keys, doRemote instead calls work, which runs the command locally.
 func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engine.Key, given A, onResult func(R) error, work func(*engine.Tx) error) error {
-	if done, err := t.beginRemote(ctx, &r.untyped.Base, keys, work); done {
+	if done, err := t.beginRemote(ctx, &r.untyped.Base, keys, &given, work); done {
 		return err
 	}
 	c := r.untyped.newRemoteCall(ctx, t, keys)
@@ -174,14 +174,21 @@ func doRemote[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []eng
 }
 
 // beginRemote tries to finish a call to a remote store without sending the command to the server. It fails a call
-// that is not allowed, and serves a cacheable read from the near cache (the client-side cache) by calling work. In
+// that is not allowed, and serves a read from the near cache or from a cluster node's copy by calling work. In
 // both cases done is true and err is the call's outcome. If done is false, the caller must still run the command.
-func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, work func(*engine.Tx) error) (done bool, err error) {
+func (t *Target) beginRemote(ctx context.Context, def *Base, keys []engine.Key, args any, work func(*engine.Tx) error) (done bool, err error) {
+	if c, ok := t.Remote.(*Copies); ok && t.DB == 0 && c.serves(&def.Info) {
+		if continuesRemoteScan(args) {
+			return false, nil
+		}
+		return c.read(ctx, def, keys, work)
+	}
+	client, _ := t.Client()
 	switch {
 	case t.Tx != nil:
 		err = cmp.Or(t.Tx.Check(def.needs), ctx.Err())
 		return err != nil, err
-	case t.Engine != nil && t.Engine.InTx(ctx):
+	case client != nil && client.InTx(ctx):
 		return true, engine.ErrInTx
 	}
 	return t.runNear(ctx, def, keys, work)

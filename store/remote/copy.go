@@ -39,6 +39,7 @@ type CopyOptions struct {
 // Copy fails if a connection to the source is lost or the source's primaries change. In that case call it again
 // with Replace set.
 func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
+	dst, src = current(dst), current(src)
 	if n, err := dst.Len(ctx); err != nil || n > 0 && !o.Replace {
 		return cmp.Or(err, fmt.Errorf("remote: copy: the destination already has %d keys; set CopyOptions.Replace to overwrite it", n))
 	}
@@ -52,6 +53,16 @@ func Copy(ctx context.Context, dst, src *store.Store, o CopyOptions) error {
 		return err
 	}
 	return c.run(ctx)
+}
+
+// current returns s, unless s is the local store of a cluster node, whose scans may miss recent keys. In that case it
+// returns a store that reads from the leaders, and that must not be closed.
+func current(s *store.Store) *store.Store {
+	t := bridge.Target(s)
+	if c, ok := t.Remote.(*command.Copies); ok {
+		return bridge.NewRemote(c.Remote, t.Engine, t.DB)
+	}
+	return s
 }
 
 // copier holds the state of one call of Copy.

@@ -77,7 +77,8 @@ func newServers(o Options) *servers {
 
 // serversOf returns the Redis client behind s if s was created by this package, and nil otherwise.
 func serversOf(s *store.Store) *servers {
-	srv, _ := bridge.Target(s).Remote.(*servers)
+	_, client := bridge.Target(s).Client()
+	srv, _ := client.(*servers)
 	return srv
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
@@ -32,10 +33,25 @@ type Config struct {
 }
 
 // New returns the two stores of a node. The local store serves reads from the node's copies where it can, and is
-// otherwise like the linearizable store. The caller must close both, which does not close the copies.
+// otherwise like the linearizable store, whose connections it shares. The caller must close both stores together, which
+// does not close the copies.
 func New(c Config) (linearizable, local *store.Store) {
-	return newClient(c), newClient(c)
+	linearizable = newClient(c)
+	client := bridge.Target(linearizable)
+	local = bridge.NewRemote(command.NewCopies(client, c.Node), client.Engine, 0)
+	bridge.Engine(linearizable).Disable(unsupportedError{})
+	bridge.Engine(local).Disable(unsupportedError{})
+	return linearizable, local
 }
+
+// unsupportedError is the error of methods such as Store.Save, which need all data in one engine.
+type unsupportedError struct{}
+
+func (unsupportedError) Error() string {
+	return "reside: operation is not supported by the store of a cluster node: see the methods of cluster.Node"
+}
+
+func (unsupportedError) Unwrap() error { return store.ErrRemote }
 
 // newClient returns a remote store that follows the views of c.Node.
 func newClient(c Config) *store.Store {
