@@ -19,6 +19,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
 
@@ -51,6 +52,7 @@ type Handler struct {
 	eng       *engine.Engine
 	opts      Options
 	remote    bool
+	node      sharding.Node // nil unless the store belongs to a cluster node
 	defaultDB int
 	renders   chan struct{}        // a semaphore
 	observer  *engine.CallObserver // nil for a remote store
@@ -68,7 +70,7 @@ func NewHandler(s *store.Store, o Options) *Handler {
 	o.ShowValues = o.ShowValues && o.ShowKeys
 	o.SlowThreshold = cmp.Or(o.SlowThreshold, defaultSlowThreshold)
 	h := &Handler{
-		store: s, eng: bridge.Engine(s), opts: o,
+		store: s, eng: bridge.Engine(s), opts: o, node: bridge.Node(s),
 		remote: bridge.Target(s).Remote != nil, defaultDB: bridge.Target(s).DB,
 		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}),
 	}

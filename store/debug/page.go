@@ -53,6 +53,7 @@ type page struct {
 	Problems []problem
 
 	Message  *messageError
+	Cluster  *clusterView
 	Overview *overview
 	Memory   *memoryView
 	Slow     *slowView
@@ -104,6 +105,11 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 
 // fill collects the data of the page p.Name.
 func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
+	if h.node != nil {
+		h.fillCluster(p)
+		p.Refresh = q.Has("refresh")
+		return nil
+	}
 	s := h.readStatus()
 	p.Problems = h.problems(s)
 	switch p.Name {
@@ -140,7 +146,7 @@ func (h *Handler) unavailable() *messageError {
 			"A panic interrupted a change, so the store has closed itself. The program's log has the details.")
 	case h.eng.Closed():
 		return message(http.StatusServiceUnavailable, "The store is closed", "The program has called Store.Close.")
-	case h.remote:
+	case h.remote && h.node == nil:
 		return remoteMessage(h.store.Stats())
 	}
 	return nil
@@ -152,17 +158,21 @@ func remoteMessage(s store.Stats) *messageError {
 	if s.Remote.Connections == 0 && s.Remote.DialFailures > 0 {
 		m.Title = "The server of this remote store cannot be reached"
 	}
-	m.Facts = []fact{
-		{"Calls", formatCount(s.Remote.Calls)},
-		{"Errors", formatCount(s.Remote.Errors)},
-		{"Writes with an unknown outcome", formatCount(s.Remote.Unknown)},
-		{"Retries", formatCount(s.Remote.Retries)},
-		{"Open connections", formatCount(s.Remote.Connections)},
-		{"Failed connection attempts", formatCount(s.Remote.DialFailures)},
-		{"Near cache hit ratio", formatRatio(s.Hits, s.Misses)},
-		{"Near cache memory", formatBytes(s.Memory)},
-	}
+	m.Facts = append(clientFacts(s.Remote),
+		fact{"Near cache hit ratio", formatRatio(s.Hits, s.Misses)},
+		fact{"Near cache memory", formatBytes(s.Memory)})
 	return m
+}
+
+func clientFacts(s store.RemoteStats) []fact {
+	return []fact{
+		{"Calls", formatCount(s.Calls)},
+		{"Errors", formatCount(s.Errors)},
+		{"Writes with an unknown outcome", formatCount(s.Unknown)},
+		{"Retries", formatCount(s.Retries)},
+		{"Open connections", formatCount(s.Connections)},
+		{"Failed connection attempts", formatCount(s.DialFailures)},
+	}
 }
 
 // errKeysHidden is the page of the key browser without Options.ShowKeys.

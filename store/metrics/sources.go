@@ -11,7 +11,8 @@ import (
 
 // Store returns a source for the keyspace of all databases of s, its persistence and its replication. After s is
 // closed, the source reports only reside.up, which is then 0. For a store of package remote it also reports calls
-// and connections, and its keyspace metrics describe the near cache.
+// and connections, and its keyspace metrics describe the near cache. For either store of a cluster node it also
+// reports the state of the cluster, and its keyspace metrics describe the node's copies.
 func Store(name string, s *store.Store) Source {
 	persistent := func(k store.PersistenceStatus) bool { return k.History != "" }
 	return Source{label: "store", name: name, isNil: s == nil, groups: []metricGroup{
@@ -23,6 +24,7 @@ func Store(name string, s *store.Store) Source {
 		storeGroup(s, replicaMetrics, psync.StatusOf, nil),
 		storeGroup(s, linkMetrics, psync.StatusOf, func(l psync.Status) bool { return l.Phase != psync.Unlinked || l.Address != "" }),
 		storeGroup(s, remoteMetrics, remoteOf, func(store.RemoteStats) bool { return bridge.Target(s).Remote != nil }),
+		newGroup(clusterMetrics, func() (cluster, bool) { return clusterOf(s) }),
 	}}
 }
 
@@ -62,6 +64,17 @@ func keyspaceOf(s *store.Store) keyspace {
 	k := keyspace{Stats: s.Stats(), limit: e.Config().MaxMemory}
 	for db := range e.Databases() {
 		k.keys += e.Len(db)
+	}
+	if node := bridge.Node(s); node != nil {
+		for shard := range node.View().Shards {
+			e := node.Copy(shard)
+			stats := e.Stats()
+			k.keys += e.Len(0)
+			k.Memory += e.Memory()
+			k.Hits += stats.Hits
+			k.Misses += stats.Misses
+			k.Panics += e.Panics()
+		}
 	}
 	return k
 }

@@ -1,0 +1,110 @@
+package debug
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/residedb/reside/internal/sharding"
+)
+
+// clusterView is the page of a store that belongs to a cluster node. Other nodes supply the IDs, addresses and states.
+type clusterView struct {
+	ID           text
+	Tiles        []fact
+	Nodes        []nodeRow
+	Shards       []shardRow
+	Node, Client []fact
+}
+
+type nodeRow struct {
+	ID, Addr, State text
+	Self, Durable   bool
+	Copies, Leads   int
+	Keys, Memory    int64
+}
+
+type shardRow struct {
+	FirstSlot, LastSlot int
+	Leader, MovingTo    *text // nil for none
+	Term                uint64
+	Keys                int64
+	Members             []memberRow
+}
+
+type memberRow struct {
+	Node            *text
+	Voter, CaughtUp bool
+	Lag             uint64
+}
+
+// fillCluster collects the data of the only page of a cluster node.
+func (h *Handler) fillCluster(p *page) {
+	s := h.node.Status()
+	v := &clusterView{ID: lineOf(cmp.Or(s.Cluster, "not joined yet")), Client: clientFacts(h.store.Stats().Remote)}
+	var up, led, keys int64
+	for _, n := range s.Nodes {
+		v.Nodes = append(v.Nodes, nodeRow{
+			ID: lineOf(n.ID), Addr: lineOf(n.Addr), State: lineOf(n.State), Self: n.ID == s.Self, Durable: n.Durable,
+			Copies: n.Copies, Leads: n.Leads, Keys: n.Keys, Memory: n.Memory,
+		})
+		if n.State == "up" {
+			up++
+		}
+	}
+	for _, shard := range s.Shards {
+		v.Shards = append(v.Shards, shardRowOf(shard, s.Nodes))
+		if keys += shard.Keys; shard.Leader != "" {
+			led++
+		}
+	}
+	ready := "not ready"
+	if s.Ready {
+		ready = "ready"
+	}
+	v.Tiles = []fact{
+		{"This node", ready},
+		{"Nodes up", formatCount(up) + " of " + formatCount(int64(len(s.Nodes)))},
+		{"Shards with a leader", formatCount(led) + " of " + formatCount(int64(len(s.Shards)))},
+		{"Keys", formatCount(keys)},
+	}
+	v.Node = []fact{
+		{"Leader changes", formatCount(s.LeaderChanges)},
+		{"Snapshots sent", formatCount(s.SnapshotsSent)},
+		{"Snapshots received", formatCount(s.SnapshotsReceived)},
+	}
+	p.Name, p.Tabs = "overview", []tab{{"overview", "Cluster"}}
+	p.Cluster, p.Problems = v, clusterProblems(s)
+}
+
+func clusterProblems(s sharding.Status) (all []problem) {
+	if slices.ContainsFunc(s.Shards, func(s sharding.ShardStatus) bool { return s.Leader == "" }) {
+		all = append(all, problem{true, "A shard has no leader", lineOf("Its calls wait until one is elected.")})
+	}
+	for _, detail := range s.Problems {
+		all = append(all, warning("The cluster needs attention", detail))
+	}
+	return all
+}
+
+func shardRowOf(s sharding.ShardStatus, nodes []sharding.NodeStatus) shardRow {
+	row := shardRow{
+		FirstSlot: s.FirstSlot, LastSlot: s.LastSlot, Term: s.Term, Keys: s.Keys,
+		Leader: nodeName(s.Leader, nodes), MovingTo: nodeName(s.MovingTo, nodes),
+	}
+	for _, m := range s.Members {
+		row.Members = append(row.Members, memberRow{nodeName(m.Node, nodes), m.Voter, m.CaughtUp, m.Lag})
+	}
+	return row
+}
+
+// nodeName returns the address of a node, or its ID if the address is unknown. It returns nil if id is empty.
+func nodeName(id string, nodes []sharding.NodeStatus) *text {
+	if id == "" {
+		return nil
+	}
+	name := lineOf(id)
+	if i := slices.IndexFunc(nodes, func(n sharding.NodeStatus) bool { return n.ID == id && n.Addr != "" }); i >= 0 {
+		name = lineOf(nodes[i].Addr)
+	}
+	return &name
+}

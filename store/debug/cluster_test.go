@@ -1,0 +1,60 @@
+package debug
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/sharding"
+)
+
+type fixedNode struct {
+	sharding.Node
+	status sharding.Status
+}
+
+func (n fixedNode) Status() sharding.Status { return n.status }
+
+type nodeClient struct {
+	idleRemote
+	sharding.Client
+	node fixedNode
+}
+
+func (c nodeClient) Node() sharding.Node { return c.node }
+
+func clusterPage(t *testing.T, status sharding.Status) string {
+	s := bridge.NewRemote(nodeClient{node: fixedNode{status: status}}, engine.New(engine.Options{}), 0)
+	return get(t, newHandler(t, s, Options{}), "")
+}
+
+func TestClusterPage(t *testing.T) {
+	page := plain(clusterPage(t, sharding.Status{
+		Self: "a", Problems: []string{"the disk is full"},
+		Nodes: []sharding.NodeStatus{{ID: "a", Addr: "one:1", State: "up"}, {ID: "b", State: "unreachable"}},
+		Shards: []sharding.ShardStatus{{LastSlot: 8191}, {
+			FirstSlot: 8192, LastSlot: 16383, Leader: "a", MovingTo: "b", Term: 4, Keys: 1000,
+			Members: []sharding.MemberStatus{{Node: "a", Voter: true, CaughtUp: true}, {Node: "b", Lag: 9}},
+		}},
+	}))
+	for _, want := range []string{
+		"Error: A shard has no leader", "the disk is full", "Nodes up 1 of 2", "one:1 this node a up", "0 0–8191 none",
+		"1 8192–16383 one:1 one:1 b non-voting not caught up lag 9 b 4 1,000", "Calls 1,234",
+	} {
+		require.Contains(t, page, want)
+	}
+	require.Contains(t, clusterPage(t, sharding.Status{}), "not joined yet")
+}
+
+func TestClusterPageEscapesTextOfPeers(t *testing.T) {
+	const text = "<u>\u202e"
+	page := clusterPage(t, sharding.Status{
+		Cluster: text, Problems: []string{text}, Nodes: []sharding.NodeStatus{{ID: text, Addr: text, State: text}},
+		Shards: []sharding.ShardStatus{{Leader: text, MovingTo: text + "2", Members: []sharding.MemberStatus{{Node: text}}}},
+	})
+	require.Contains(t, page, "&lt;u&gt;")
+	require.NotContains(t, page, "<u>")
+	require.NotContains(t, page, "\u202e")
+}
