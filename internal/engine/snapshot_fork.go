@@ -1,8 +1,11 @@
 package engine
 
 import (
+	"runtime"
 	"slices"
-	"strings"
+	"sync"
+	"sync/atomic"
+	"unsafe"
 )
 
 // A fork copies the packed strings of its parent engine, and shares the values of objects copy-on-write. Both
@@ -25,20 +28,62 @@ func (e *Engine) Fork(clock Clock) *Engine {
 		*c = *e.Config()
 		c.frequencies = nil // the fork gets its own
 	})
-	for i := range e.stripes {
-		for db, sp := range e.stripes[i].spaces {
-			if sp == nil {
-				continue
-			}
-			forked := sp.fork()
-			n.stripes[i].setSpace(db, forked)
-			n.addMemory(forked.mem)
-			n.counts[db].Add(int64(forked.keys.len()))
-		}
-	}
+	inParallel(len(e.stripes), e.forkWorkers(), func(i int) { e.stripes[i].forkTo(&n.stripes[i]) })
 	n.libraries.Store(e.libraries.Load())
 	n.timer.arm(tx.nextExpiry())
 	return n
+}
+
+// keysPerForkWorker is the number of keys that justifies a goroutine in Fork.
+const keysPerForkWorker = 16 << 10
+
+// forkWorkers returns the number of goroutines among which Fork divides the stripes.
+func (e *Engine) forkWorkers() int {
+	var keys int64
+	for db := range e.counts {
+		keys += e.counts[db].Load()
+	}
+	return min(int(keys/keysPerForkWorker), len(e.stripes), runtime.GOMAXPROCS(0))
+}
+
+// inParallel calls f(0) to f(n-1) on the given number of goroutines, or on the caller's if that is less than 2. If a
+// call panics, the panic continues in the caller's goroutine after the others have ended.
+func inParallel(n, workers int, f func(int)) {
+	if workers < 2 {
+		for i := range n {
+			f(i)
+		}
+		return
+	}
+	var next atomic.Int64
+	var group sync.WaitGroup
+	panics := make([]any, workers)
+	for w := range workers {
+		group.Go(func() {
+			defer func() { panics[w] = recover() }()
+			for i := int(next.Add(1)); i <= n; i = int(next.Add(1)) {
+				f(i - 1)
+			}
+		})
+	}
+	group.Wait()
+	for _, v := range panics {
+		if v != nil {
+			panic(v)
+		}
+	}
+}
+
+// forkTo copies the keys of s to dst, the corresponding stripe of a forked engine.
+func (s *stripe) forkTo(dst *stripe) {
+	for db, sp := range s.spaces {
+		if sp != nil {
+			forked := sp.fork()
+			dst.setSpace(db, forked)
+			dst.eng.addMemory(forked.mem)
+			dst.eng.counts[db].Add(int64(forked.keys.len()))
+		}
+	}
 }
 
 // fork returns a copy of sp for a forked engine. Every entry keeps its reference and heap position.
@@ -62,18 +107,24 @@ func (sp *space) fork() *space {
 // fork returns a copy of b for dst, a database of a forked engine. The two objects share the value copy-on-write.
 func (b *object) fork(dst *space) *object {
 	b.shared = true
-	n := *b
-	n.space, n.snapshotID, n.preimage = dst, 0, nil
-	if b.preimage != nil && b.coll != nil {
+	if b.coll == nil {
+		n := *b
+		n.space, n.snapshotID, n.preimage = dst, 0, nil
+		return &n
+	}
+	if b.preimage != nil {
 		b.preimage.value.Close() // the shared value is now immutable
 	}
-	if b.coll != nil {
-		n.coll, n.movedOut = b.Kind().collectionType().share(b.coll), false
-		n.key = strings.Clone(b.key) // the key may be embedded with the parent's collection
-		n.mem = n.size()
-		dst.mem += n.mem - b.mem
-	}
-	return &n
+	n := b.Kind().collectionType().fork(b.coll)
+	// Copy the key, which may be embedded with the parent's collection.
+	n.init(Key{B: unsafe.Slice(unsafe.StringData(b.key), len(b.key)), Hash: b.hash}, b.Kind(), 0)
+	key, coll := n.key, n.coll
+	*n = *b
+	n.key, n.coll, n.movedOut = key, coll, false
+	n.space, n.snapshotID, n.preimage = dst, 0, nil
+	n.mem = n.size()
+	dst.mem += n.mem - b.mem
+	return n
 }
 
 // unshare gives b a private copy of its shared value, so that the value can be changed.

@@ -217,6 +217,36 @@ func TestForkSharesValues(t *testing.T) {
 	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(64<<10), "of values of more than 10 MB")
 }
 
+// smallHashes returns an engine with n hashes of one field.
+func smallHashes(tb testing.TB, n int) *Engine {
+	e := newEngine(tb, Options{})
+	tx := e.beginAll(false)
+	defer tx.Commit()
+	for i := range n {
+		k := key("user:%d", i)
+		if _, err := tx.HashPut(k, []byte("name"), k.B); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	return e
+}
+
+func TestForkOfManyKeys(t *testing.T) {
+	testenv.Sequential(t)
+	const n = 40_000 // enough for several goroutines
+	e := smallHashes(t, n)
+	f := e.Fork(SystemClock{})
+	defer f.Close()
+	require.Equal(t, e.Dump(), f.Dump())
+	require.Equal(t, e.Memory(), f.Memory())
+	require.EqualValues(t, n, f.Len(0))
+	require.Less(t, testing.AllocsPerRun(1, func() { e.Fork(SystemClock{}).Close() }), 1.1*n)
+}
+
+func TestForkWorkerPanicsInCaller(t *testing.T) {
+	require.PanicsWithValue(t, "bug", func() { inParallel(8, 2, func(int) { panic("bug") }) })
+}
+
 func BenchmarkFork(b *testing.B) {
 	for _, n := range []int{1000, 100_000, 1_000_000} {
 		b.Run(fmt.Sprintf("keys=%d", n), func(b *testing.B) {
@@ -227,6 +257,7 @@ func BenchmarkFork(b *testing.B) {
 			forkAgain(b, e)
 		})
 	}
+	b.Run("hashes=1000000", func(b *testing.B) { forkAgain(b, smallHashes(b, 1_000_000)) })
 	for _, n := range []int{100, 1_000_000} {
 		b.Run(fmt.Sprintf("keys=5/elements=%d", n), func(b *testing.B) { forkAgain(b, huge(b, n)) })
 	}

@@ -125,6 +125,7 @@ type collectionType interface {
 	embeds() bool                      // reports whether newObject embeds the collection
 	clone(coll Collection) Collection  // returns a deep copy
 	share(coll Collection) Collection  // returns a shallow copy that shares memory
+	fork(coll Collection) *object      // like newObject(share(coll)), but may allocate less
 	unshare(coll Collection)           // replaces the shared memory of coll with a private copy
 	assign(coll, from Collection)      // overwrites coll with from, which must not be used afterwards
 }
@@ -161,6 +162,7 @@ func (c container[T, P]) newObject(coll Collection) *object {
 	*b.coll.(P) = *coll.(P)
 	return b
 }
+func (c container[T, P]) fork(coll Collection) *object   { return c.newObject(coll) }
 func (container[T, P]) clone(coll Collection) Collection { return P(coll.(P).Clone()) }
 func (container[T, P]) unshare(coll Collection)          { *coll.(P) = *coll.(P).Clone() }
 func (container[T, P]) assign(coll, from Collection)     { *coll.(P) = *from.(P) }

@@ -58,6 +58,7 @@ func (streamKind) visit(coll Collection, _ bool) reader {
 
 // share returns a clone of the stream, which shares its blocks of entries copy-on-write.
 func (streamKind) share(coll Collection) Collection { return coll.(*stream.Stream).Clone() }
+func (k streamKind) fork(coll Collection) *object   { return k.newObject(k.share(coll)) }
 func (streamKind) unshare(Collection)               {}
 
 // streamReader reads a clone of a stream for a snapshot.

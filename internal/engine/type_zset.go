@@ -22,6 +22,7 @@ func (zsetKind) name() string                      { return "zset" }
 func (zsetKind) order() Order                      { return AnyOrder }
 func (zsetKind) operations() []operation           { return zsetOperations[:] }
 func (zsetKind) newObject(coll Collection) *object { return &object{coll: coll} }
+func (k zsetKind) fork(coll Collection) *object    { return k.newObject(k.share(coll)) }
 func (zsetKind) embeds() bool                      { return false }
 
 // form returns the encoding hint that a snapshot stores with a sorted set: 1 for the large encoding, and otherwise
