@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -73,14 +74,14 @@ func TestReleaseInTransaction(t *testing.T) {
 			m := must(firstOf(g.Messages(ctx, "eve")))
 			note(m.Entry, m.Tries, must(m.Ack(ctx)))
 		})
-		inUpdate(s, func(ctx context.Context, g types.Group[int]) { noteReleases(ctx, g, note) })
-		note(valueOf(ctx, s, "s"))
+		inUpdate(s, func(ctx context.Context, g types.Group[int]) { storetest.NoteReleases(ctx, g, note) })
+		note(storetest.ValueOf(ctx, s, "s"))
 	}
-	want, addr := runScenario(t, story, local(t)), oracle.StartRedis(t)
-	require.Equal(t, want, runScenario(t, story, open(t, remote.Options{}, addr)))
+	want, addr := storetest.RunScenario(t, story, local(t)), oracle.StartRedis(t)
+	require.Equal(t, want, storetest.RunScenario(t, story, open(t, remote.Options{}, addr)))
 	large := open(t, remote.Options{}, addr)
 	remote.TreatKeysAsLarge(large)
-	require.Equal(t, want, runScenario(t, story, large))
+	require.Equal(t, want, storetest.RunScenario(t, story, large))
 }
 
 func TestNowIsTimeOfServer(t *testing.T) {

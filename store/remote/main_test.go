@@ -2,6 +2,7 @@ package remote_test
 
 import (
 	"context"
+	"iter"
 	"net"
 	"testing"
 	"time"
@@ -68,4 +69,18 @@ func pause(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+func collect[T any](all iter.Seq2[T, error]) (list []T) {
+	for v, err := range all {
+		list = append(list, must(v, err))
+	}
+	return list
+}
+
+func firstOf[T any](all iter.Seq2[T, error]) (v T, err error) {
+	for v, err = range all {
+		break
+	}
+	return v, err
 }

@@ -38,7 +38,7 @@ func TestScriptErrorIsNeverRetried(t *testing.T) {
 				"redis.call('INCR', KEYS[1]) return error(redis.error_reply(ARGV[1]))",
 			} {
 				for _, text := range []string{
-					"TRYAGAIN later", "LOADING still", "MOVED 1 " + addr, "ASK 1 " + addr, "CLUSTERDOWN now", "BUSY now",
+					"TRYAGAIN later", "LOADING still", "MOVED 1 " + addr, "ASK 1 " + addr, "CLUSTERDOWN now", "BUSY now", "UNKNOWN item",
 					"READONLY You can't write against a read only replica.", "NOSCRIPT No matching script. Please use EVAL.",
 				} {
 					_, err := script.New[int](form).Run(t.Context(), s, []string{form + text}, text)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
@@ -168,7 +169,7 @@ func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
 		}
 		require.Equal(t, run(here), run(far))
 	}
-	require.Equal(t, contents(t, here), contents(t, far))
+	require.Equal(t, storetest.Contents(t, here), storetest.Contents(t, far))
 }
 
 func TestUpdateReceivesFewBytes(t *testing.T) {
@@ -249,7 +250,7 @@ func TestMessagesInUpdateSameAsLocal(t *testing.T) {
 				lines = consume(ctx, rand.New(rand.NewPCG(from, 0)), largeIn(tx).stream)
 				return nil
 			}))
-			return append(lines, valueOf(t.Context(), s, "stream"))
+			return append(lines, storetest.ValueOf(t.Context(), s, "stream"))
 		}
 		require.Equal(t, run(here), run(far), "transaction %d", i)
 		if i%10 == 0 {

@@ -1,31 +1,16 @@
 package remote_test
 
 import (
-	"context"
-	"errors"
 	"flag"
-	"fmt"
-	"math/rand/v2"
-	"regexp"
-	"slices"
-	"strings"
 	"testing"
-	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
-	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
-	"github.com/residedb/reside/types"
 )
 
 var transactions = flag.Int("transactions", 600, "number of transactions that TestUpdateSameAsLocal runs on each kind of server")
-
-// notInRemoteTx matches the methods that a remote transaction does not support, such as those that apply to all
-// keys.
-var notInRemoteTx = regexp.MustCompile(`^Store\.(Scan|Keys|Len|RandomKey|Frequency)$`)
 
 // TestUpdateSameAsLocal runs the same random transactions on a local and on a remote store. Each call must return the
 // same results, and the keys must have the same contents afterwards.
@@ -44,116 +29,7 @@ func TestUpdateSameAsLocal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			randomTransactions(t, local(t), start(t), name == "redis-8.0" || name == "reside")
+			storetest.CompareTransactions(t, local(t), start(t), *transactions, name == "redis-8.0" || name == "reside")
 		})
 	}
-}
-
-func randomTransactions(t *testing.T, here, far *store.Store, fieldTTLs bool) {
-	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
-	themes := []string{"String", "Counter", "Bitmap BitField", "HyperLogLog", "List", "List types", "Set", "ZSet", "ZSet", "ZSet types", "Hash", "Geo", "Stream Group"}
-	for i := range *transactions {
-		if i%100 == 0 {
-			require.NoError(t, errors.Join(here.FlushAll(t.Context()), far.FlushAll(t.Context())))
-		}
-		theme := themes[r.IntN(len(themes))]
-		plan := txPlan{seed: r.Uint64(), kinds: strings.Fields(strings.Repeat(theme+" ", 8) + "Store"), fieldTTLs: fieldTTLs}
-		want, got := plan.run(t, here), plan.run(t, far)
-		require.Equal(t, want, got, "transaction %d", i)
-		require.Equal(t, contents(t, here), contents(t, far), "after transaction %d:\n%s", i, strings.Join(want, "\n"))
-	}
-}
-
-// txPlan determines a random transaction.
-type txPlan struct {
-	seed      uint64
-	kinds     []string
-	fieldTTLs bool
-}
-
-var errRollback = errors.New("rolled back by the test")
-
-// run runs the transaction, and returns a line for each call.
-func (p txPlan) run(t *testing.T, s *store.Store) (lines []string) {
-	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
-		r := rand.New(rand.NewPCG(p.seed, 0))
-		lines = nil
-		for range 1 + r.IntN(25) {
-			c := newCallOf(tx, r.Uint64(), p.kinds)
-			if !c.f.IsValid() || notInRemoteTx.MatchString(c.name) || !p.fieldTTLs && needsRedis8.MatchString(c.name) {
-				continue
-			}
-			text, err := c.run(ctx)
-			lines = append(lines, fmt.Sprintf("%s of %s%v: %s %s", c.name, c.key, arguments(c), text, kindOf(err)))
-			if diverging.MatchString(c.name) {
-				must(tx.Delete(ctx, c.key))
-			}
-		}
-		if r.IntN(10) == 0 {
-			return errRollback
-		}
-		return nil
-	})
-	return append(lines, fmt.Sprint(err))
-}
-
-// arguments returns a call's arguments as text that is the same for every store.
-func arguments(c call) (args []string) {
-	for _, v := range c.args[1:] {
-		switch x := v.Interface().(type) {
-		case store.DB:
-		case interface{ Key() string }:
-			args = append(args, x.Key())
-		default:
-			args = append(args, fmt.Sprintf("%q", fmt.Sprint(x)))
-		}
-	}
-	return args
-}
-
-// contents returns the value of every key, and its TTL to the nearest hour.
-func contents(t *testing.T, s *store.Store) map[string]string {
-	ctx, all := t.Context(), map[string]string{}
-	for _, key := range must(s.Keys(ctx, "*")) {
-		ttl, _, err := s.TTL(ctx, key)
-		require.NoError(t, err)
-		all[key] = fmt.Sprint(ttl.Round(time.Hour), " ", valueOf(ctx, s, key))
-	}
-	return all
-}
-
-func valueOf(ctx context.Context, s *store.Store, key string) string {
-	switch must(s.Type(ctx, key)) {
-	case store.ListType:
-		return fmt.Sprintf("list %q", must(types.NewList[string](s, key).Range(ctx, 0, -1)))
-	case store.SetType:
-		return fmt.Sprintf("set %q", slices.Sorted(slices.Values(must(types.NewSet[string](s, key).Members(ctx)))))
-	case store.ZSetType:
-		members := must(types.NewZSet[string](s, key).Range(ctx, types.ByRank(0, -1)))
-		for i := range members {
-			members[i].Score += 0 // some servers keep -0
-		}
-		return fmt.Sprint("zset ", members)
-	case store.HashType:
-		pairs := must(types.NewHash[string, string](s, key).Entries(ctx))
-		slices.SortFunc(pairs, func(a, b types.Pair[string, string]) int { return strings.Compare(a.Key, b.Key) })
-		return fmt.Sprintf("hash %q", pairs)
-	case store.StreamType:
-		stream := types.NewStream[string](s, key)
-		pending, err := stream.Group("g").Pending(ctx, types.EntryID{}, types.LastID, 0)
-		for i := range pending {
-			pending[i].Idle = 0
-		}
-		// A scan for idle messages drops deleted entries: immediately in a local store, but only when they are idle
-		// on a server.
-		entries := must(stream.Range(ctx, types.EntryID{}, types.LastID, 0))
-		pending = slices.DeleteFunc(pending, func(p types.Pending) bool {
-			return !slices.ContainsFunc(entries, func(e types.Entry[string]) bool { return e.ID == p.ID })
-		})
-		return fmt.Sprint("stream ", pending, kindOf(err), entries)
-	}
-	if strings.Contains(key, "hll") { // encodings differ
-		return fmt.Sprint(types.NewHyperLogLog[string](s, key).Count(ctx))
-	}
-	return fmt.Sprintf("string %q", value(types.NewString[string](s, key).Get(ctx)))
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/storetest"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -302,11 +303,11 @@ func TestTransactionRules(t *testing.T) {
 	far := open(t, remote.Options{}, oracle.StartRedis(t))
 	remote.TreatKeysAsLarge(far)
 	for name, story := range txScenarios {
-		require.Equal(t, runScenario(t, story, local(t)), runScenario(t, story, far), name)
+		require.Equal(t, storetest.RunScenario(t, story, local(t)), storetest.RunScenario(t, story, far), name)
 	}
 }
 
-var txScenarios = map[string]scenario{
+var txScenarios = map[string]storetest.Scenario{
 	"misuse": func(outer context.Context, s *store.Store, note func(...any)) {
 		var kept *store.Tx
 		n := types.NewCounter(s, "n")
@@ -381,7 +382,7 @@ func TestUpdatePublishesAtCommit(t *testing.T) {
 		}
 	}()
 	until(t, func() bool { return must(topic.Subscribers(t.Context())) == 1 })
-	for _, failure := range []error{errRollback, nil} {
+	for _, failure := range []error{errors.New("rolled back by the test"), nil} {
 		require.Equal(t, failure, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 			require.EqualValues(t, 1, must(topic.In(tx).Publish(ctx, fmt.Sprint(failure == nil))))
 			must(lua.New[int64](`return redis.call('PUBLISH', 'news', 'script')`).Run(ctx, tx, nil))

@@ -98,6 +98,7 @@ func layers() []row {
 		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/sharding", "internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
+		{"internal/test/storetest", []string{"types", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"internal/cli/...", []string{"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
 			"internal/msgpack", "github.com/klauspost/compress/...", "golang.org/x/text/..."}},

@@ -1,4 +1,4 @@
-package remote_test
+package storetest
 
 import (
 	"context"
@@ -16,10 +16,18 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// A scenario makes a sequence of related calls and records their results with note.
-type scenario func(ctx context.Context, s *store.Store, note func(...any))
+// A Scenario makes a sequence of related calls and records their results with note.
+type Scenario func(ctx context.Context, s *store.Store, note func(...any))
 
-func runScenario(t *testing.T, f scenario, s *store.Store) (notes []string) {
+// CompareScenarios checks that fixed scenarios have the same results on both stores.
+func CompareScenarios(t *testing.T, here, far *store.Store) {
+	for name, story := range scenarios {
+		require.Equal(t, RunScenario(t, story, here), RunScenario(t, story, far), name)
+	}
+}
+
+// RunScenario flushes s, runs f on it, and returns the results that f recorded.
+func RunScenario(t *testing.T, f Scenario, s *store.Store) (notes []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, s.Flush(ctx))
@@ -48,8 +56,8 @@ func firstOf[T any](all iter.Seq2[T, error]) (v T, err error) {
 	return v, err
 }
 
-// noteReleases passes a message between consumers in every way that counts a delivery.
-func noteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
+// NoteReleases passes a message between consumers in every way that counts a delivery.
+func NoteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
 	next := func(g types.Group[int], consumer string) types.Message[int] {
 		m := must(firstOf(g.Messages(ctx, consumer)))
 		note(m.Entry, m.Tries)
@@ -73,7 +81,7 @@ func noteReleases(ctx context.Context, g types.Group[int], note func(...any)) {
 	}
 }
 
-var scenarios = map[string]scenario{
+var scenarios = map[string]Scenario{
 	"long loops": func(ctx context.Context, s *store.Store, note func(...any)) {
 		z, h, l := types.NewZSet[string](s, "z"), types.NewHash[string, int](s, "h"), types.NewList[int](s, "l")
 		var pairs []types.Pair[string, int]
@@ -147,7 +155,7 @@ var scenarios = map[string]scenario{
 		for i := range 12 {
 			note(st.AddAs(ctx, types.EntryID{Ms: uint64(i + 1)}, i))
 		}
-		noteReleases(ctx, g, note)
+		NoteReleases(ctx, g, note)
 		note(st.TrimAcknowledged(ctx))
 		note(st.Group("late").Create(ctx, types.EntryID{Ms: 9}))
 		note(g.Rewind(ctx, types.LastID))
