@@ -1,0 +1,148 @@
+package node
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+var runs = flag.Int("runs", 0, "the number of seeds that TestSimulation tries")
+
+// TestSimulation injects random faults from the founding on. To repeat a run, set RESIDE_SEED to its name and pass
+// -runs 1.
+func TestSimulation(t *testing.T) {
+	first := testenv.Seed(t)
+	for i := range uint64(cmp.Or(*runs, testenv.Long(500, testenv.Short(48, 4)))) {
+		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
+			t.Parallel()
+			randomRun(t, first+i)
+		})
+	}
+}
+
+func TestSimulationIsDeterministic(t *testing.T) {
+	first := testenv.Seed(t)
+	traces := map[uint64]bool{}
+	for i := range uint64(testenv.Short(4, 2)) {
+		trace := randomRun(t, first+i)
+		require.Equal(t, trace, randomRun(t, first+i))
+		require.False(t, traces[trace])
+		traces[trace] = true
+	}
+}
+
+func randomRun(t *testing.T, seed uint64) (trace uint64) {
+	o := simOptions{durable: seed%2 == 0, nodes: 3 + int(seed%3), shards: 1 + int(seed%5)/2, everywhere: seed%7 == 0}
+	return simulate(t, seed, o, func(s *sim) {
+		s.loss = 0.03
+		s.each((*machine).start)
+		s.startLoad()
+		f := &faults{sim: s}
+		for range 60 {
+			s.run(s.upTo(s.upTo(4*time.Second) + 1))
+			f.inject()
+		}
+		s.run(maxFault)
+		f.heal()
+		s.run(5 * time.Second)
+		s.verify()
+		require.NotEmpty(t, s.history)
+	})
+}
+
+const maxFault = 6 * time.Second
+
+type faults struct {
+	*sim
+	wiped protocol.NodeID // the last node that lost its state
+}
+
+func (f *faults) heal() {
+	f.loss = 0
+	clear(f.cut)
+	f.each(func(m *machine) {
+		m.start()
+		m.SetState(protocol.Up)
+	})
+}
+
+// victim returns a running machine, which is often a leader, or nil.
+func (f *faults) victim() *machine {
+	shard, random := f.rng.IntN(2*f.shards), f.machines[f.rng.IntN(len(f.machines))]
+	leader := f.find(func(m *machine) bool { return shard < f.shards && m.fork(shard) != nil })
+	return cmp.Or(leader, f.find(func(m *machine) bool { return m == random }))
+}
+
+// inject starts one fault, and schedules its end.
+func (f *faults) inject() {
+	m, end := f.victim(), func() { clear(f.cut) }
+	if m == nil {
+		return
+	}
+	switch node, disk := m.Node, m.faults; f.rng.IntN(12) {
+	case 0:
+		f.isolate(m)
+	case 1:
+		f.each(func(o *machine) {
+			f.cut[[2]*machine{m, o}], f.cut[[2]*machine{o, m}] = f.rng.IntN(2) == 0, f.rng.IntN(2) == 0
+		})
+	case 2:
+		m.paused, end = true, func() { m.paused = false }
+	case 3:
+		m.skew = f.upTo(time.Minute)
+	case 4:
+		f.loss = []float64{0.001, 0.02, 0.15}[f.rng.IntN(3)]
+	case 5:
+		node.SetState(protocol.Closing + protocol.State(f.rng.IntN(2)))
+		end = func() { node.SetState(protocol.Up) }
+	case 6:
+		m.slow, end = f.upTo(time.Second), func() { m.slow = 0 }
+	case 7, 8:
+		f.wipe(m)
+		end = m.start
+	default:
+		if f.durable {
+			end = f.injectDurable(m, disk)
+		}
+	}
+	f.after(f.upTo(maxFault), end)
+}
+
+func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
+	switch f.rng.IntN(4) {
+	case 0:
+		f.each((*machine).crash)
+		return func() { f.each((*machine).start) }
+	case 1:
+		m.crash()
+		return m.start
+	case 2: // loses power in the middle of an operation
+		disk.Inject(vfs.FailFrom(disk.Calls()+1+f.rng.IntN(20), syscall.EIO))
+		return func() { m.crash(); m.start() }
+	}
+	disk.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpWrite, vfs.OpCreate))
+	return func() { disk.Inject(nil); m.start() }
+}
+
+// wipe destroys a node's state, unless the last destroyed node has not been replaced yet.
+func (f *faults) wipe(m *machine) {
+	remembers := func(m *machine) bool {
+		return m.Node == nil || len(m.groups) == 0 || slices.ContainsFunc(m.groups, func(g *group) bool {
+			return slices.ContainsFunc(slices.Collect(members(&g.config)), func(id uint64) bool { return protocol.NodeOf(id) == f.wiped })
+		})
+	}
+	if f.wiped == 0 || !slices.ContainsFunc(f.machines, remembers) {
+		f.wiped = m.id
+		m.wipe()
+	}
+}
