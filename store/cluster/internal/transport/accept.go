@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -113,7 +114,7 @@ func (t *Transport) authenticate(c net.Conn) (net.Conn, hello, error) {
 	_ = c.SetDeadline(time.Time{})
 	if err != nil && !errors.Is(err, io.EOF) && !t.isClosed() {
 		t.config.Log.Emit("peer refused", slog.LevelWarn, "refused a peer's connection",
-			"addr", c.RemoteAddr().String(), "error", err)
+			"addr", fmt.Sprint(c.RemoteAddr()), "error", err)
 	}
 	return h.conn, hi, err
 }

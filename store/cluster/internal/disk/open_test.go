@@ -1,0 +1,160 @@
+package disk
+
+import (
+	"encoding/binary"
+	"flag"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
+)
+
+var sampleDir = flag.String("sample", "", "write a sample of the current format to this new directory")
+
+var sampleState = pb.HardState{Term: 3, Vote: 7, Commit: 4}
+
+// writeSample fills dir with a snapshot and several segments.
+func writeSample(t *testing.T, dir vfs.FS) {
+	d := create(t, dir)
+	write(t, d, Update{Snapshot: mustSave(t, d, 2)})
+	for i := range uint64(5) {
+		write(t, d, Update{State: sampleState, Entries: entry(3+i, 250)})
+	}
+	require.NoError(t, d.Close())
+}
+
+func checkSample(t *testing.T, dir vfs.FS) {
+	d, c := open(t, dir)
+	want := Shard{Member: 7, Epoch: 2, State: sampleState, Snapshot: Snapshot{
+		pb.SnapshotMetadata{Index: 2, Term: 1, ConfState: pb.ConfState{Voters: []uint64{7}}}, snapshotName(1),
+	}}
+	for i := range uint64(5) {
+		want.Entries = append(want.Entries, entry(3+i, 250)...)
+	}
+	require.Equal(t, Contents{[]byte("node"), map[int]*Shard{0: &want}}, c)
+	require.Equal(t, "2", readSnapshot(t, d, want.Snapshot.File))
+	require.NoError(t, d.Close())
+}
+
+func osDir(t *testing.T, path string) vfs.FS {
+	dir, err := vfs.OS(path)
+	require.NoError(t, err)
+	return dir
+}
+
+func TestVersion1StaysReadable(t *testing.T) {
+	if *sampleDir != "" {
+		writeSample(t, osDir(t, *sampleDir))
+	}
+	path := t.TempDir()
+	require.NoError(t, os.CopyFS(path, os.DirFS("testdata/version1")))
+	require.NoError(t, os.Mkdir(filepath.Join(path, "lost+found"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(path, "notes.tmp"), nil, 0o600))
+	checkSample(t, osDir(t, path))
+	require.FileExists(t, filepath.Join(path, "notes.tmp"))
+}
+
+func TestOpenRefusesCorruptDirectory(t *testing.T) {
+	sample := vfs.NewMem()
+	writeSample(t, sample)
+	intact, segments := readFiles(t, sample), list(t, sample, isSegment)
+	require.Len(t, segments, 3)
+	intact[segments[2]] += "torn"
+	intact[snapshotName(9)+tempSuffix] = "unfinished"
+	// refuses checks the error when a file has the given contents, or is missing if they are empty.
+	refuses := func(want error, file, contents string) {
+		files, mem := maps.Clone(intact), vfs.NewMem()
+		if files[file] = contents; contents == "" {
+			delete(files, file)
+		}
+		for name, data := range files {
+			f, err := mem.Create(name)
+			require.NoError(t, err)
+			_, err = io.WriteString(f, data)
+			require.NoError(t, err)
+		}
+		for range 2 { // the first failure must unlock the directory
+			_, _, err := Open(t.Context(), mem, small)
+			require.ErrorIs(t, err, want, file)
+			require.ErrorContains(t, err, file)
+		}
+		require.Equal(t, files, readFiles(t, mem))
+	}
+	for file := range readFiles(t, sample) {
+		refuses(persist.ErrCorrupt, file, "")
+	}
+	for _, file := range segments {
+		refuses(persist.ErrCorrupt, file, strings.Replace(intact[file], "xxx", "xyx", 1))
+	}
+	m := intact[manifestName]
+	refuses(persist.ErrCorrupt, manifestName, strings.Replace(m, "node", "nodE", 1))
+	refuses(persist.ErrCorrupt, manifestName, m[:7])
+	newer := []byte(manifestMagic + "\x02\x00")
+	refuses(persist.ErrVersion, manifestName, string(binary.LittleEndian.AppendUint32(newer, checksum(newer))))
+}
+
+func TestOpenLocksDirectory(t *testing.T) {
+	mem := vfs.NewMem()
+	d := create(t, mem)
+	_, _, err := Open(t.Context(), mem, small)
+	require.ErrorIs(t, err, persist.ErrLocked)
+	require.NoError(t, d.SetIdentity([]byte("renamed")))
+	require.NoError(t, d.Close())
+	_, c := open(t, mem)
+	require.Equal(t, "renamed", string(c.Identity))
+}
+
+func TestOpenRefusesStandaloneStore(t *testing.T) {
+	path := t.TempDir()
+	s, err := store.Open(path, store.Options{})
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+	dir := osDir(t, path)
+	before := readFiles(t, dir)
+	_, _, err = Open(t.Context(), dir, small)
+	require.ErrorIs(t, err, ErrStandalone)
+	require.Equal(t, before, readFiles(t, dir))
+}
+
+func TestStandaloneStoreLeavesNodeIntact(t *testing.T) {
+	path := t.TempDir()
+	dir := osDir(t, path)
+	writeSample(t, dir)
+	before := readFiles(t, dir)
+	if s, err := store.Open(path, store.Options{Durability: store.Durability{Repair: true}}); err == nil {
+		require.NoError(t, s.Close())
+	}
+	require.Subset(t, readFiles(t, dir), before)
+	checkSample(t, dir)
+}
+
+func FuzzDecode(f *testing.F) {
+	u := Update{Shard: -1, Reset: true, Member: 2, Snapshot: &Snapshot{File: snapshotName(1)}, Entries: entry(1, 3)}
+	f.Add(appendUpdate(nil, &u))
+	f.Add(appendUpdate(nil, &u)[:30])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		m := append([]byte(manifestMagic+"\x01\x00"), b...)
+		_, _ = decodeManifest(binary.LittleEndian.AppendUint32(m, checksum(m)))
+		updates, ok := decodeBatch(b)
+		if !ok {
+			return
+		}
+		var s shardIndex
+		for _, u := range updates {
+			again, ok := decodeBatch(appendUpdate(nil, &u))
+			require.True(t, ok)
+			require.Equal(t, []Update{u}, again)
+			s.record(&u, 0)
+			s.appendEntries(u.Entries)
+		}
+	})
+}
