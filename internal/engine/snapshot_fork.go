@@ -95,18 +95,26 @@ func (sp *space) fork() *space {
 		volatile:  sp.volatile,
 		fieldTTLs: sp.fieldTTLs,
 	}
-	n.keys.objects = make([]*object, len(sp.keys.objects))
-	for i, b := range sp.keys.objects {
-		if b != nil {
-			n.keys.objects[i] = b.fork(n)
+	n.keys.objects = make([]*object, 0, len(sp.keys.objects))
+	for batch := range slices.Chunk(sp.keys.objects, 64) {
+		for _, b := range batch { // a separate loop, so that the cache misses overlap
+			if b != nil && !b.shared {
+				b.shared = true
+			}
+		}
+		for _, b := range batch {
+			if b != nil {
+				b = b.fork(n)
+			}
+			n.keys.objects = append(n.keys.objects, b)
 		}
 	}
 	return n
 }
 
-// fork returns a copy of b for dst, a database of a forked engine. The two objects share the value copy-on-write.
+// fork returns a copy of b for dst, a database of a forked engine. The two objects share the value copy-on-write,
+// so b must be marked as shared.
 func (b *object) fork(dst *space) *object {
-	b.shared = true
 	if b.coll == nil {
 		n := *b
 		n.space, n.snapshotID, n.preimage = dst, 0, nil

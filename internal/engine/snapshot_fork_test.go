@@ -257,7 +257,16 @@ func BenchmarkFork(b *testing.B) {
 			forkAgain(b, e)
 		})
 	}
-	b.Run("hashes=1000000", func(b *testing.B) { forkAgain(b, smallHashes(b, 1_000_000)) })
+	b.Run("hashes=1000000", func(b *testing.B) {
+		e := smallHashes(b, 1_000_000)
+		b.ReportAllocs()
+		for b.Loop() {
+			b.StopTimer()
+			runtime.GC() // of the previous fork
+			b.StartTimer()
+			e.Fork(SystemClock{}).Close()
+		}
+	})
 	for _, n := range []int{100, 1_000_000} {
 		b.Run(fmt.Sprintf("keys=5/elements=%d", n), func(b *testing.B) { forkAgain(b, huge(b, n)) })
 	}
