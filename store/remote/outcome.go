@@ -93,16 +93,18 @@ func (c *conn) check(v reply.Value) error {
 		return nil
 	}
 	f := &failure{outcome: refused, err: command.ParseError(string(v.Text))}
-	switch code, text := codeAndText(v); code {
+	code, text := codeAndText(v)
+	if c.servers.embedded != nil && (code == "CLUSTERDOWN" || code == "TRYAGAIN" || code == "MOVED") {
+		f.err = fmt.Errorf("%w: %s", sharding.ErrUnavailable, v.Text)
+	}
+	switch code {
 	case "MOVED", "ASK":
 		c.redirected(f, code, text)
 	case "UNKNOWN":
 		c.servers.refreshSoon()
 		return leaderLost()
 	case "CLUSTERDOWN", "MASTERDOWN":
-		if f.transient = true; c.servers.embedded != nil {
-			f.err = fmt.Errorf("%w: %s", sharding.ErrUnavailable, text)
-		}
+		f.transient = true
 		c.servers.refreshSoon()
 	case "READONLY":
 		f.transient = true
