@@ -1,26 +1,213 @@
 package cluster_test
 
 import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
 	"github.com/residedb/reside/types"
 )
 
-func TestFailover(t *testing.T) {
+func numberedKey(s *store.Store, i int) types.String[int] {
+	return types.NewString[int](s, "key:"+strconv.Itoa(i))
+}
+
+// forEachKey calls f concurrently for the numbers below n.
+func forEachKey(t *testing.T, n int, f func(i int) error) {
+	t.Helper()
+	errs := make([]error, 200)
+	var callers sync.WaitGroup
+	for c := range errs {
+		callers.Go(func() {
+			for i := c; i < n && errs[c] == nil; i += len(errs) {
+				errs[c] = f(i)
+			}
+		})
+	}
+	callers.Wait()
+	require.NoError(t, cmp.Or(errs...))
+}
+
+func writeKeys(t *testing.T, s *store.Store, n int) {
+	t.Helper()
+	forEachKey(t, n, func(i int) error { return numberedKey(s, i).Set(t.Context(), i) })
+}
+
+func requireKeys(t *testing.T, s *store.Store, n int) {
+	t.Helper()
+	forEachKey(t, n, func(i int) error {
+		v, ok, err := numberedKey(s, i).Get(t.Context())
+		if err == nil && (!ok || v != i) {
+			err = fmt.Errorf("key %d: got %d, %t", i, v, ok)
+		}
+		return err
+	})
+}
+
+// steady is for tests that tolerate no election, even on an overloaded machine.
+func steady(o *cluster.Options) { o.Timeout = 2 * time.Second }
+
+func TestFailoverAndReplacement(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, func(o *cluster.Options) { o.ReplaceAfter = time.Second })
+	writeKeys(t, c.Nodes[0].Store(), 1000)
+	for i := range 3 {
+		c.Kill(i)
+		requireKeys(t, c.Running()[0].Store(), 1000)
+		c.Add()
+		c.AwaitReady()
+	}
+	requireKeys(t, c.Running()[0].Local(), 1000)
+}
+
+// incrementOn increments counters through a node until stop is called, and adds their number to total.
+func incrementOn(t *testing.T, node *cluster.Node, total *atomic.Int64) (stop func()) {
+	var stopped atomic.Bool
+	var callers sync.WaitGroup
+	for i := range 4 {
+		callers.Go(func() {
+			for pace := time.Tick(2 * time.Millisecond); !stopped.Load(); <-pace {
+				if _, err := numberedCounter(node, i).Incr(t.Context()); err != nil {
+					t.Error(err)
+					return
+				}
+				total.Add(1)
+			}
+		})
+	}
+	return func() { stopped.Store(true); callers.Wait() }
+}
+
+func numberedCounter(node *cluster.Node, i int) types.Counter {
+	return types.NewCounter(node.Store(), "counter:"+strconv.Itoa(i))
+}
+
+func TestRollingRestartFailsNoCall(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, func(o *cluster.Options) { steady(o); o.Shards = 2 })
+	keys := testenv.Short(10000, 500)
+	writeKeys(t, c.Nodes[0].Store(), keys)
+	var total atomic.Int64
+	var stops []func()
+	for _, node := range c.Nodes {
+		stops = append(stops, incrementOn(t, node, &total))
+	}
+	for i := range c.Nodes {
+		stops[i]()
+		require.NoError(t, c.Nodes[i].Close())
+		c.Open(i)
+		stops[i] = incrementOn(t, c.Nodes[i], &total)
+		c.AwaitReady()
+	}
+	for _, stop := range stops {
+		stop()
+	}
+	for i := range 4 {
+		n, _, err := numberedCounter(c.Nodes[0], i).Get(t.Context())
+		require.NoError(t, err)
+		total.Add(-n)
+	}
+	require.Zero(t, total.Load())
+	requireKeys(t, c.Nodes[0].Store(), keys)
+}
+
+func TestDataIsDivided(t *testing.T) {
+	t.Parallel()
+	const keys = 3000
+	c := testcluster.Start(t, 6, func(o *cluster.Options) { steady(o); o.Size, o.Shards = 4, 6 })
+	writeKeys(t, c.Nodes[0].Store(), keys)
+	c.Await(func(s cluster.Status) bool {
+		var stored int64
+		for _, n := range s.Nodes {
+			if n.Leads == 1 {
+				stored += n.Keys
+			}
+		}
+		return stored == 3*keys
+	})
+	for _, n := range c.Nodes[0].Status().Nodes {
+		require.InEpsilon(t, keys/2, n.Keys, 0.05)
+	}
+}
+
+func TestRestartOfAllNodesAtNewAddresses(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, func(o *cluster.Options) { steady(o); o.Dir, o.Shards = t.TempDir(), 2 })
+	writeKeys(t, c.Nodes[0].Store(), 1000)
+	c.Close()
+	c.Open(0, 2)
+	requireKeys(t, c.Nodes[2].Store(), 1000)
+}
+
+func TestLeave(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, nil)
-	for i, node := range c.Nodes {
-		n, err := types.NewCounter(node.Store(), "n").Incr(t.Context())
-		require.NoError(t, err)
-		require.EqualValues(t, i+1, n)
-	}
-	c.Kill(c.Leader(0))
-	for _, node := range c.Running() {
-		v, _, err := types.NewString[string](node.Store(), "n").Get(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, "3", v)
-	}
+	leaver := c.Nodes[c.Leader(0)]
+	writeKeys(t, leaver.Store(), 100)
+	require.ErrorIs(t, leaver.Leave(t.Context()), cluster.ErrNoSpare)
+	require.True(t, leaver.Ready())
+
+	c.Add()
+	c.AwaitReady()
+	require.NoError(t, leaver.Leave(t.Context()))
+	require.False(t, leaver.Ready())
+	requireKeys(t, leaver.Local(), 100)
+	require.NoError(t, leaver.Close())
+	require.ErrorIs(t, leaver.Err(), store.ErrClosed)
+	require.ErrorIs(t, numberedKey(leaver.Store(), 0).Set(t.Context(), 1), store.ErrClosed)
+	c.Await(func(s cluster.Status) bool { return len(s.Nodes) == 3 && len(s.Problems) == 0 })
+}
+
+func TestLostMajorityAndRecover(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, nil)
+	i := c.Leader(0)
+	survivor := c.Nodes[i]
+	writeKeys(t, survivor.Store(), 100)
+	c.Kill((i + 1) % 3)
+	c.Kill((i + 2) % 3)
+	c.Open((i+1)%3, (i+2)%3)
+	c.Await(func(s cluster.Status) bool { return strings.Contains(fmt.Sprint(s.Problems), "no majority: 1 of 3") })
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	err := numberedKey(survivor.Store(), 0).Set(ctx, 1)
+	require.ErrorIs(t, err, cluster.ErrUnavailable)
+	require.ErrorContains(t, err, "no majority")
+	require.ErrorIs(t, survivor.Backup(t.Context(), io.Discard), cluster.ErrUnavailable)
+	requireKeys(t, survivor.Local(), 100)
+
+	shards, err := c.Nodes[(i+1)%3].Recover(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []cluster.RecoveredShard{{From: survivor.Status().Self}}, shards)
+	c.AwaitReady()
+	c.Kill(i)
+	requireKeys(t, c.Running()[0].Store(), 100)
+}
+
+func TestEvictionReachesAllCopies(t *testing.T) {
+	t.Parallel()
+	const limit = 40 << 10
+	c := testcluster.Start(t, 3, func(o *cluster.Options) { o.Shards, o.MaxMemory, o.Eviction = 2, limit, store.AllKeysLRU })
+	writeKeys(t, c.Nodes[0].Store(), 4000)
+	keys, err := c.Nodes[0].Store().Len(t.Context())
+	require.NoError(t, err)
+	require.Less(t, keys, int64(2000))
+	c.Await(func(s cluster.Status) bool {
+		return !slices.ContainsFunc(s.Nodes, func(n cluster.NodeStatus) bool { return n.Memory < limit*9/10 || n.Memory > limit*11/10 })
+	})
 }

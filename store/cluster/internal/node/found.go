@@ -89,7 +89,11 @@ func (n *Node) bestOffer() (best *protocol.Report) {
 		switch {
 		case err != nil, r.Phase == protocol.Searching:
 		case r.Phase == protocol.Proposed && r.Cluster.ID == n.founding.abandoned:
-		case best == nil, cmp.Or(cmp.Compare(len(r.Peers), len(best.Peers)), compareOffers(r.Identity, best.Identity)) > 0:
+		case best != nil && best.Phase == protocol.Active:
+			if r.Phase == protocol.Active && len(r.Peers) > len(best.Peers) {
+				best = r
+			}
+		case best == nil, compareOffers(r.Identity, best.Identity) > 0:
 			best = r
 		}
 	}

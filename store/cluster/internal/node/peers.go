@@ -170,7 +170,7 @@ func (n *Node) report() *protocol.Report {
 		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
 	}
 	for _, p := range n.peers.list {
-		if p.reachable && n.inCluster(p) && p.report.Phase == protocol.Active && len(r.Peers) < protocol.MaxNodes {
+		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {
 			r.Peers = append(r.Peers, p.report.Addr)
 		}
 	}

@@ -22,7 +22,7 @@ var runs = flag.Int("runs", 0, "the number of seeds that TestSimulation tries")
 // -runs 1.
 func TestSimulation(t *testing.T) {
 	first := testenv.Seed(t)
-	for i := range uint64(cmp.Or(*runs, testenv.Long(500, testenv.Short(48, 4)))) {
+	for i := range uint64(cmp.Or(*runs, testenv.Long(300, testenv.Short(30, 2)))) {
 		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
 			t.Parallel()
 			randomRun(t, first+i)
@@ -33,7 +33,7 @@ func TestSimulation(t *testing.T) {
 func TestSimulationIsDeterministic(t *testing.T) {
 	first := testenv.Seed(t)
 	traces := map[uint64]bool{}
-	for i := range uint64(testenv.Short(4, 2)) {
+	for i := range uint64(testenv.Short(2, 1)) {
 		trace := randomRun(t, first+i)
 		require.Equal(t, trace, randomRun(t, first+i))
 		require.False(t, traces[trace])

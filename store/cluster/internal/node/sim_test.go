@@ -59,16 +59,17 @@ type simEvent struct {
 
 // A machine has an address and perhaps a disk, and runs one process at a time.
 type machine struct {
-	sim    *sim
-	addr   string
-	seeds  []string // nil for all machines
-	mem    *vfs.Mem
-	faults *vfs.Faults
-	skew   time.Duration
-	paused bool
-	slow   time.Duration // an additional delay of background tasks
-	gaps   int
-	*Node  // nil while the machine is down
+	sim     *sim
+	addr    string
+	seeds   []string // nil for all machines
+	mem     *vfs.Mem
+	faults  *vfs.Faults
+	skew    time.Duration
+	paused  bool
+	slow    time.Duration // an additional delay of background tasks
+	gaps    int
+	mayFail bool
+	*Node   // nil while the machine is down
 }
 
 // simulate runs a test with stopped machines, and checks the history of its calls. It returns a hash of all frames.
@@ -158,7 +159,7 @@ func (s *sim) found() {
 func (s *sim) String() string {
 	var b strings.Builder
 	for _, m := range s.running() {
-		fmt.Fprintf(&b, "%s %x %v %v\n", m.addr, m.identity, m.state, m.Status().Problems)
+		fmt.Fprintf(&b, "%s %v %v %v\n", m.addr, m.identity, m.state, m.Status().Problems)
 		for _, g := range m.groups {
 			fmt.Fprintf(&b, "\t%x %v %+v last %v applied %v %x\n", g.member, g.raft.BasicStatus().RaftState, g.state, g.last, g.applied,
 				[][]uint64{g.config.Voters, g.config.VotersOutgoing, g.config.Learners})
@@ -233,8 +234,9 @@ func (m *machine) process() {
 	for m.Node != nil && !m.paused && len(m.wake) > 0 {
 		<-m.wake
 		if !m.Process() {
-			require.NotEqual(m.sim.t, protocol.Active, m.identity.Phase, "%v", m.Status().Problems)
-			m.crash() // the disk failed while the node was joining
+			// A node also stops if its disk fails while it is joining.
+			require.True(m.sim.t, m.mayFail || m.identity.Phase != protocol.Active, "%v", m.Status().Problems)
+			m.crash()
 		}
 		m.sim.collect()
 	}

@@ -47,7 +47,7 @@ func Start(t testing.TB, n int, configure func(*cluster.Options)) *Cluster {
 }
 
 func (c *Cluster) reserve(size int) int {
-	o := cluster.Options{Secret: Secret, Peers: c.Peers, Size: min(size, 3), Timeout: 500 * time.Millisecond}
+	o := cluster.Options{Secret: Secret, Peers: c.Peers, Size: min(size, 3), Timeout: time.Second}
 	if c.configure != nil {
 		c.configure(&o)
 	}

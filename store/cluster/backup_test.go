@@ -1,0 +1,64 @@
+package cluster_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster"
+	"github.com/residedb/reside/store/cluster/internal/testcluster"
+	"github.com/residedb/reside/types"
+)
+
+func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	from := testcluster.Start(t, 3, func(o *cluster.Options) { o.Shards, o.Copies = 4, 2 })
+	s := from.Nodes[0].Store()
+	writeKeys(t, s, 1000)
+	require.NoError(t, types.NewString[string](s, "long").SetFor(ctx, strings.Repeat("x", 1<<20), time.Hour))
+	forEachKey(t, 1000, func(i int) error {
+		_, err := types.NewHash[int, string](s, "hash").Set(ctx, i, strings.Repeat("x", i))
+		return err
+	})
+	for _, node := range from.Nodes {
+		sendInline(t, node, nil, `FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function() return 7 end)"`)
+	}
+	var backup bytes.Buffer
+	require.NoError(t, from.Nodes[1].Backup(ctx, &backup))
+
+	single := store.New(store.Options{})
+	defer func() { require.NoError(t, single.Close()) }()
+	require.NoError(t, single.Restore(ctx, bytes.NewReader(backup.Bytes())))
+	to := testcluster.Start(t, 1, func(o *cluster.Options) { o.Shards = 3 }).Nodes[0]
+	require.ErrorIs(t, to.Restore(ctx, bytes.NewReader(backup.Bytes()[:backup.Len()-1])), persist.ErrCorrupt)
+	require.NoError(t, to.Restore(ctx, bytes.NewReader(backup.Bytes())))
+	require.ErrorIs(t, to.Restore(ctx, &backup), cluster.ErrNotEmpty)
+
+	require.Equal(t, ":7", sendInline(t, to, nil, "FCALL f 1 foo"))
+	for _, s := range []*store.Store{single, to.Store()} {
+		requireKeys(t, s, 1000)
+		ttl, _, err := s.TTL(ctx, "long")
+		require.NoError(t, err)
+		require.Greater(t, ttl, 30*time.Minute)
+		fields, err := types.NewHash[int, string](s, "hash").Len(ctx)
+		require.NoError(t, err)
+		require.EqualValues(t, 1000, fields)
+	}
+}
+
+func TestRestoreRejectsOtherDatabases(t *testing.T) {
+	t.Parallel()
+	single := store.New(store.Options{})
+	defer func() { require.NoError(t, single.Close()) }()
+	writeKeys(t, single.Select(2), 1)
+	var backup bytes.Buffer
+	_, err := single.Backup(t.Context(), &backup)
+	require.NoError(t, err)
+	require.ErrorContains(t, testcluster.Start(t, 1, nil).Nodes[0].Restore(t.Context(), &backup), "database 2")
+}

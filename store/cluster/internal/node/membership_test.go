@@ -1,0 +1,243 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
+	"github.com/residedb/reside/store/cluster/internal/history"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+func (s *sim) requireBalanced() {
+	s.t.Helper()
+	s.settle()
+	nodes := s.running()[0].Status().Nodes
+	require.Len(s.t, nodes, len(s.running()))
+	for _, n := range nodes {
+		require.InDelta(s.t, float64(s.shards*s.copies)/float64(len(nodes)), n.Copies, 0.99, "%+v", nodes)
+		require.InDelta(s.t, float64(s.shards)/float64(len(nodes)), n.Leads, 0.99, "%+v", nodes)
+	}
+}
+
+func (s *sim) requireNoUnknown() {
+	s.t.Helper()
+	require.False(s.t, slices.ContainsFunc(s.history, func(op history.Operation) bool { return op.Unknown }))
+}
+
+func TestRollingRestart(t *testing.T) {
+	for _, o := range []simOptions{{}, {shards: 4, nodes: 4}, {shards: 3, durable: true}} {
+		scenario(t, o, func(_ *testing.T, s *sim) {
+			s.startLoad()
+			s.each(func(m *machine) {
+				if s.durable {
+					m.close(protocol.Closing)
+				} else {
+					m.close(protocol.Leaving)
+				}
+				m.addr = "new-" + m.addr
+				m.start()
+				s.await("readiness", func() bool { return m.Topology().Ready() })
+			})
+			s.verify()
+			s.requireNoUnknown()
+			s.requireBalanced()
+		})
+	}
+}
+
+func TestReadyMeansAnyNodeCanBeLost(t *testing.T) {
+	scenario(t, simOptions{shards: 2}, func(_ *testing.T, s *sim) {
+		s.startLoad()
+		for i := range 12 {
+			m := s.machines[i%3]
+			m.wipe()
+			m.start()
+			s.await("readiness", func() bool { return m.Topology().Ready() })
+		}
+		s.verify()
+	})
+}
+
+func TestGrowAndShrink(t *testing.T) {
+	for _, copies := range []int{1, 3} {
+		scenario(t, simOptions{shards: 6, copies: copies}, func(t *testing.T, s *sim) {
+			s.startLoad()
+			for range 3 {
+				m := s.addMachine()
+				m.seeds = []string{s.machines[0].addr}
+				m.start()
+			}
+			s.requireBalanced()
+			for _, m := range s.running() {
+				require.Equal(t, copies, m.Topology().Copies(), "former copies are deleted")
+			}
+			for _, m := range s.machines[:3] {
+				m.close(protocol.Leaving)
+			}
+			s.verify()
+			s.requireNoUnknown()
+			s.requireBalanced()
+		})
+	}
+}
+
+func TestSilentVoterIsKeptWithoutSpare(t *testing.T) {
+	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
+		s.do(incr)
+		s.leader(0).crash()
+		s.run(2 * time.Minute)
+		status := s.leader(0).Status()
+		require.Len(t, status.Shards[0].Members, 3)
+		require.Contains(t, status.Problems[0], "is unreachable")
+		require.True(t, status.Ready)
+		s.addMachine().start()
+		s.verify()
+	})
+}
+
+func TestEverywhereAddsLearners(t *testing.T) {
+	scenario(t, simOptions{nodes: 5, everywhere: true}, func(t *testing.T, s *sim) {
+		s.do(incr)
+		s.run(time.Second)
+		s.each(func(m *machine) {
+			require.EqualValues(t, 1, m.Copy(0).Len(0))
+			require.Len(t, m.groups[0].config.Voters, 3)
+		})
+	})
+}
+
+// atEachStep runs test repeatedly. In run n, the function that test receives advances the simulation to its nth change
+// of any node's phase, role or configuration.
+func atEachStep(t *testing.T, o simOptions, test func(s *sim, advance func())) {
+	seed := testenv.Seed(t)
+	for step, more := 1, true; more; step += testenv.Short(1, 7) {
+		simulate(t, seed, o, func(s *sim) {
+			test(s, func() {
+				changes, last := 0, ""
+				for quiet := s.now; changes < step && more; more = s.now-quiet < time.Second {
+					if s.run(time.Millisecond); s.milestones() != last {
+						changes, last, quiet = changes+1, s.milestones(), s.now
+					}
+				}
+			})
+		})
+		require.True(t, more || step > 5, "the test saw only %d steps", step)
+	}
+}
+
+func (s *sim) milestones() string {
+	var b []byte
+	for _, m := range s.running() {
+		b = append(b, byte(m.identity.Phase), byte(m.exports))
+		for _, g := range m.groups {
+			b = append(b, byte(g.member), byte(g.state.Term), byte(g.last.index), byte(g.applied.index))
+		}
+	}
+	return string(b)
+}
+
+func TestCrashAtEachStepOfFounding(t *testing.T) {
+	for victim := range 4 { // 3 stands for all nodes, with disks
+		t.Run(fmt.Sprint(victim), func(t *testing.T) {
+			atEachStep(t, simOptions{durable: victim == 3}, func(s *sim, advance func()) {
+				s.each((*machine).start)
+				if advance(); victim == 3 {
+					s.each((*machine).crash)
+				} else {
+					s.machines[victim].wipe()
+				}
+				s.each((*machine).start)
+				s.do(incr)
+				s.verify()
+			})
+		})
+	}
+}
+
+func TestCrashAtEachStepOfMove(t *testing.T) {
+	for victim, name := range []string{"leader", "source", "other voter", "target", "all"} {
+		t.Run(name, func(t *testing.T) {
+			atEachStep(t, simOptions{durable: name == "all"}, func(s *sim, advance func()) {
+				s.found()
+				s.do(incr)
+				s.addMachine().start()
+				roles := append([]*machine{s.leader(0)}, s.others(s.leader(0))...)
+				roles[1].SetState(protocol.Leaving)
+				if advance(); name == "all" {
+					s.each((*machine).crash)
+				} else {
+					roles[victim].wipe()
+				}
+				s.each((*machine).start)
+				s.verify()
+			})
+		})
+	}
+}
+
+func TestOverlappingSeedsFoundOneCluster(t *testing.T) {
+	first := testenv.Seed(t)
+	for i := range uint64(testenv.Short(20, 3)) {
+		simulate(t, first+i, simOptions{nodes: 5}, func(s *sim) {
+			s.loss = 0.3
+			for i, m := range s.machines {
+				m.seeds = []string{s.machines[(i+1)%5].addr, s.machines[(i+4)%5].addr}
+				m.start()
+			}
+			s.run(5 * time.Second)
+			s.loss = 0
+			s.verify()
+		})
+	}
+}
+
+func TestNewNodesDoNotFoundWhilePeerIsSilent(t *testing.T) {
+	simulate(t, testenv.Seed(t), simOptions{nodes: 4}, func(s *sim) {
+		for _, m := range s.machines[1:] {
+			m.start()
+		}
+		s.run(30 * time.Second)
+		require.ErrorContains(s.t, s.machines[1].Topology().Waiting, "peer node0:1: unreachable")
+	})
+}
+
+func TestRecoverUsesMostAdvancedLog(t *testing.T) {
+	for _, durable := range []bool{false, true} {
+		scenario(t, simOptions{nodes: 5, copies: 5, durable: durable}, func(t *testing.T, s *sim) {
+			leader := s.leader(0)
+			others, commit := s.others(leader), leader.groups[0].state.Commit
+			behind, ahead := others[0], others[1]
+			s.filter = func(_, to *machine, m *protocol.Message) bool { return to != behind && m.Raft.Commit <= commit }
+			s.do(incr)
+			for _, m := range append(others[2:], leader) {
+				m.crash()
+			}
+			s.filter = nil
+			s.run(time.Minute)
+			require.Contains(t, behind.View().Shards[0].Down, "2 of 5 voters")
+			losses := behind.Topology().Losses()
+			require.Equal(t, []Loss{{Survivor: ahead.id}}, losses)
+
+			behind.Recover(losses)
+			require.Equal(t, "2", s.do(incr))
+			if durable {
+				s.each((*machine).crash)
+			}
+			s.each((*machine).start) // with disks, the old majority returns
+			s.verify()
+		})
+	}
+}
+
+func TestRecoverIsRefusedWithMajority(t *testing.T) {
+	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
+		s.machines[0].Recover([]Loss{{Survivor: s.machines[1].id}})
+		s.settle()
+		require.Zero(t, s.machines[1].groups[0].epoch)
+	})
+}
