@@ -72,6 +72,7 @@ func TestWireAllocatesNothing(t *testing.T) {
 		{"GET key\r\n", "$10\r\nsome value\r\n"},
 	} {
 		requireNoAllocs(t, Options{}, "", c.command, c.reply)
+		requireNoAllocsOn(t, newFakeNode(t, 1, Options{}).srv, "", c.command, c.reply)
 		requireNoAllocs(t, Options{Hook: noopHook{}}, "", c.command, c.reply)
 		requireNoAllocs(t, Options{}, "ACL SETUSER default resetkeys ~[a-z]* -@dangerous\r\n", c.command, c.reply)
 	}
@@ -112,9 +113,15 @@ func (noopHook) Command(Call) Verdict  { return Verdict{} }
 // allocating.
 func requireNoAllocs(t *testing.T, o Options, first, command, reply string) {
 	t.Helper()
-	const batch = 16
 	e := engine.New(engine.Options{})
-	s := New(e, nil, o)
+	defer e.Close()
+	requireNoAllocsOn(t, New(e, nil, o), first, command, reply)
+}
+
+// requireNoAllocsOn is like requireNoAllocs for the server s, which it closes.
+func requireNoAllocsOn(t *testing.T, s *Server, first, command, reply string) {
+	t.Helper()
+	const batch = 16
 	nc := &repeatingConn{input: first + wireCommand("SET", "key", "some value") + wireCommand("SET", "number", "7") + wireCommand("HSET", "hash", "field", "value") + wireCommand("ZADD", "zset", "1", "member"),
 		next: make(chan struct{}), waits: make(chan struct{})}
 	s.ServeConn(nc)
@@ -137,6 +144,4 @@ func requireNoAllocs(t *testing.T, o Options, first, command, reply string) {
 	require.Zero(t, testing.AllocsPerRun(100, round), "%q", command)
 	close(nc.next)
 	require.NoError(t, s.Close())
-	e.Close()
-
 }

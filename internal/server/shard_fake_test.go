@@ -23,7 +23,6 @@ import (
 // The tests' keys b and c are in the first of two shards, and a and d in the second.
 const (
 	movedA   = "-MOVED 15495 127.0.0.1:1\r\n"
-	movedB   = "-MOVED 3300 127.0.0.1:1\r\n"
 	flushAll = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
 )
 
