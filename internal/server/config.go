@@ -103,9 +103,10 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	if err := d.reconfigureProcess(chosen); err != nil {
 		return r, err
 	}
-	defer srv.trimTracked(srv.eng, c.tracker)
 	if c.tx == nil {
-		defer srv.tryEvict() // maxmemory or its policy may have changed
+		defer srv.enforceLimits(c.tracker)
+	} else {
+		defer srv.trimTracked(srv.eng, c.tracker)
 	}
 	if err = srv.applyConfig(d, c.tx != nil); err != nil { // the log could not be started
 		_ = old.reconfigureProcess(chosen)
@@ -129,10 +130,12 @@ func (s *Server) applyConfig(d *draft, inTx bool) error {
 	return s.applyPersistence(d.persistence, inTx)
 }
 
-// tryEvict evicts keys from each engine that is over its memory limit.
-func (s *Server) tryEvict() {
+// enforceLimits applies maxmemory and tracking-table-max-keys, which may have changed, to each engine. by is the
+// tracker of the calling client, or nil.
+func (s *Server) enforceLimits(by *engine.Tracker) {
 	for _, e := range s.engines() {
 		e.TryEvict()
+		s.trimTracked(e, by)
 	}
 }
 

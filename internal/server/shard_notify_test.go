@@ -68,3 +68,10 @@ func TestShardedDropSubscribers(t *testing.T) {
 	require.Empty(t, sub.readUntilClosed())
 	require.Contains(t, c.ask("PING"), "pong")
 }
+
+func TestShardedLowerTrackingLimitTrimsForks(t *testing.T) {
+	n, w := startSharded(t, 1, Options{})
+	dial3(t, n.addr, "NOLOOP").ask("MGET a b c")
+	w.do("CONFIG SET tracking-table-max-keys 1", "+OK\r\n")
+	require.EqualValues(t, 1, n.forks[0].eng.TrackedKeys())
+}
