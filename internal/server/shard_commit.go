@@ -56,7 +56,7 @@ func (c *conn) endOnShard(cmd *command.Named) {
 	sc := c.shard
 	if sc.fork != nil {
 		m := c.commitPoint
-		// The commit point of a served waiter counts as a write, even for XREAD.
+		// A served XREAD and a PFCOUNT that caches its result report a write, but are safe to retry.
 		m.Wrote = m.Wrote && !cmd.Meta().Flags.Has(command.ReadOnly) || sc.published || publishes(cmd)
 		c.dependOn(sc.fork, m)
 	}

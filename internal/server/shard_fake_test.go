@@ -177,7 +177,7 @@ func (n *fakeNode) lead(shard int) {
 func (n *fakeNode) dialPeer() *peer {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(n.t, err)
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	c := dial(n.t, l.Addr().String())
 	nc, err := l.Accept()
 	require.NoError(n.t, err)

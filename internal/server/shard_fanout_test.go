@@ -51,8 +51,9 @@ func TestShardedScanRestartsOnAnotherFork(t *testing.T) {
 		return v.Elems[0].Text, len(v.Elems[1].Elems)
 	}
 	finish := func(scan, cursor string) (total int) {
-		for items := 0; cursor != "0"; total += items {
-			cursor, items = page(scan + cursor)
+		for cursor != "0" {
+			next, items := page(scan + cursor)
+			cursor, total = next, total+items
 		}
 		return total
 	}
