@@ -6,6 +6,7 @@ require (
 	github.com/klauspost/compress v1.20.2
 	github.com/redis/go-redis/v9 v9.22.0
 	github.com/residedb/reside v0.0.0
+	github.com/residedb/reside/store/cluster v0.0.0
 	github.com/residedb/reside/store/remote v0.0.0
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/goleak v1.3.0
@@ -26,3 +27,5 @@ require (
 replace github.com/residedb/reside => ../
 
 replace github.com/residedb/reside/store/remote => ../store/remote
+
+replace github.com/residedb/reside/store/cluster => ../store/cluster

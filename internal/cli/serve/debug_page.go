@@ -39,13 +39,14 @@ func (p *Plan) planDebugPage() error {
 	if p.page.addr == "" && (p.page.password != "" || p.page.shown.ShowKeys) {
 		p.console.Notef("warning: there is no debug page, because debug-page is not set")
 	}
-	if host, _, _ := net.SplitHostPort(p.page.addr); host != "" && !isLoopbackHost(host) && p.page.password == "" {
+	if host, _, _ := net.SplitHostPort(p.page.addr); host != "" && !IsLoopbackHost(host) && p.page.password == "" {
 		return p.last["debug-page"].Invalid(errors.New("an address other than loopback requires debug-page-password"))
 	}
 	return nil
 }
 
-func isLoopbackHost(host string) bool {
+// IsLoopbackHost reports whether host is localhost or a loopback address.
+func IsLoopbackHost(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
 }
@@ -69,18 +70,24 @@ func (p *Plan) serveDebugPage(l net.Listener, s *store.Store) (stop func()) {
 	}
 	options := p.page.shown
 	options.Password = p.page.password
+	fmt.Fprintf(p.Out, "The debug page is at http://%s/\n", l.Addr())
+	return DebugPage(l, s, options, p.Store.Logger)
+}
+
+// DebugPage serves the debug page of s on l until stop is called. Without a password, it answers only requests for
+// loopback hosts.
+func DebugPage(l net.Listener, s *store.Store, options debug.Options, logger *slog.Logger) (stop func()) {
 	page := debug.NewHandler(s, options)
 	srv := &http.Server{
-		Handler: page, ErrorLog: slog.NewLogLogger(p.Store.Logger.Handler(), slog.LevelWarn),
+		Handler: page, ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 		ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
 	}
-	if p.page.password == "" {
+	if options.Password == "" {
 		srv.Handler = onlyLoopbackHosts(page)
 	}
-	fmt.Fprintf(p.Out, "The debug page is at http://%s/\n", l.Addr())
 	go func() {
 		if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			p.Store.Logger.Warn("the debug page has stopped", "error", err)
+			logger.Warn("the debug page has stopped", "error", err)
 		}
 	}()
 	return func() { _, _ = srv.Close(), page.Close() }
@@ -94,7 +101,7 @@ func onlyLoopbackHosts(h http.Handler) http.Handler {
 		if err != nil {
 			host = strings.Trim(r.Host, "[]")
 		}
-		if !isLoopbackHost(host) {
+		if !IsLoopbackHost(host) {
 			http.Error(w, "Open this page as localhost, or set debug-page-password.", http.StatusForbidden)
 			return
 		}

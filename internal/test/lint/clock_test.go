@@ -28,6 +28,9 @@ func clockExceptions() map[string]string {
 // deterministicPackages matches the packages that must behave identically on replay.
 var deterministicPackages = regexp.MustCompile(`^(internal/(command|engine|ds|effect|base/glob)|store|types)(/|$)|^internal/wire$`)
 
+// networkPackages matches the exceptions to deterministicPackages: they use real networks, and are never replayed.
+var networkPackages = regexp.MustCompile(`^store/remote|^store/cluster($|/cmd/|/internal/(rpc|testcluster|transport)$)`)
+
 // clockFuncs and randFuncs match the functions that use the system clock or the global random source.
 var (
 	clockFuncs = regexp.MustCompile(`^(Now|Since|Until|Sleep|After|AfterFunc|Tick|NewTicker|NewTimer)$`)
@@ -55,7 +58,7 @@ var clockRule = each(func(f *file) (findings []string) {
 		switch pkg := names[x.Name]; {
 		case pkg == "time" && f.isTest():
 			bad = s.Sel.Name == "Sleep" && !virtual
-		case f.isTest() || !deterministicPackages.MatchString(f.dir()) || strings.HasPrefix(f.dir(), "store/remote"): // a network client, which is never replayed
+		case f.isTest() || !deterministicPackages.MatchString(f.dir()) || networkPackages.MatchString(f.dir()):
 		case pkg == "time":
 			bad = clockFuncs.MatchString(s.Sel.Name)
 		case strings.HasPrefix(pkg, "math/rand"):

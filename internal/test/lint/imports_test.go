@@ -108,7 +108,7 @@ func layers() []row {
 		{"examples/backup", []string{"internal/cli/...", "store"}},
 		{"examples/dump", []string{"internal/cli/...", "store"}},
 		{"examples/...", []string{"types", "types/limiter", "types/queue", "store", "store/resp", "store/redistest",
-			"store/remote", "persist/...", "replicate/...", "*"}},
+			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
 		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist/snapshot"
+	"github.com/residedb/reside/store/cluster"
+	"github.com/residedb/reside/store/cluster/internal/backup"
+	"github.com/residedb/reside/store/cluster/internal/rpc"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+	"github.com/residedb/reside/store/remote"
+)
+
+// A session is the connection of an administrative command to a node.
+type session struct {
+	rpc.Client
+	status cluster.Status // from before the command
+	arg    string
+}
+
+// admin defines a command that works on a running node.
+func (a *app) admin(syntax, usage string, action func(context.Context, *session) error, flags ...cli.Flag) *cli.Command {
+	return a.command(syntax, usage, func(ctx context.Context, arg string) (err error) {
+		t := transport.New(transport.Config{Secret: a.secret, ServerTLS: a.tls, Timeout: 3 * time.Second})
+		defer t.Close()
+		s := &session{Client: rpc.Client{Transport: t}, arg: arg}
+		if s.status, err = rpc.Get[cluster.Status](ctx, rpc.Client{Transport: t, Idle: time.Minute}, a.addr, rpc.Status); err != nil {
+			return fmt.Errorf("cannot connect to the node at %s: %w", a.addr, err)
+		}
+		return action(ctx, s)
+	}, flags...)
+}
+
+func (a *app) leave() *cli.Command {
+	return a.admin("leave", "move a node's copies to other nodes, so that it can be removed", func(ctx context.Context, s *session) error {
+		err := s.Call(ctx, a.addr, rpc.Leave, nil, io.Discard)
+		if err == nil {
+			a.Notef("Node %s has no copies left. You can stop it now.", s.status.Self)
+		}
+		return err
+	})
+}
+
+type keyCount struct{ Keys int64 }
+
+func (k keyCount) String() string { return fmt.Sprint(k.Keys, " keys") }
+
+func (a *app) backup() *cli.Command {
+	return a.admin("backup FILE", "save all shards to a file", func(ctx context.Context, s *session) error {
+		s.Idle = 2 * time.Minute
+		in, err := s.Open(ctx, a.addr, rpc.Backup, nil)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = in.Close() }()
+		var report snapshot.Report
+		err = file.Save(s.arg, a.Console, func(w io.Writer) (err error) {
+			report, err = snapshot.Verify(ctx, io.TeeReader(in, w), snapshot.Options{Name: "the backup"})
+			return err
+		})
+		if err != nil || s.arg == "-" {
+			return err
+		}
+		return a.Print(keyCount{report.About.Keys})
+	})
+}
+
+func (a *app) restore() *cli.Command {
+	return a.admin("restore FILE", "write a backup to an empty cluster", func(ctx context.Context, s *session) (err error) {
+		in, err := file.Open(s.arg, a.In)
+		if err != nil {
+			return err
+		}
+		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.Dial(ctx, addr, rpc.Commands) }
+		dst := remote.New(remote.Options{Addresses: []string{a.addr}, Dial: dial, Timeout: time.Minute})
+		keys, err := backup.Restore(ctx, dst, in)
+		if err = errors.Join(err, dst.Close(), in.Close()); err != nil {
+			return fmt.Errorf("cannot restore %s: %w", s.arg, err)
+		}
+		return a.Print(keyCount{keys})
+	})
+}
+
+type recovery struct{ Shards []cluster.RecoveredShard }
+
+func (r recovery) String() string {
+	if len(r.Shards) == 0 {
+		return "No shard has lost its majority. Nothing was changed."
+	}
+	lines := make([]string, len(r.Shards))
+	for i, s := range r.Shards {
+		if lines[i] = fmt.Sprintf("Shard %d was recovered from node %s.", s.Shard, s.From); s.From == "" {
+			lines[i] = fmt.Sprintf("Shard %d had no reachable copy, and is now empty.", s.Shard)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (a *app) recover() *cli.Command {
+	var accepted bool
+	return a.admin("recover", "restart the shards that have lost their majority for good", func(ctx context.Context, s *session) error {
+		if !accepted {
+			for _, problem := range s.status.Problems {
+				a.Notef("problem: %s", problem)
+			}
+			return console.UsageError("recovery discards the writes that only the missing nodes have; " +
+				"start all nodes that still have data, and then pass --accept-data-loss")
+		}
+		shards, err := rpc.Get[[]cluster.RecoveredShard](ctx, s.Client, a.addr, rpc.Recover)
+		if err != nil {
+			return err
+		}
+		return a.Print(recovery{shards})
+	}, &cli.BoolFlag{Name: "accept-data-loss", Usage: "confirm that the missing nodes will not return", Destination: &accepted})
+}

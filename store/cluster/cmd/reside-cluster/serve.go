@@ -1,0 +1,114 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/serve"
+	"github.com/residedb/reside/store/cluster"
+	"github.com/residedb/reside/store/debug"
+	"github.com/residedb/reside/store/resp"
+)
+
+const passwordEnv = "RESIDE_PASSWORD"
+
+// server holds the settings of the command serve.
+type server struct {
+	*app
+	opts                                                     cluster.Options
+	peers, listen, maxMemory, policy, passwordFile, pageAddr string
+}
+
+func (a *app) serve() *cli.Command {
+	s := &server{app: a}
+	o := &s.opts
+	return a.command("serve", "run a node until SIGINT or SIGTERM", s.run,
+		&cli.StringFlag{Name: "peers", Usage: "the nodes, as `host:port,...` or dns:name:port", Destination: &s.peers},
+		&cli.StringFlag{Name: "listen", Usage: "listen on `host:port` instead of --addr", Destination: &s.listen},
+		&cli.IntFlag{Name: "size", Usage: "the nodes needed to found the cluster; more than half of all", Value: 3, Destination: &o.Size},
+		&cli.IntFlag{Name: "shards", Usage: "the parts of the keyspace; fixed at founding", Value: 1, Destination: &o.Shards},
+		&cli.IntFlag{Name: "copies", Usage: "the voters per shard; fixed at founding", Value: 3, Destination: &o.Copies},
+		&cli.BoolFlag{Name: "everywhere", Usage: "keep non-voting copies of all other shards", Destination: &o.Everywhere},
+		&cli.StringFlag{Name: "dir", Usage: "store the data in `DIR`", DefaultText: "memory only", Destination: &o.Dir},
+		&cli.DurationFlag{Name: "timeout", Usage: "the election timeout", Value: time.Second, Destination: &o.Timeout},
+		&cli.DurationFlag{Name: "replace-after", Usage: "how long a node may be unreachable before its copies are replaced",
+			DefaultText: "10s, or 10m with --dir", Destination: &o.ReplaceAfter},
+		&cli.StringFlag{Name: "maxmemory", Usage: "limit the keyspace to `BYTES`, such as 2gb", Destination: &s.maxMemory},
+		&cli.StringFlag{Name: "maxmemory-policy", Usage: "the eviction `POLICY`", Value: "noeviction", Destination: &s.policy},
+		&cli.StringFlag{Name: "password-file", Usage: "read the password of Redis clients from `FILE` instead of $" + passwordEnv,
+			Destination: &s.passwordFile},
+		&cli.BoolFlag{Name: "unprotected", Usage: "admit Redis clients from other hosts without a password", Destination: &o.Unprotected},
+		&cli.StringFlag{Name: "tls-ca-cert-file", Usage: "require certificates from the authority in `FILE`", Destination: &a.caFile},
+		&cli.StringFlag{Name: "debug-page", Usage: "serve the debug page on `host:port`", Destination: &s.pageAddr},
+	)
+}
+
+// configure completes s.opts.
+func (s *server) configure() (err error) {
+	o := &s.opts
+	o.Addr, o.Secret, o.Server.TLS, o.Logger = s.addr, s.secret, s.tls, slog.New(slog.NewTextHandler(s.Err, nil))
+	if s.JSON {
+		o.Logger = slog.New(slog.NewJSONHandler(s.Err, nil))
+	}
+	if name, ok := strings.CutPrefix(s.peers, "dns:"); ok {
+		o.Peers = cluster.DNS(name)
+	} else if s.peers != "" {
+		o.Peers = cluster.List(strings.Fields(strings.ReplaceAll(s.peers, ",", " "))...)
+	}
+	if o.Server.Password, err = readSecret(s.passwordFile, passwordEnv); err != nil {
+		return err
+	}
+	switch host, _, _ := net.SplitHostPort(s.pageAddr); {
+	case host != "" && !serve.IsLoopbackHost(host) && o.Server.Password == "":
+		return errors.New("--debug-page beyond loopback requires a password")
+	case s.tls != nil && s.certFile == "":
+		return errors.New("serving TLS requires --tls-cert-file and --tls-key-file")
+	case min(o.Size, o.Shards, o.Copies) < 1:
+		return errors.New("--size, --shards and --copies must be at least 1")
+	}
+	o.MaxMemory, err = resp.ParseMemory(cmp.Or(s.maxMemory, "0"))
+	return cmp.Or(err, o.Eviction.UnmarshalText([]byte(s.policy)))
+}
+
+func (s *server) run(ctx context.Context, _ string) (err error) {
+	if err := s.configure(); err != nil {
+		return console.UsageError(err.Error())
+	}
+	var page net.Listener
+	if s.pageAddr != "" {
+		if page, err = resp.Listen(s.pageAddr); err != nil {
+			return err
+		}
+		defer func() { _ = page.Close() }()
+	}
+	if s.listen != "" {
+		if s.opts.Listener, err = resp.Listen(s.listen); err != nil {
+			return err
+		}
+	}
+	node, err := cluster.Open(ctx, s.opts)
+	if err != nil {
+		return err
+	}
+	log := s.opts.Logger
+	if page != nil {
+		defer serve.DebugPage(page, node.Store(), debug.Options{Password: s.opts.Server.Password}, log)()
+		log.Info("serving the debug page", "url", "http://"+page.Addr().String()+"/")
+	}
+	log.Info("serving", "node", node.Status().Self, "address", node.Addr())
+	select {
+	case <-ctx.Done():
+		log.Info("closing")
+	case <-node.Done():
+		err = node.Err()
+	}
+	return errors.Join(err, node.Close())
+}

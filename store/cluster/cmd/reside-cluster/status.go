@@ -1,0 +1,71 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/store/cluster"
+)
+
+func (a *app) status() *cli.Command {
+	var ready bool
+	return a.admin("status", "show the nodes, shards and problems of the cluster", func(_ context.Context, s *session) error {
+		leaderless := slices.ContainsFunc(s.status.Shards, func(s cluster.ShardStatus) bool { return s.Leader == "" })
+		switch err := a.Print(status(s.status)); {
+		case err != nil:
+			return err
+		case ready && !s.status.Ready:
+			return console.AnswerError("the node is not ready")
+		case !ready && len(s.status.Problems) > 0:
+			return console.AnswerError("the cluster has problems")
+		case !ready && leaderless:
+			return console.AnswerError("a shard has no leader at the moment")
+		}
+		return nil
+	}, &cli.BoolFlag{Name: "ready", Usage: "fail only if the node is not ready, for a readiness probe", Destination: &ready})
+}
+
+type status cluster.Status
+
+func (s status) String() string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(w, "cluster %s, seen from node %s (ready: %t)\n", cmp.Or(s.Cluster, "-"), s.Self, s.Ready)
+	fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE\tDISK\tCOPIES\tLEADS\tKEYS\tMEMORY")
+	for _, n := range s.Nodes {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%d\t%d\t%d\t%.1f MiB\n",
+			n.ID, cmp.Or(n.Addr, "-"), n.State, n.Durable, n.Copies, n.Leads, n.Keys, float64(n.Memory)/(1<<20))
+	}
+	fmt.Fprintln(w, "\nSHARD\tSLOTS\tLEADER\tTERM\tKEYS\tMEMBERS")
+	for i, shard := range s.Shards {
+		fmt.Fprintf(w, "%d\t%d-%d\t%s\t%d\t%d\t%s\n",
+			i, shard.FirstSlot, shard.LastSlot, cmp.Or(shard.Leader, "-"), shard.Term, shard.Keys, members(shard))
+	}
+	_ = w.Flush() // a strings.Builder does not fail
+	for _, problem := range s.Problems {
+		b.WriteString("\nproblem: " + problem)
+	}
+	return strings.TrimSpace(b.String())
+}
+
+func members(s cluster.ShardStatus) string {
+	list := make([]string, len(s.Members))
+	for i, m := range s.Members {
+		if list[i] = m.Node; m.Node == s.MovingTo {
+			list[i] += " (incoming)"
+		} else if !m.Voter {
+			list[i] += " (learner)"
+		}
+		if !m.CaughtUp && s.Leader != "" {
+			list[i] += fmt.Sprintf(" (lag %d)", m.Lag)
+		}
+	}
+	return strings.Join(list, ", ")
+}
