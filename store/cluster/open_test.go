@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
 )
@@ -109,6 +110,8 @@ func TestMisconfiguredNodeIsRejected(t *testing.T) {
 	}
 	require.ErrorIs(t, join(func(o *cluster.Options) { o.Dir = dir }), persist.ErrLocked)
 	other.Close()
+	_, err := store.Open(dir, store.Options{})
+	require.ErrorContains(t, err, "belongs to a cluster node")
 	require.ErrorIs(t, join(func(o *cluster.Options) { o.Secret = "wrong" }), cluster.ErrSecret)
 	require.ErrorIs(t, join(func(o *cluster.Options) { o.Shards = 2 }), cluster.ErrMismatch)
 	require.ErrorIs(t, join(func(o *cluster.Options) { o.Dir = dir }), cluster.ErrOtherCluster)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -24,7 +25,7 @@ type Options struct {
 	// Peers finds the other nodes, including those that are not ready. It may be nil if Size is 1.
 	Peers Peers
 	// Secret is shared by all nodes, and gives full access to the cluster. Unless the node listens only on loopback,
-	// it must have at least 16 bytes.
+	// it must have at least 16 bytes. Surrounding white space is ignored.
 	Secret string
 
 	// Size is the number of nodes that are needed to found the cluster. It must be more than half of the nodes that
@@ -86,7 +87,7 @@ const (
 
 func (o *Options) setDefaults() {
 	o.Size, o.Shards, o.Copies = cmp.Or(o.Size, 3), cmp.Or(o.Shards, 1), cmp.Or(o.Copies, 3)
-	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.Timeout, o.Secret = cmp.Or(o.Timeout, time.Second), strings.TrimSpace(o.Secret)
 	o.Server.ProtectedMode = o.Server.ProtectedMode || !o.Unprotected
 	if o.Peers == nil && o.Size == 1 {
 		o.Peers = List()

@@ -33,6 +33,8 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 		g := n.newGroup(shard, s)
 		if n.groups = append(n.groups, g); stored[shard] == nil {
 			n.persist(write{group: g, update: resetTo(shard, s)})
+		} else { // the end of a log that was not closed may not be durable yet, so acknowledgements wait for a sync
+			n.persist(write{group: g, update: &disk.Update{Shard: shard, State: s.State}})
 		}
 		if initial.Leader == n.id {
 			g.campaignAt = n.now

@@ -168,6 +168,7 @@ func (n *Node) report() *protocol.Report {
 	r := &protocol.Report{
 		Identity: n.identity, Seq: n.peers.reportSeq, Addr: n.cfg.Addr, State: n.state, Durable: n.cfg.Dir != nil,
 		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
+		Effects: protocol.EffectsVersion,
 	}
 	for _, p := range n.peers.list {
 		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+	"io/fs"
 	"log/slog"
 	"slices"
 
@@ -88,6 +90,9 @@ func (n *Node) startWrite() {
 	w.busy, w.since = true, n.now
 	n.spawn(func() error {
 		err := n.cfg.Dir.Write(updates)
+		if errors.Is(err, fs.ErrInvalid) { // a retry cannot help
+			return err
+		}
 		n.post(func() { n.endWrite(count, err) })
 		return nil
 	})

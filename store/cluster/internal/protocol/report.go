@@ -73,10 +73,15 @@ const (
 // String returns the state's name in lower case.
 func (s State) String() string { return [...]string{"up", "closing", "leaving", "closed"}[s] }
 
+// EffectsVersion identifies the set of effects that this version can apply. Nodes report it, so that a later version
+// can withhold new effects until all nodes have been upgraded.
+const EffectsVersion = 1
+
 // A Report is the state of a node, which it sends to all others periodically and after each change.
 type Report struct {
 	Identity
 	Seq        uint64 // orders the reports of one run of the node
+	Effects    uint64 // the node's EffectsVersion
 	Addr       string
 	State      State
 	Durable    bool
@@ -147,7 +152,7 @@ func (id *Identity) walk(c *codec) {
 
 func (r *Report) walk(c *codec) {
 	r.Identity.walk(c)
-	c.numbers(&r.Seq)
+	c.numbers(&r.Seq, &r.Effects)
 	c.text(&r.Addr)
 	bounded(c, &r.State, Up, Closed)
 	c.flag(&r.Durable)
