@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 module=github.com/residedb/reside
-dependents=(store/remote store/metrics store/miniredis) # the modules that users import and that require the root
+dependents=(store/remote store/metrics store/miniredis) # the modules that users import and that require only the root
 modcache=$(go env GOMODCACHE)
 
 # serve_head DIR makes the go command fetch Reside's modules from a new git repository in DIR, as it would fetch

@@ -21,7 +21,7 @@ jobs:
         # Together these are .ci/run, and at night .ci/run -full.
         parts: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["format vet lint", "test", "promises", "install", "race", "checked", "portable oldest systems", "browser", "fuzz", "soak"]'
+          && '["format vet lint", "test", "promises", "install", "race", "checked", "portable oldest systems", "browser", "fuzz", "soak", "chaos"]'
           || '["format vet lint", "test", "promises", "install", "race"]') }}
     steps:
       - uses: actions/checkout@v4
