@@ -60,7 +60,7 @@ func succeeded[T any](v T, err error) T {
 func TestSameAsLocal(t *testing.T) {
 	onTrios(t, func(t *testing.T, c trio) {
 		here := store.New(store.Options{})
-		defer here.Close()
+		t.Cleanup(func() { _ = here.Close() })
 		storetest.CompareScenarios(t, here, c.a.Store())
 		storetest.CompareCalls(t, here, c.leader.Store(), 5000, true)
 		storetest.CompareTransactions(t, here, c.b.Store(), 60, true)

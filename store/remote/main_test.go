@@ -71,13 +71,6 @@ func pause(ctx context.Context) bool {
 	}
 }
 
-func collect[T any](all iter.Seq2[T, error]) (list []T) {
-	for v, err := range all {
-		list = append(list, must(v, err))
-	}
-	return list
-}
-
 func firstOf[T any](all iter.Seq2[T, error]) (v T, err error) {
 	for v, err = range all {
 		break

@@ -14,7 +14,7 @@ import (
 
 func TestLocalSameAsSingleStore(t *testing.T) {
 	here, n := store.New(store.Options{}), newNode(t, 2, 0)
-	defer here.Close()
+	t.Cleanup(func() { _ = here.Close() })
 	storetest.CompareScenarios(t, here, n.local)
 	storetest.CompareCalls(t, here, n.local, 5000, true)
 }
