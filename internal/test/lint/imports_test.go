@@ -99,6 +99,7 @@ func layers() []row {
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
 		{"store/metrics/...", []string{"internal/sharding", "internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
 		{"internal/test/storetest", []string{"types", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
+		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
 		{"internal/cli/...", []string{"store/debug", "internal/bridge", "types", "store", "store/resp", "persist/...", "internal/server", "internal/base/redisconf", "internal/base/splitargs", "internal/vfs/...", "internal/wire", "internal/wire/client",
 			"internal/msgpack", "github.com/klauspost/compress/...", "golang.org/x/text/..."}},

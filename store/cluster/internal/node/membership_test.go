@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/internal/test/testenv"
-	"github.com/residedb/reside/store/cluster/internal/history"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 

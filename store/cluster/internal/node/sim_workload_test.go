@@ -15,8 +15,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/cluster/internal/history"
 	"github.com/residedb/reside/types"
 )
 
@@ -108,10 +108,13 @@ func (s *sim) record(fork *engine.Engine, hc history.Call) *call {
 	if s.unknown == nil {
 		s.unknown = map[string]int{}
 	}
-	s.unknown[hc.Key]++
+	mayWrite := hc != hc.Read()
+	if mayWrite {
+		s.unknown[hc.Key]++
+	}
 	c.then = func(err error) {
 		s.clock++
-		if op.End, op.Unknown = s.clock, errors.Is(err, engine.ErrUnknown); !op.Unknown {
+		if op.End, op.Unknown = s.clock, errors.Is(err, engine.ErrUnknown); mayWrite && !op.Unknown {
 			s.unknown[hc.Key]--
 		}
 		if fmt.Fprint(s.trace, op); err == nil || op.Unknown {
@@ -145,15 +148,16 @@ func (s *sim) randomCall() {
 	s.after(s.upTo(s.upTo(2*simTick)+1), s.randomCall)
 	s.calls++
 	c := history.Random(s.rng, s.calls)
-	if s.now/(5*time.Second)%2 == 0 && s.rng.IntN(8) > 0 { // stale reads need a deposed leader without pending writes
-		c = c.Read()
-	}
 	shard := sharding.OfKey([]byte(c.Key), s.shards)
 	leaders := slices.DeleteFunc(s.running(), func(m *machine) bool { return m.fork(shard) == nil })
 	if len(leaders) == 0 || s.unknown[c.Key] >= maxUnknown {
 		return
 	}
-	fork := leaders[s.rng.IntN(len(leaders))].fork(shard)
+	m := leaders[s.rng.IntN(len(leaders))]
+	if m.paused && s.rng.IntN(50) > 0 { // a stale read needs a deposed leader without pending writes
+		c = c.Read()
+	}
+	fork := m.fork(shard)
 	if s.record(fork, c); c.Kind == history.Set { // the copies must agree on expiry despite their clocks
 		ttl := time.Millisecond + s.upTo(3*time.Second)
 		s.begin(func(ctx context.Context) error {
