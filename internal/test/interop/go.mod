@@ -32,6 +32,7 @@ require (
 	github.com/google/btree v1.1.3 // indirect
 	github.com/klauspost/compress v1.20.2 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
+	github.com/residedb/reside/store/cluster v0.0.0
 	github.com/residedb/reside/store/miniredis v0.0.0
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
@@ -46,3 +47,5 @@ replace github.com/residedb/reside => ../../../
 replace github.com/residedb/reside/store/remote => ../../../store/remote
 
 replace github.com/residedb/reside/store/miniredis => ../../../store/miniredis
+
+replace github.com/residedb/reside/store/cluster => ../../../store/cluster
