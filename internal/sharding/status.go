@@ -28,12 +28,13 @@ type NodeStatus struct {
 
 // ShardStatus describes a shard.
 type ShardStatus struct {
-	FirstSlot, LastSlot int
-	Leader              string // the ID of the node that serves the shard; empty if there is none
-	Term                uint64 // the Raft term
-	Keys                int64
-	Members             []MemberStatus
-	MovingTo            string // the ID of a node that is receiving a copy in order to become a voter, or empty
+	FirstSlot int
+	LastSlot  int
+	Leader    string // the ID of the node that serves the shard; empty if there is none
+	Term      uint64 // the Raft term
+	Keys      int64
+	Members   []MemberStatus
+	MovingTo  string // the ID of a node that is receiving a copy in order to become a voter, or empty
 }
 
 // MemberStatus describes one copy of a shard.

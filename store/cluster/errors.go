@@ -15,7 +15,8 @@ var (
 	// ErrUnknown is returned by a write that may or may not have taken effect, because its leader failed or its
 	// context ended. Repeat the write only if it is idempotent. It is the same error as remote.ErrUnknown.
 	ErrUnknown = remote.ErrUnknown
-	// ErrUnavailable is returned by a call that gave up waiting for its shard to get a leader. The call had no effect.
+	// ErrUnavailable is returned by a call that gave up waiting for its shard to get a leader. The call had no effect,
+	// unless the error also matches ErrUnknown.
 	ErrUnavailable = sharding.ErrUnavailable
 	// ErrSecret is returned by Open if most peers have another secret.
 	ErrSecret = transport.ErrSecret

@@ -10,7 +10,7 @@ import (
 
 // A RecoveredShard describes a shard that Recover has restarted.
 type RecoveredShard struct {
-	Shard int
+	Shard int    // the shard's index in Status.Shards
 	From  string // the ID of the node whose copy was used; empty if no copy was reachable, so that the shard is now empty
 }
 

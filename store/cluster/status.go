@@ -34,12 +34,13 @@ type NodeStatus = sharding.NodeStatus
 
 // ShardStatus describes a shard. Its fields are:
 //
-//	FirstSlot, LastSlot int
-//	Leader              string // the ID of the node that serves the shard; empty if there is none
-//	Term                uint64 // the Raft term
-//	Keys                int64
-//	Members             []MemberStatus
-//	MovingTo            string // the ID of a node that is receiving a copy in order to become a voter, or empty
+//	FirstSlot int
+//	LastSlot  int
+//	Leader    string // the ID of the node that serves the shard; empty if there is none
+//	Term      uint64 // the Raft term
+//	Keys      int64
+//	Members   []MemberStatus
+//	MovingTo  string // the ID of a node that is receiving a copy in order to become a voter, or empty
 type ShardStatus = sharding.ShardStatus
 
 // MemberStatus describes one copy of a shard. Its fields are:

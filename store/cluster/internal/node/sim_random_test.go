@@ -97,7 +97,10 @@ func (f *faults) inject() {
 			f.cut[[2]*machine{m, o}], f.cut[[2]*machine{o, m}] = f.rng.IntN(2) == 0, f.rng.IntN(2) == 0
 		})
 	case 2:
-		m.paused, end = true, func() { m.paused = false }
+		if f.rng.IntN(2) == 0 { // when it resumes, it does not learn that it was deposed
+			f.isolate(m)
+		}
+		m.paused, end = true, func() { m.paused = false; f.after(time.Second, func() { clear(f.cut) }) }
 	case 3:
 		m.skew = f.upTo(time.Minute)
 	case 4:
