@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -24,14 +25,20 @@ func valueOf(i int) string { return fmt.Sprintf("%0100d", i) }
 
 // Fill stores the first n keys.
 func (c *child) Fill(n int, _ *none) error {
-	return forEach(n, func(i int) error {
-		for {
-			err := types.NewString[string](c.node.Store(), keyName(i)).Set(context.Background(), valueOf(i))
-			if !errors.Is(err, cluster.ErrUnknown) {
-				return err
-			}
+	return forEach(n, func(i int) error { return c.set(keyName(i), valueOf(i)) })
+}
+
+// Pad overwrites one key with size bytes, so that the log grows but the data does not.
+func (c *child) Pad(size int, _ *none) error { return c.set("padding", strings.Repeat("x", size)) }
+
+// set stores a string, and repeats the write while its outcome is unknown.
+func (c *child) set(key, value string) error {
+	for {
+		err := types.NewString[string](c.node.Store(), key).Set(context.Background(), value)
+		if !errors.Is(err, cluster.ErrUnknown) {
+			return err
 		}
-	})
+	}
 }
 
 // Verify checks that the node's copies have the first n keys.

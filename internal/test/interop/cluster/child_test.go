@@ -41,12 +41,12 @@ func TestMain(m *testing.M) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		defer pprof.StopCPUProfile()
 	}
 	if err := rpc.RegisterName("child", new(child)); err != nil {
 		log.Fatal(err)
 	}
 	rpc.ServeConn(pipes{os.Stdin, os.Stdout})
+	pprof.StopCPUProfile()
 }
 
 // pipes is the connection between the test and a child process.
