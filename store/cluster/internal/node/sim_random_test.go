@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"syscall"
 	"testing"
@@ -48,8 +49,9 @@ func randomRun(t *testing.T, seed uint64) (trace uint64) {
 		s.each((*machine).start)
 		s.startLoad()
 		f := &faults{sim: s}
-		for range 60 {
-			s.run(s.upTo(s.upTo(4*time.Second) + 1))
+		pace := time.Duration(4+s.rng.IntN(12)) * time.Second // in some runs most faults overlap, and in others few
+		for s.now < 80*time.Second {
+			s.run(s.upTo(s.upTo(pace) + 1))
 			f.inject()
 		}
 		s.run(maxFault)
@@ -57,6 +59,7 @@ func randomRun(t *testing.T, seed uint64) (trace uint64) {
 		s.run(5 * time.Second)
 		s.verify()
 		require.NotEmpty(t, s.history)
+		t.Logf("%d of %d calls were recorded; %d states of copies were compared", len(s.history), s.calls, len(s.digests))
 	})
 }
 
@@ -85,22 +88,25 @@ func (f *faults) victim() *machine {
 
 // inject starts one fault, and schedules its end.
 func (f *faults) inject() {
-	m, end := f.victim(), func() { clear(f.cut) }
+	m, end := f.victim(), func() {}
 	if m == nil {
 		return
 	}
+	reconnect := func() { maps.DeleteFunc(f.cut, func(link [2]*machine, _ bool) bool { return link[0] == m || link[1] == m }) }
 	switch node, disk := m.Node, m.faults; f.rng.IntN(12) {
 	case 0:
 		f.isolate(m)
+		end = reconnect
 	case 1:
 		f.each(func(o *machine) {
 			f.cut[[2]*machine{m, o}], f.cut[[2]*machine{o, m}] = f.rng.IntN(2) == 0, f.rng.IntN(2) == 0
 		})
+		end = reconnect
 	case 2:
 		if f.rng.IntN(2) == 0 { // when it resumes, it does not learn that it was deposed
 			f.isolate(m)
 		}
-		m.paused, end = true, func() { m.paused = false; f.after(time.Second, func() { clear(f.cut) }) }
+		m.paused, end = true, func() { m.paused = false; f.after(time.Second, reconnect) }
 	case 3:
 		m.skew = f.upTo(time.Minute)
 	case 4:
