@@ -21,7 +21,7 @@ func TestBackupAndRestore(t *testing.T) {
 	from := testcluster.Start(t, 3, func(o *cluster.Options) { o.Shards, o.Copies = 4, 2 })
 	s := from.Nodes[0].Store()
 	writeKeys(t, s, 1000)
-	require.NoError(t, types.NewString[string](s, "long").SetFor(ctx, strings.Repeat("x", 1<<20), time.Hour))
+	require.NoError(t, types.NewString[string](s, "long").SetFor(ctx, strings.Repeat("x", 3<<20), time.Hour))
 	forEachKey(t, 1000, func(i int) error {
 		_, err := types.NewHash[int, string](s, "hash").Set(ctx, i, strings.Repeat("x", i))
 		return err

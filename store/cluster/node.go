@@ -125,11 +125,15 @@ func (n *Node) Close() error {
 		ctx, cancel := context.WithTimeout(context.Background(), handoverTimeout)
 		defer cancel()
 		n.announce(func() { n.closing = true })
-		t, err := n.await(ctx, func(t *node.Topology) bool { return t.State() != protocol.Up && !t.HandingOver() })
+		done := func(t *node.Topology) bool { return t.State() != protocol.Up && !t.HandingOver() }
+		if t, err := n.await(ctx, done); err == nil && t.Others() > 0 {
+			// Calls that peers sent to the former leader must still get their redirects, and another node may have
+			// begun to close at the same moment.
+			time.Sleep(2 * n.opts.tick())
+			_, _ = n.await(ctx, done)
+		}
 		if ctx.Err() != nil {
 			n.front.Log().Emit("handover", slog.LevelWarn, "closing before the handover is complete")
-		} else if err == nil && t.Others() > 0 {
-			time.Sleep(2 * n.opts.tick()) // calls that peers sent to the former leader must still get their redirects
 		}
 		n.release()
 		for shard := range n.opts.Shards {

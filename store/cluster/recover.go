@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -21,14 +22,12 @@ type RecoveredShard struct {
 // copies. Call it only when they are stopped and their data is lost for good, and after starting all nodes that still
 // have data.
 func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
-	observed := n.core.Topology().Now() + 2*node.ElectionTimeout // a node that has just died still counts as reachable
-	t, err := n.await(ctx, func(t *node.Topology) bool { return t.Now() >= observed && t.Decided() })
+	losses, err := n.findLosses(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: cannot recover: %w", err)
 	}
 	var shards []RecoveredShard
 	var lastRequest node.Ticks
-	losses := t.Losses()
 	_, err = n.await(ctx, func(t *node.Topology) bool {
 		losses = slices.DeleteFunc(losses, func(l node.Loss) bool {
 			serving, recovered := t.Recovered(l)
@@ -41,13 +40,29 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 			lastRequest = t.Now()
 			n.core.Recover(slices.Clone(losses))
 		}
-		return len(losses) == 0
+		return !slices.ContainsFunc(losses, t.Survives)
 	})
+	if err == nil && len(losses) > 0 {
+		err = errors.New("the node with the most advanced copy has become unreachable; restart it, or recover again")
+	}
 	slices.SortFunc(shards, func(a, b RecoveredShard) int { return a.Shard - b.Shard })
 	if err != nil {
 		return shards, fmt.Errorf("cluster: recovery of %d shards is incomplete: %w", len(losses), err)
 	}
 	return shards, nil
+}
+
+// findLosses returns the shards that have lost their majority. It first waits for nodes that have just died to time out,
+// and for elections.
+func (n *Node) findLosses(ctx context.Context) ([]node.Loss, error) {
+	start := n.core.Topology().Now()
+	t, err := n.await(ctx, func(t *node.Topology) bool {
+		return t.Now()-start > 2*node.ElectionTimeout && t.Decided() || t.Now()-start > 20*node.ElectionTimeout
+	})
+	if err == nil && !t.Decided() {
+		err = errors.New("a shard has no leader although most of its voters are reachable; check the status, disks and network")
+	}
+	return t.Losses(), err
 }
 
 func recoveredShard(l node.Loss) RecoveredShard {

@@ -179,7 +179,9 @@ func (j *Journal) Wanted() bool { return j.wanted.Load() }
 
 // Flush makes the next round wanted if it is not empty. No caller waits for some records, such as those of expiry.
 func (j *Journal) Flush() {
-	j.Lock()
+	if !j.TryLock() { // a large record may take long to copy, and Flush is called again
+		return
+	}
 	defer j.Unlock()
 	if j.size > 0 {
 		j.want()

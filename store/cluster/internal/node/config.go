@@ -66,6 +66,8 @@ type Network interface {
 	Probe(addr string) transport.Probe
 	// Send queues a copy of frame for the Receive method of a node, and reports false if it was dropped.
 	Send(to uint64, lane transport.Lane, frame []byte) bool
+	// SendShared is like Send for a frame in two parts, and retains tail.
+	SendShared(to uint64, lane transport.Lane, head, tail []byte) bool
 	// SendSnapshot passes the output of write to the ReceiveSnapshot method of the node at addr.
 	SendSnapshot(addr string, write func(io.Writer) error) error
 }

@@ -19,12 +19,13 @@ type group struct {
 	data   *replica
 	lead   *leadership // nil unless the member is the leader
 
-	state   pb.HardState // the latest, which may not be on disk yet
-	last    entryID      // the end of the log, which may not be on disk yet
-	applied entryID      // the last entry that was submitted to data
-	config  pb.ConfState // the members as of applied
-	rounds  uint64       // the number of rounds started
-	writes  int          // writes that wait for the disk
+	state       pb.HardState // the latest, which may not be on disk yet
+	last        entryID      // the end of the log, which may not be on disk yet
+	applied     entryID      // the last entry that was submitted to data
+	config      pb.ConfState // the members as of applied
+	configEntry entryID      // the entry or snapshot that config comes from
+	rounds      uint64       // the number of rounds started
+	writes      int          // writes that wait for the disk
 
 	leaderSeen Ticks
 	campaignAt Ticks
@@ -124,6 +125,7 @@ func (g *group) apply(entries []pb.Entry) {
 			var change pb.ConfChangeV2
 			must(change.Unmarshal(entries[i].Data))
 			g.config, g.node.changed = *g.raft.ApplyConfChange(change), true
+			g.configEntry.advance(entries[:i+1])
 		}
 	}
 	g.data.apply(entries)
@@ -142,6 +144,9 @@ func (g *group) deliver(responses []pb.Message) {
 }
 
 func (g *group) send(m *pb.Message) {
+	if len(m.Entries) > 0 && g.lead != nil && !g.lead.shouldSend(m) {
+		return
+	}
 	lane := transport.Control
 	if m.Type == pb.MsgApp || m.Type == pb.MsgTimeoutNow {
 		lane = transport.Bulk
@@ -174,38 +179,17 @@ func (g *group) tick(t *Topology) {
 		g.raft.Tick()
 		g.resetElectionTimer()
 	default:
-		g.tickElection()
+		g.tickElection(t)
 	}
 	g.log.compact()
 	g.checkpoint()
 }
 
-// tickElection replaces Raft's own election timer. That one draws timeouts from crypto/rand, which a simulation cannot
-// repeat, and waits for up to twice the election timeout.
-func (g *group) tickElection() {
-	n := g.node
-	if n.now-g.leaderSeen >= ElectionTimeout {
-		must(g.raft.ForgetLeader()) // from now on, the member grants votes
-	}
-	if n.now >= g.campaignAt && g.writes == 0 && n.writer.fault == "" && isVoter(&g.config, g.member) {
-		must(g.raft.Campaign())
-		g.campaignAt = n.now + ElectionTimeout/3 + n.jitter() // a pre-vote disturbs no leader, so it is repeated soon
-	}
-}
-
-func (g *group) resetElectionTimer() {
-	if n := g.node; g.leaderSeen != n.now || g.campaignAt <= n.now+ElectionTimeout {
-		g.leaderSeen, g.campaignAt = n.now, n.now+ElectionTimeout+1+n.jitter()
-	}
-}
-
-// jitter returns a random delay that keeps members from campaigning together.
-func (n *Node) jitter() Ticks { return Ticks(n.cfg.Rand.Int64N(int64(ElectionTimeout * 2 / 5))) }
-
 func (g *group) report() protocol.Copy {
 	c := protocol.Copy{
 		Member: g.member, Epoch: g.epoch, Term: g.state.Term, LastTerm: g.last.term, LastIndex: g.last.index,
 		Applied: g.applied.index, Config: g.config, Keys: max(g.data.eng.Len(0), 0), Memory: max(g.data.eng.Memory(), 0),
+		ConfigTerm: g.configEntry.term, ConfigIndex: g.configEntry.index, Busy: g.data.backlog.Load() > maxBacklog/4,
 	}
 	if l := g.lead; l != nil {
 		c.Serving, c.Incoming, c.Progress = l.phase == serving, l.incoming, l.progress

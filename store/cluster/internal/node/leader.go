@@ -27,9 +27,10 @@ type leadership struct {
 	roundStart Ticks
 	barriers   []barrier
 
-	successor   uint64 // the member that leadership is transferred to
-	incoming    uint64 // see protocol.Copy
-	changeIndex uint64 // the entry of the last proposed membership change
+	successor   uint64               // the member that leadership is transferred to
+	incoming    uint64               // see protocol.Copy
+	changeIndex uint64               // the entry of the last proposed membership change
+	followers   map[uint64]*follower // by member
 	progress    []protocol.Progress
 	commits     [ElectionTimeout / 2]uint64 // the commit index at each recent tick
 }
@@ -64,7 +65,7 @@ func (g *group) checkLeadership() {
 		return
 	}
 	if g.lead == nil {
-		g.lead = &leadership{group: g, term: s.Term}
+		g.lead = &leadership{group: g, term: s.Term, followers: map[uint64]*follower{}}
 		for i := range g.lead.commits {
 			g.lead.commits[i] = s.Commit
 		}

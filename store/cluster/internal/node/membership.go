@@ -17,7 +17,8 @@ import (
 //	add a learner ▸ swap it with a voter, by joint consensus ▸ remove the former voter
 //
 // Every intermediate state is a valid configuration, from which the next leader continues. The former voter remains a
-// learner until the other voters know of the swap, because until then they may need its vote.
+// learner until the other voters know of the swap, because until then they may need its vote. See also
+// learnCommits.
 
 func isVoter(c *pb.ConfState, member uint64) bool {
 	return slices.Contains(c.Voters, member) || slices.Contains(c.VotersOutgoing, member)
@@ -54,7 +55,7 @@ func (l *leadership) measureProgress(t *Topology) {
 		node, c := t.copyOf(l.shard, member)
 		progress = append(progress, protocol.Progress{
 			Member: member, Lag: commit - min(p.Match, commit),
-			CaughtUp: c != nil && node.healthy() && p.Match >= *oldest && sameVoters(&c.Config, &l.config),
+			CaughtUp: c != nil && node.healthy() && !c.Busy && p.Match >= *oldest && sameVoters(&c.Config, &l.config),
 		})
 	})
 	if !slices.EqualFunc(progress, l.progress, func(a, b protocol.Progress) bool { return a.CaughtUp == b.CaughtUp }) {
@@ -76,7 +77,7 @@ func (l *leadership) reconcile(t *Topology) {
 		return
 	}
 	switch l.chooseIncoming(t); {
-	case l.incoming == 0 && len(l.config.Voters) > l.node.cfg.Copies:
+	case l.incoming == 0 && (len(l.config.Voters) > l.node.cfg.Copies || t.mustShrink(l.shard)):
 		l.shrink(t)
 	case l.incoming != 0 && !isMember(&l.config, l.incoming):
 		l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: l.incoming})
@@ -128,16 +129,31 @@ func (l *leadership) chooseIncoming(t *Topology) {
 		if node, c := t.copyOf(l.shard, l.incoming); c == nil || !node.eligible() || isVoter(&l.config, l.incoming) {
 			l.incoming, l.node.changed = 0, true
 		}
-		return
+		if !l.failing(l.incoming) {
+			return
+		}
 	}
-	to := t.placement().Repair(l.shard)
-	if to == 0 && t.move().Shard == l.shard {
-		to = t.move().To
-	}
+	to := l.target(t)
 	if member := t.memberOn(l.shard, to); l.canAdd(t, member) || slices.Contains(l.config.Learners, member) {
 		l.incoming, l.node.changed = member, true
 		l.node.log(slog.LevelInfo, "moving a copy", "shard", l.shard, "to", to.String())
 	}
+}
+
+// target returns the node that should become a voter, or 0. While the incoming member keeps failing, it returns only
+// another node that can repair the shard.
+func (l *leadership) target(t *Topology) protocol.NodeID {
+	if l.incoming != 0 {
+		p := t.newPlacement()
+		p.Nodes = slices.DeleteFunc(p.Nodes, func(id protocol.NodeID) bool { return l.failing(t.memberOn(l.shard, id)) })
+		p.Shards[l.shard].Incoming = 0
+		return p.Repair(l.shard)
+	}
+	to := t.placement().Repair(l.shard)
+	if to == 0 && t.move().Shard == l.shard {
+		return t.move().To
+	}
+	return to
 }
 
 // canAdd reports whether member is empty and outside the group. One that has data is about to be discarded.

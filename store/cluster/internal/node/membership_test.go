@@ -2,11 +2,13 @@ package node
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/internal/test/testenv"
@@ -206,38 +208,49 @@ func TestNewNodesDoNotFoundWhilePeerIsSilent(t *testing.T) {
 	})
 }
 
-func TestRecoverUsesMostAdvancedLog(t *testing.T) {
-	for _, durable := range []bool{false, true} {
-		scenario(t, simOptions{nodes: 5, copies: 5, durable: durable}, func(t *testing.T, s *sim) {
-			leader := s.leader(0)
-			others, commit := s.others(leader), leader.groups[0].state.Commit
-			behind, ahead := others[0], others[1]
-			s.filter = func(_, to *machine, m *protocol.Message) bool { return to != behind && m.Raft.Commit <= commit }
-			s.do(incr)
-			for _, m := range append(others[2:], leader) {
-				m.crash()
-			}
-			s.filter = nil
-			s.run(time.Minute)
-			require.Contains(t, behind.View().Shards[0].Down, "2 of 5 voters")
-			losses := behind.Topology().Losses()
-			require.Equal(t, []Loss{{Survivor: ahead.id}}, losses)
-
-			behind.Recover(losses)
-			require.Equal(t, "2", s.do(incr))
-			if durable {
-				s.each((*machine).crash)
-			}
-			s.each((*machine).start) // with disks, the old majority returns
-			s.verify()
-		})
-	}
+func TestGracefulDeparturesKeepMajority(t *testing.T) {
+	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
+		s.do(incr)
+		s.leader(0).close(protocol.Leaving)
+		s.leader(0).close(protocol.Leaving)
+		require.Equal(t, "2", s.do(incr))
+		require.Contains(t, s.leader(0).Status().Problems, "shard 0 has only 1 of 3 voters")
+		s.each((*machine).start)
+		s.verify()
+	})
 }
 
-func TestRecoverIsRefusedWithMajority(t *testing.T) {
-	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
-		s.machines[0].Recover([]Loss{{Survivor: s.machines[1].id}})
-		s.settle()
-		require.Zero(t, s.machines[1].groups[0].epoch)
-	})
+// The leader dies when the member with the longest log considers itself a learner, and the others need its vote.
+func TestElectionWithDifferentConfigurations(t *testing.T) {
+	for _, promotion := range []bool{true, false} {
+		scenario(t, simOptions{}, func(_ *testing.T, s *sim) {
+			leader, added := s.leader(0), s.addMachine()
+			removed := s.others(leader)[0]
+			s.found()
+			ahead, changes := removed, 0 // leaving the joint configuration is an empty change
+			if promotion {
+				ahead, changes = added, 2
+			}
+			change := uint64(math.MaxUint64)
+			s.filter = func(_, to *machine, m *protocol.Message) bool {
+				for _, e := range m.Raft.Entries {
+					if cc := new(pb.ConfChangeV2); e.Type != pb.EntryNormal && cc.Unmarshal(e.Data) == nil && len(cc.Changes) == changes {
+						change = e.Index
+					}
+					if e.Index > change && to != ahead {
+						return false
+					}
+				}
+				return m.Raft.Commit < change || (to == ahead) != promotion
+			}
+			for removed.SetState(protocol.Leaving); change == math.MaxUint64; {
+				s.run(100 * time.Microsecond)
+			}
+			s.record(leader.fork(0), incr)
+			s.run(simTick + simTick/2)
+			leader.wipe()
+			s.filter = nil
+			s.do(incr)
+		})
+	}
 }

@@ -202,8 +202,9 @@ func (n *Node) send(p *peer, lane transport.Lane, m *protocol.Message) {
 	if len(p.out[lane]) == 0 {
 		p.out[lane] = n.header().Append(p.out[lane])
 	}
-	if p.out[lane] = m.Append(p.out[lane]); len(p.out[lane]) >= frameBytes {
-		n.sendFrame(p, lane)
+	var tail []byte
+	if p.out[lane], tail = m.AppendShared(p.out[lane]); tail != nil || len(p.out[lane]) >= frameBytes {
+		n.sendFrame(p, lane, tail)
 	}
 }
 
@@ -211,14 +212,20 @@ func (n *Node) sendFrames() {
 	for _, p := range n.peers.list {
 		for lane, frame := range p.out {
 			if len(frame) > 0 {
-				n.sendFrame(p, transport.Lane(lane))
+				n.sendFrame(p, transport.Lane(lane), nil)
 			}
 		}
 	}
 }
 
-func (n *Node) sendFrame(p *peer, lane transport.Lane) {
-	if !n.cfg.Network.Send(uint64(p.id), lane, p.out[lane]) && lane == transport.Bulk {
+func (n *Node) sendFrame(p *peer, lane transport.Lane, tail []byte) {
+	var sent bool
+	if tail == nil {
+		sent = n.cfg.Network.Send(uint64(p.id), lane, p.out[lane])
+	} else {
+		sent = n.cfg.Network.SendShared(uint64(p.id), lane, p.out[lane], tail)
+	}
+	if !sent && lane == transport.Bulk {
 		for _, g := range n.groups {
 			g.reportUnreachable(p.id)
 		}

@@ -13,7 +13,7 @@ func (t *Topology) wantedVoters() int {
 }
 
 // complete reports whether every shard has a leader and its full number of voters, all of which are caught up and
-// staying. Any one node can then be stopped.
+// staying. With three or more, any one node can then be lost.
 func (t *Topology) complete() bool {
 	wanted := t.wantedVoters()
 	for shard := range t.shards {
@@ -108,6 +108,16 @@ func (t *Topology) Others() int {
 	return t.countNodes(func(n *nodeInfo) bool { return n.eligible() && n.Report != t.self })
 }
 
+// mustShrink reports whether a shard would lose its majority to voters that have announced their departure.
+func (t *Topology) mustShrink(shard int) bool {
+	voters := t.shards[shard].config.Voters
+	staying := t.count(shard, voters, (*nodeInfo).eligible)
+	departing := t.count(shard, voters, func(n *nodeInfo) bool {
+		return n.reachable && n.State == protocol.Leaving || n.State == protocol.Closed && !n.Durable
+	})
+	return staying > 0 && departing >= staying && staying+departing == len(voters)
+}
+
 // HandingOver reports whether a node that is closing or leaving still has a role that another node can take.
 func (t *Topology) HandingOver() bool {
 	for shard := range t.shards {
@@ -118,7 +128,7 @@ func (t *Topology) HandingOver() bool {
 		case successors > 0 && (s.leader == nil || s.leader.Member == own), len(s.config.VotersOutgoing) > 0:
 			return true
 		case t.self.State == protocol.Leaving &&
-			(t.Others() > successors || successors >= t.self.Cluster.Copies || !isVoter(&s.config, own)):
+			(t.Others() > successors || successors >= t.self.Cluster.Copies || !isVoter(&s.config, own) || t.mustShrink(shard)):
 			return true
 		}
 	}

@@ -58,7 +58,7 @@ func (l *raftLog) compact() {
 	}
 	first, err := l.FirstIndex()
 	must(err)
-	entries, needed := l.between(first, g.applied.index), l.firstNeeded()
+	entries, needed := l.between(first, g.applied.index), l.firstNeeded(first)
 	l.grown = sizeOf(l.unapplied())
 	limit, size := max(4*maxBacklog, g.data.eng.Memory()), int64(0)
 	for i := len(entries) - 1; i >= 0; i-- {
@@ -80,15 +80,16 @@ func (l *raftLog) unapplied() []pb.Entry {
 	return l.between(l.group.applied.index+1, last)
 }
 
-// firstNeeded returns the index of the first entry that a leader has yet to send to a healthy member.
-func (l *raftLog) firstNeeded() uint64 {
+// firstNeeded returns the index of the first entry that a leader has yet to send to a healthy member. A member
+// that lacks entries before oldest needs a snapshot instead.
+func (l *raftLog) firstNeeded(oldest uint64) uint64 {
 	g, first := l.group, uint64(math.MaxUint64)
 	if g.lead != nil {
 		g.raft.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
 			if p.State != tracker.StateProbe {
 				p.Next = max(p.Match, p.PendingSnapshot) + 1
 			}
-			if g.node.Topology().node(protocol.NodeOf(member)).healthy() {
+			if p.Next >= oldest && g.node.Topology().node(protocol.NodeOf(member)).healthy() {
 				first = min(first, p.Next)
 			}
 		})

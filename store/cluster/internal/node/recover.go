@@ -48,6 +48,9 @@ func (t *Topology) Recovered(l Loss) (serving, recovered bool) {
 	return s.leader != nil, s.epoch > l.epoch
 }
 
+// Survives reports whether the survivor of a loss is still reachable.
+func (t *Topology) Survives(l Loss) bool { return t.node(l.Survivor).reachable }
+
 // Decided reports whether each shard either is being served or has lost its majority.
 func (t *Topology) Decided() bool {
 	for shard, s := range t.shards {
@@ -89,6 +92,10 @@ func (g *group) beginRecovery() {
 func (g *group) continueRecovery() {
 	n := g.node
 	restart := func(saved disk.Snapshot) {
+		if g.cancelRecovery() {
+			n.discardFile(saved.File)
+			return
+		}
 		// The random half decides between recoveries on different sides of a partition.
 		s := &disk.Shard{Member: g.nextMember(), Epoch: (g.epoch>>32+1)<<32 | uint64(n.cfg.Rand.Uint32()), Snapshot: saved}
 		bootstrap(s, s.Member)
@@ -99,7 +106,18 @@ func (g *group) continueRecovery() {
 	}
 	if n.cfg.Dir == nil {
 		restart(disk.Snapshot{})
-	} else if g.writes == 0 && g.canExport() {
+	} else if g.writes == 0 && !g.cancelRecovery() && g.canSave() {
 		g.saveSnapshot(restart)
 	}
+}
+
+// cancelRecovery reports whether the other voters have regained a majority, and so may acknowledge new writes. In that
+// case it discards the copy, which has applied uncommitted entries.
+func (g *group) cancelRecovery() bool {
+	t := g.node.Topology()
+	if t.shards[g.shard].leader == nil && !t.hasMajority(g.shard, func(n *nodeInfo) bool { return n.reachable && n.Report != t.self }) {
+		return false
+	}
+	g.discard(g.epoch)
+	return true
 }

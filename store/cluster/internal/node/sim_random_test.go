@@ -56,7 +56,8 @@ func randomRun(t *testing.T, seed uint64) (trace uint64) {
 		}
 		s.run(maxFault)
 		f.heal()
-		s.run(5 * time.Second)
+		s.loaded = false
+		s.run(21 * time.Second) // a failed snapshot is listed as a problem for this long
 		s.verify()
 		require.NotEmpty(t, s.history)
 		t.Logf("%d of %d calls were recorded; %d states of copies were compared", len(s.history), s.calls, len(s.digests))
@@ -92,7 +93,9 @@ func (f *faults) inject() {
 	if m == nil {
 		return
 	}
-	reconnect := func() { maps.DeleteFunc(f.cut, func(link [2]*machine, _ bool) bool { return link[0] == m || link[1] == m }) }
+	reconnect := func() {
+		maps.DeleteFunc(f.cut, func(link [2]*machine, _ bool) bool { return link[0] == m || link[1] == m })
+	}
 	switch node, disk := m.Node, m.faults; f.rng.IntN(12) {
 	case 0:
 		f.isolate(m)
@@ -112,7 +115,11 @@ func (f *faults) inject() {
 	case 4:
 		f.loss = []float64{0.001, 0.02, 0.15}[f.rng.IntN(3)]
 	case 5:
-		node.SetState(protocol.Closing + protocol.State(f.rng.IntN(2)))
+		state := protocol.Closing
+		if leaver := f.machines[0].Node; leaver != nil && f.rng.IntN(2) == 0 { // only one, so that shards keep three voters
+			node, state = leaver, protocol.Leaving
+		}
+		node.SetState(state)
 		end = func() { node.SetState(protocol.Up) }
 	case 6:
 		m.slow, end = f.upTo(time.Second), func() { m.slow = 0 }

@@ -366,6 +366,10 @@ func (p *process) Send(id uint64, _ transport.Lane, frame []byte) bool {
 	return true
 }
 
+func (p *process) SendShared(id uint64, lane transport.Lane, head, tail []byte) bool {
+	return p.Send(id, lane, slices.Concat(head, tail))
+}
+
 func (p *process) SendSnapshot(addr string, write func(io.Writer) error) error {
 	s, to := p.sim, p.reach(func(m *machine) bool { return m.addr == addr && !m.paused })
 	var stream bytes.Buffer

@@ -19,7 +19,8 @@ import (
 // snapshots is the state of a group's snapshots.
 type snapshots struct {
 	exporting bool
-	retryAt   Ticks
+	saveAt    Ticks // the earliest time of the next attempt to save
+	failedAt  Ticks
 	failure   string // the reason why the last export failed, or empty
 	due       bool   // a checkpoint is wanted
 	saved     uint64 // the index of the snapshot on disk
@@ -35,10 +36,15 @@ func (g *group) metadata() pb.SnapshotMetadata {
 func (g *group) restore(meta pb.SnapshotMetadata) {
 	must(g.log.ApplySnapshot(pb.Snapshot{Metadata: meta}))
 	g.applied, g.config, g.snapshots.saved = entryID{meta.Term, meta.Index}, meta.ConfState, meta.Index
+	g.configEntry = g.applied
 }
 
 func (g *group) canExport() bool {
-	return !g.snapshots.exporting && g.node.exports < maxExports && g.node.now >= g.snapshots.retryAt
+	return !g.snapshots.exporting && g.node.exports < maxExports
+}
+
+func (g *group) canSave() bool {
+	return g.canExport() && g.node.now >= g.snapshots.saveAt && g.node.writer.fault == ""
 }
 
 // export takes a snapshot of the copy at g.applied, and passes it to consume in the background. It then calls done in
@@ -49,11 +55,9 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 	n.exports++
 	finish := func(err error) {
 		s.exporting, s.failure = false, ""
-		if n.exports--; err != nil {
-			s.retryAt = n.now + ElectionTimeout
-		}
+		n.exports--
 		if err != nil && err != engine.ErrSnapshotInProgress { // otherwise a backup is running
-			s.failure = "cannot " + action + ": " + err.Error()
+			s.failure, s.failedAt = "cannot "+action+": "+err.Error(), n.now
 			n.log(slog.LevelWarn, "cannot "+action, "shard", g.shard, "error", err.Error())
 		}
 		done(err)
@@ -80,9 +84,12 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 		saved.File, err = n.cfg.Dir.SaveSnapshot(func(w io.Writer) error { return n.WriteSnapshot(w, snap) })
 		return err
 	}, func(err error) {
-		if g.replaced {
+		switch {
+		case err != nil:
+			g.snapshots.saveAt = n.now + stallTimeout
+		case g.replaced:
 			n.discardFile(saved.File)
-		} else if err == nil {
+		default:
 			done(saved)
 		}
 	})
@@ -90,7 +97,7 @@ func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 
 // checkpoint saves a snapshot if one is due, so that the log on disk can be truncated.
 func (g *group) checkpoint() {
-	if !g.snapshots.due || !g.canExport() || g.node.writer.fault != "" {
+	if !g.snapshots.due || !g.canSave() {
 		return
 	}
 	g.saveSnapshot(func(saved disk.Snapshot) {

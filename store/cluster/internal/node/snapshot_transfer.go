@@ -26,10 +26,11 @@ type receivedSnapshot struct {
 
 func (g *group) sendSnapshot(m pb.Message) {
 	n, to := g.node, g.node.Topology().node(protocol.NodeOf(m.To))
-	if !g.canExport() || !to.healthy() {
+	if g.lead == nil || !g.canExport() || !to.healthy() || n.now < g.lead.follower(m.To).snapshotAt {
 		g.raft.ReportSnapshot(m.To, raft.SnapshotFailure)
 		return
 	}
+	f := g.lead.follower(m.To)
 	m.Snapshot = &pb.Snapshot{Metadata: g.metadata()} // entries may have been applied since Raft asked
 	frame := (&protocol.Message{Kind: protocol.KindRaft, Shard: g.shard, Epoch: g.epoch, Raft: m}).Append(n.header().Append(nil))
 	g.export("send a snapshot", func(snap *engine.Snapshot) error {
@@ -41,9 +42,14 @@ func (g *group) sendSnapshot(m pb.Message) {
 		})
 	}, func(err error) {
 		status := raft.SnapshotFailure
-		if err == nil {
-			status = raft.SnapshotFinish
+		switch err {
+		case nil:
+			status, f.failures = raft.SnapshotFinish, 0
 			n.counters.snapshotsSent++
+		case engine.ErrSnapshotInProgress:
+			f.snapshotAt = n.now + ElectionTimeout
+		default:
+			f.snapshotFailed(n.now)
 		}
 		g.raft.ReportSnapshot(m.To, status)
 	})

@@ -94,9 +94,12 @@ func (t *Topology) problems() (list []string) {
 		}
 	}
 	for shard, s := range t.shards {
-		if outage := t.Outage(shard); outage != "" {
+		switch outage := t.Outage(shard); {
+		case outage != "":
 			add("shard %d is unavailable: %s", shard, outage)
-		} else if s.leader != nil && len(s.config.Voters) < t.wantedVoters() {
+		case t.now-s.served > stallTimeout:
+			add("shard %d has had no reachable leader for ten election timeouts", shard)
+		case s.leader != nil && len(s.config.Voters) < t.wantedVoters():
 			add("shard %d has only %d of %d voters", shard, len(s.config.Voters), t.wantedVoters())
 		}
 	}

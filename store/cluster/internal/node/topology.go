@@ -54,6 +54,7 @@ type shardInfo struct {
 	applied uint64         // the highest index that any member has applied
 	config  pb.ConfState   // the members as of applied
 	leader  *protocol.Copy // nil if no reachable node serves the shard
+	served  Ticks          // the last time at which it had a leader
 }
 
 // Topology returns the node's current knowledge of the cluster.
@@ -81,8 +82,12 @@ func (n *Node) refresh() {
 		}
 	}
 	for shard, g := range n.groups {
-		t.shards[shard] = t.summarize(shard)
-		if failure := g.snapshots.failure; failure != "" && n.now < g.snapshots.retryAt+stallTimeout {
+		s := t.summarize(shard)
+		if s.served = n.now; s.leader == nil && shard < len(old.shards) {
+			s.served = old.shards[shard].served
+		}
+		t.shards[shard] = s
+		if failure := g.snapshots.failure; failure != "" && n.now < g.snapshots.failedAt+2*stallTimeout {
 			t.failures = append(t.failures, fmt.Sprintf("shard %d: %s", shard, failure))
 		}
 	}

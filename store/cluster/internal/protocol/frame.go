@@ -10,6 +10,7 @@
 package protocol
 
 import (
+	"encoding/binary"
 	"iter"
 	"math"
 
@@ -60,6 +61,23 @@ func (m *Message) Append(frame []byte) []byte {
 	c := codec{buf: frame}
 	m.walk(&c)
 	return c.buf
+}
+
+// AppendShared is like Append, but avoids copying a large entry or payload. If tail is not nil, it aliases m, and must
+// follow head in the frame.
+func (m *Message) AppendShared(frame []byte) (head, tail []byte) {
+	short := *m
+	switch entries := m.Raft.Entries; {
+	case len(entries) == 1 && len(entries[0].Data) > MaxAppendBytes:
+		short.Raft.Entries = []pb.Entry{entries[0]}
+		tail, short.Raft.Entries[0].Data = entries[0].Data, nil
+	case len(m.Published.Payload) > MaxAppendBytes:
+		tail, short.Published.Payload = m.Published.Payload, nil
+	default:
+		return m.Append(frame), nil
+	}
+	head = short.Append(frame) // ends with the length 0
+	return binary.AppendUvarint(head[:len(head)-1], uint64(len(tail))), tail
 }
 
 // Decode calls handle with each message of a frame from the given node, until it meets a malformed one. The Message

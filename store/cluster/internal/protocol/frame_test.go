@@ -23,7 +23,7 @@ func samples() []Message {
 		{Kind: KindReport, Report: &Report{
 			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7, 9}}}, Seq: 2, Addr: "a:1", State: Leaving,
 			Durable: true, Everywhere: true, Fault: "full", Peers: []string{"b:1"},
-			Copies: []Copy{{from, 1, 2, 3, 4, 5, config, 6, 7, true, to, []Progress{{to, 8, true}}}},
+			Copies: []Copy{{from, 1, 2, 3, 4, 5, config, 2, 4, 6, 7, true, true, to, []Progress{{to, 8, true}}}},
 		}},
 		{Kind: KindRaft, Raft: pb.Message{
 			Type: pb.MsgSnap, From: from, To: to, Term: 5, Reject: true, RejectHint: 3, Context: []byte("x"),
@@ -52,6 +52,16 @@ func TestRoundTrip(t *testing.T) {
 	got, err := decode(encode(samples()...))
 	require.NoError(t, err)
 	require.Equal(t, samples(), got)
+}
+
+func TestAppendShared(t *testing.T) {
+	large, entry, published := make([]byte, MaxAppendBytes+1), samples()[0], samples()[3]
+	entry.Raft.Entries, published.Published.Payload = []pb.Entry{{Data: large}}, large
+	for _, m := range []Message{entry, published} {
+		head, tail := m.AppendShared(nil)
+		require.Same(t, &large[0], &tail[0])
+		require.True(t, string(m.Append(nil)) == string(head)+string(tail))
+	}
 }
 
 func TestStoredFormatsAreStable(t *testing.T) {

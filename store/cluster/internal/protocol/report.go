@@ -93,13 +93,15 @@ type Report struct {
 
 // A Copy is the state of a node's member of one shard.
 type Copy struct {
-	Member              uint64
-	Epoch               uint64 // increases when the shard is recovered from a lost majority
-	Term                uint64
-	LastTerm, LastIndex uint64       // the end of the log
-	Applied             uint64       // 0 if the copy has not received the shard's data
-	Config              pb.ConfState // the shard's members as of Applied
-	Keys, Memory        int64
+	Member                  uint64
+	Epoch                   uint64 // increases when the shard is recovered from a lost majority
+	Term                    uint64
+	LastTerm, LastIndex     uint64       // the end of the log
+	Applied                 uint64       // 0 if the copy has not received the shard's data
+	Config                  pb.ConfState // the shard's members as of Applied
+	ConfigTerm, ConfigIndex uint64       // the committed entry or the snapshot that Config comes from
+	Keys, Memory            int64
+	Busy                    bool // the copy's data is far behind Applied
 
 	// Only a leader sets these:
 	Serving  bool
@@ -167,7 +169,8 @@ func (r *Report) walk(c *codec) {
 }
 
 func (p *Copy) walk(c *codec) {
-	c.numbers(&p.Member, &p.Epoch, &p.Term, &p.LastTerm, &p.LastIndex, &p.Applied, &p.Incoming)
+	c.numbers(&p.Member, &p.Epoch, &p.Term, &p.LastTerm, &p.LastIndex, &p.Applied, &p.ConfigTerm, &p.ConfigIndex, &p.Incoming)
+	c.flag(&p.Busy)
 	walkConfig(c, &p.Config)
 	bounded(c, &p.Keys, 0, 1<<53)
 	bounded(c, &p.Memory, 0, 1<<53)

@@ -28,9 +28,16 @@ type sender struct {
 
 	mu          sync.Mutex
 	buf         []byte
-	backlog     [][]byte // a large frame and the bytes after it, which feed moves to the queue
-	backlogSize int64
+	backlog     []piece // a large frame and the bytes after it, which feed moves to the queue
+	backlogSize int64   // excludes shared pieces
+	sharedSize  int64
 	closed      bool
+}
+
+// A piece is a part of a frame.
+type piece struct {
+	data    []byte
+	counter *int64 // the sender's size that includes data
 }
 
 func newSender(c net.Conn, log *asynclog.Log) *sender {
@@ -68,6 +75,26 @@ func (s *sender) addBacklog(length uint32, frame []byte) bool {
 	if s.closed {
 		return false
 	}
+	s.push(piece{binary.BigEndian.AppendUint32(nil, length), &s.backlogSize}, piece{frame, &s.backlogSize})
+	return true
+}
+
+// sendShared queues a frame that consists of a copy of head, and tail itself.
+func (s *sender) sendShared(head, tail []byte) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || max(s.queue.Buffered()+s.backlogSize, s.sharedSize) >= maxQueued {
+		return false
+	}
+	head = append(binary.BigEndian.AppendUint32(nil, uint32(len(head)+len(tail))), head...)
+	s.backlogSize += int64(len(head))
+	s.sharedSize += int64(len(tail))
+	s.push(piece{head, &s.backlogSize}, piece{tail, &s.sharedSize})
+	return true
+}
+
+// push appends pieces to the backlog. The caller must hold s.mu.
+func (s *sender) push(pieces ...piece) {
 	if len(s.backlog) == 0 {
 		s.feeder.Go(func() {
 			if contain(s.log, s.feed) != nil {
@@ -75,8 +102,7 @@ func (s *sender) addBacklog(length uint32, frame []byte) bool {
 			}
 		})
 	}
-	s.backlog = append(s.backlog, binary.BigEndian.AppendUint32(nil, length), frame)
-	return true
+	s.backlog = append(s.backlog, pieces...)
 }
 
 // feed moves the backlog to the queue as fast as that drains.
@@ -94,11 +120,11 @@ func (s *sender) feed() error {
 func (s *sender) feedPiece() (more bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.backlog[0]
-	n, err := s.queue.Write(b[:min(len(b), bufferSize)])
-	s.backlog[0], s.backlogSize = b[n:], s.backlogSize-int64(n)
-	if n == len(b) {
-		s.backlog[0], s.backlog = nil, s.backlog[1:]
+	p := &s.backlog[0]
+	n, err := s.queue.Write(p.data[:min(len(p.data), bufferSize)])
+	*p.counter -= int64(n)
+	if p.data = p.data[n:]; len(p.data) == 0 {
+		*p, s.backlog = piece{}, s.backlog[1:]
 	}
 	return len(s.backlog) > 0, err
 }

@@ -91,6 +91,15 @@ func (t *Transport) Send(to uint64, lane Lane, frame []byte) bool {
 	return l != nil && len(frame) <= MaxFrame && l.lanes[lane].send(uint32(len(frame)), frame)
 }
 
+// SendShared is like Send for a frame that consists of head and tail. It retains tail, which must never change, instead
+// of copying it. Such tails have a queue limit of their own, so a large one does not cause small frames to be dropped.
+func (t *Transport) SendShared(to uint64, lane Lane, head, tail []byte) bool {
+	t.mu.RLock()
+	l := t.routes[to]
+	t.mu.RUnlock()
+	return l != nil && len(head)+len(tail) <= MaxFrame && l.lanes[lane].sendShared(head, tail)
+}
+
 // Open opens an authenticated stream to the node at addr. The context applies only until Open returns.
 func (t *Transport) Open(ctx context.Context, addr string, s Service) (net.Conn, error) {
 	if t.ctx.Err() != nil {

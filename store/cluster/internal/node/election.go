@@ -1,0 +1,45 @@
+package node
+
+import pb "go.etcd.io/raft/v3/raftpb"
+
+// tickElection replaces Raft's own election timer. That one draws timeouts from crypto/rand, which a simulation cannot
+// repeat, and waits for up to twice the election timeout.
+func (g *group) tickElection(t *Topology) {
+	n := g.node
+	if n.now-g.leaderSeen >= ElectionTimeout {
+		g.learnCommits(t)
+		must(g.raft.ForgetLeader()) // from now on, the member grants votes
+	}
+	if n.now >= g.campaignAt && g.writes == 0 && n.writer.fault == "" && isVoter(&g.config, g.member) {
+		must(g.raft.Campaign())
+		g.campaignAt = n.now + ElectionTimeout/3 + n.jitter() // a pre-vote disturbs no leader, so it is repeated soon
+	}
+}
+
+func (g *group) resetElectionTimer() {
+	if n := g.node; g.leaderSeen != n.now || g.campaignAt <= n.now+ElectionTimeout {
+		g.leaderSeen, g.campaignAt = n.now, n.now+ElectionTimeout+1+n.jitter()
+	}
+}
+
+// jitter returns a random delay that keeps members from campaigning together.
+func (n *Node) jitter() Ticks { return Ticks(n.cfg.Rand.Int64N(int64(ElectionTimeout * 2 / 5))) }
+
+// learnCommits commits the membership changes in the log that another member has applied.
+//
+// A change takes effect on a member when it learns of the commit, which Raft sends only from a leader. If the leader
+// dies first, a member with the longest log can consider itself a learner while the others need its vote. It would
+// then neither campaign nor grant that vote. Entries with equal index and term have equal predecessors, so the commit is
+// as certain as one from a leader.
+func (g *group) learnCommits(t *Topology) {
+	for _, node := range t.nodes {
+		_, c := t.copyOf(g.shard, t.memberOn(g.shard, node.Node))
+		if c == nil || c.ConfigIndex <= g.state.Commit || g.writes > 0 {
+			continue
+		}
+		if term, err := g.log.Term(c.ConfigIndex); err == nil && term == c.ConfigTerm {
+			noMember := g.node.id.FirstMember() - 1 // send drops the response to it
+			g.step(&pb.Message{Type: pb.MsgHeartbeat, From: noMember, To: g.member, Term: g.state.Term, Commit: c.ConfigIndex})
+		}
+	}
+}
