@@ -22,6 +22,10 @@ func clockExceptions() map[string]string {
 		"store/debug/history.go":                  "the time axis of the plots",
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
+
+		"internal/test/interop/cluster/bench_test.go":         "measures idle processes",
+		"internal/test/interop/cluster/chaos_test.go":         "faults of processes last for a real time",
+		"internal/test/interop/cluster/child_network_test.go": "delays real connections",
 	}
 }
 

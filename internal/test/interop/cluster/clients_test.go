@@ -30,7 +30,7 @@ func TestClientsFollowFailover(t *testing.T) {
 
 func testClients(t *testing.T, shards int, stop func(*process)) {
 	t.Parallel()
-	cli := redisCLI{t: t, path: oracle.LookPath(t, "redis-cli")}
+	cli := redisCLI{t: t, path: oracle.LookPath(t, "redis-cli"), pace: time.Tick(20 * time.Millisecond)}
 	f := startFleet(t, layout{Config: Config{Shards: shards, Timeout: 500 * time.Millisecond, ReplaceAfter: time.Second}})
 	victim := f.leader(0)
 	cli.addr = f.addrs[(victim+1)%3]
@@ -76,6 +76,7 @@ func rueidisIncr(t *testing.T, addrs []string) incrFunc {
 type redisCLI struct {
 	t          *testing.T
 	path, addr string
+	pace       <-chan time.Time // limits the CPU time that incr spends on starting processes
 }
 
 func (c redisCLI) run(args ...string) (string, error) {
@@ -89,7 +90,7 @@ func (c redisCLI) run(args ...string) (string, error) {
 }
 
 func (c redisCLI) incr(key string) (int64, error) {
-	time.Sleep(30 * time.Millisecond) // limits the CPU time spent on starting processes
+	<-c.pace
 	out, err := c.run("-c", "-u", "redis://"+c.addr, "INCR", key)
 	if err != nil {
 		return 0, err

@@ -146,9 +146,9 @@ func (f *fleet) settle() {
 // eventually polls check until it returns nil.
 func eventually(t testing.TB, check func() error) {
 	t.Helper()
-	err := check()
+	poll, err := time.Tick(20*time.Millisecond), check()
 	for start := time.Now(); err != nil && time.Since(start) < hangTimeout && !t.Failed(); err = check() {
-		time.Sleep(20 * time.Millisecond)
+		<-poll
 	}
 	require.NoError(t, err)
 }
