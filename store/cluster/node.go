@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/engine"
@@ -24,6 +25,7 @@ type Node struct {
 	network      network
 	store, local *store.Store
 	tasks        sync.WaitGroup
+	hadClients   atomic.Bool // a Redis client has connected
 
 	mu       sync.Mutex
 	leavers  int  // calls of Leave that are in progress or have succeeded
@@ -127,10 +129,8 @@ func (n *Node) Close() error {
 		n.announce(func() { n.closing = true })
 		done := func(t *node.Topology) bool { return t.State() != protocol.Up && !t.HandingOver() }
 		if t, err := n.await(ctx, done); err == nil && t.Others() > 0 {
-			// Calls that peers sent to the former leader must still get their redirects, and another node may have
-			// begun to close at the same moment.
-			time.Sleep(2 * n.opts.tick())
-			_, _ = n.await(ctx, done)
+			time.Sleep(n.linger())
+			_, _ = n.await(ctx, done) // another node may have begun to close meanwhile
 		}
 		if ctx.Err() != nil {
 			n.front.Log().Emit("handover", slog.LevelWarn, "closing before the handover is complete")
@@ -141,6 +141,14 @@ func (n *Node) Close() error {
 		}
 	})
 	return n.closeErr
+}
+
+// linger returns how long a closing node keeps redirecting calls after the handover.
+func (n *Node) linger() time.Duration {
+	if n.hadClients.Load() { // rueidis reloads the slots up to a second after a redirection
+		return 2*n.opts.tick() + 1500*time.Millisecond
+	}
+	return 2 * n.opts.tick()
 }
 
 // drain rejects new calls, and lets those in progress finish.

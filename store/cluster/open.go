@@ -99,7 +99,7 @@ func (n *Node) start(context.Context) error {
 	}
 	n.network.Transport = transport.New(transport.Config{
 		Node: uint64(n.core.ID()), Secret: o.Secret, ServerTLS: o.Server.TLS, ClientTLS: o.PeerTLS, Dial: o.Dial,
-		Timeout: o.Timeout, Log: n.front.Log(), Stream: n.serveStream, Client: n.server.ServeConn,
+		Timeout: o.Timeout, Log: n.front.Log(), Stream: n.serveStream, Client: n.serveClient,
 		Receive: func(from uint64, frame []byte) error { n.core.Receive(protocol.NodeID(from), frame); return nil },
 	})
 	n.onClose(n.network.Close)

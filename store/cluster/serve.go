@@ -15,6 +15,11 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
 
+func (n *Node) serveClient(conn net.Conn) {
+	n.hadClients.Store(true)
+	n.server.ServeConn(conn)
+}
+
 // serveStream serves a request from a peer or from the program reside-cluster.
 func (n *Node) serveStream(from uint64, s transport.Service, conn net.Conn) {
 	n.mu.Lock()
