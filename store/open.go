@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -119,8 +117,8 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if isNodeDir(dir) {
-		return nil, fmt.Errorf("reside: cannot open the store in %q: the directory belongs to a cluster node; use package cluster", dir)
+	if err := vfs.RejectNodeDir(dir); err != nil {
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
 	fs, err := vfs.OS(dir)
 	if err != nil {
@@ -136,12 +134,6 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	}
 	s.persistence.manager.Dir, s.persistence.manager.NoMappedTail = dir, o.Durability.NoMappedTail
 	return s, nil
-}
-
-// isNodeDir reports whether dir has the manifest of a node of package cluster.
-func isNodeDir(dir string) bool {
-	entries, _ := os.ReadDir(dir) // unlike os.Stat, it is case-sensitive on all systems
-	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == "NODE" && !e.IsDir() })
 }
 
 // OpenBackend opens a store that is persisted in the custom backends Durability.Snapshots and Durability.Log

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -34,6 +35,9 @@ type VerifiedSnapshot struct {
 func Verify(ctx context.Context, dir string) (Verification, error) {
 	var v Verification
 	if _, err := os.Stat(dir); err != nil {
+		return v, err
+	}
+	if err := vfs.RejectNodeDir(dir); err != nil {
 		return v, err
 	}
 	newest, err := v.verifySnapshots(ctx, dir)

@@ -103,7 +103,7 @@ func (n *Node) writeShard(ctx context.Context, shard int, w io.Writer) error {
 // the whole backup into this process's memory, so a corrupt one changes nothing. It is not atomic: after any other
 // failure, flush the cluster and call it again.
 func (n *Node) Restore(ctx context.Context, r io.Reader) error {
-	if _, err := backup.Restore(ctx, n.store, r); err != nil {
+	if _, err := backup.Restore(ctx, n.store, r, false); err != nil {
 		return fmt.Errorf("cluster: cannot restore the backup: %w", err)
 	}
 	return nil

@@ -38,7 +38,12 @@ func TestBackupAndRestore(t *testing.T) {
 	to := testcluster.Start(t, 1, func(o *cluster.Options) { o.Shards = 3 }).Nodes[0]
 	require.ErrorIs(t, to.Restore(ctx, bytes.NewReader(backup.Bytes()[:backup.Len()-1])), persist.ErrCorrupt)
 	require.NoError(t, to.Restore(ctx, bytes.NewReader(backup.Bytes())))
-	require.ErrorIs(t, to.Restore(ctx, &backup), cluster.ErrNotEmpty)
+	require.ErrorIs(t, to.Restore(ctx, bytes.NewReader(backup.Bytes())), cluster.ErrNotEmpty)
+
+	for _, policy := range []store.Policy{store.NoEviction, store.AllKeysLRU} {
+		small := testcluster.Start(t, 1, func(o *cluster.Options) { o.MaxMemory, o.Eviction = 10000, policy }).Nodes[0]
+		require.ErrorContains(t, small.Restore(ctx, bytes.NewReader(backup.Bytes())), "does not fit")
+	}
 
 	require.Equal(t, ":7", sendInline(t, to, nil, "FCALL f 1 foo"))
 	for _, s := range []*store.Store{single, to.Store()} {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync/atomic"
@@ -53,7 +54,7 @@ func (w *network) resolve(ctx context.Context) error {
 		return err
 	})
 	if w.seeds.Store(&s); errors.Is(s.err, errAddress) {
-		return s.err
+		return fmt.Errorf("cluster: Options.Peers: %w", s.err)
 	}
 	return nil
 }

@@ -87,7 +87,8 @@ func (n *Node) await(ctx context.Context, done func(*node.Topology) bool) (*node
 // The node's stores keep working until Close. If Leave fails, the node remains a member.
 func (n *Node) Leave(ctx context.Context) error {
 	blocked := func(t *node.Topology) bool { return t.Copies() > 0 && t.Others() < n.opts.Copies }
-	t, err := n.await(ctx, func(t *node.Topology) bool { return !t.Starting() || !blocked(t) })
+	limit := n.core.Topology().Now() + 2*node.ElectionTimeout // a node that has just joined may not have reported yet
+	t, err := n.await(ctx, func(t *node.Topology) bool { return t.Now() > limit || !blocked(t) })
 	if err == nil && !blocked(t) {
 		n.announce(func() { n.leavers++ })
 		t, err = n.await(ctx, func(t *node.Topology) bool { return t.State() == protocol.Leaving && t.Copies() == 0 || blocked(t) })

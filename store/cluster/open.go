@@ -2,15 +2,15 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"path/filepath"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/handles"
@@ -32,9 +32,11 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 			_ = l.Close()
 		}
 	})
-	for _, step := range []func(context.Context) error{n.prepare, n.load, n.start, n.join} {
+	for _, step := range []func(context.Context) error{n.prepare, n.load, n.connect, n.start, n.join} {
 		if err := step(ctx); err != nil {
-			n.release()
+			if n.release(); errors.Is(err, persist.ErrCorrupt) {
+				err = fmt.Errorf("%w; %s", err, node.CorruptionRemedy)
+			}
 			return nil, err
 		}
 	}
@@ -67,7 +69,7 @@ func (n *Node) load(ctx context.Context) (err error) {
 	}
 	var stored disk.Contents
 	if o.Dir != "" {
-		if cfg.Dir, stored, err = openDir(ctx, o.Dir); err != nil {
+		if cfg.Dir, stored, err = n.openDir(ctx); err != nil {
 			return fmt.Errorf("cluster: cannot open directory %s: %w", o.Dir, err)
 		}
 		n.onClose(func() { n.closeErr = cfg.Dir.Close() })
@@ -77,20 +79,8 @@ func (n *Node) load(ctx context.Context) (err error) {
 	return err
 }
 
-func openDir(ctx context.Context, path string) (*disk.Dir, disk.Contents, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return nil, disk.Contents{}, err
-	}
-	fs, err := vfs.OS(path)
-	if err != nil {
-		return nil, disk.Contents{}, err
-	}
-	return disk.Open(ctx, fs, disk.Options{})
-}
-
-// start starts serving peers, clients and handles.
-func (n *Node) start(context.Context) error {
+// connect starts accepting peers and clients.
+func (n *Node) connect(ctx context.Context) error {
 	o := &n.opts
 	n.server = server.NewSharded(n.front, n.core, server.Options(o.Server))
 	n.onClose(func() { _ = n.server.Close() })
@@ -102,10 +92,19 @@ func (n *Node) start(context.Context) error {
 		Timeout: o.Timeout, Log: n.front.Log(), Stream: n.serveStream, Client: n.serveClient,
 		Receive: func(from uint64, frame []byte) error { n.core.Receive(protocol.NodeID(from), frame); return nil },
 	})
-	n.onClose(n.network.Close)
+	n.onClose(func() { n.core.Stop(); n.network.Close() })
 	n.tasks.Go(func() { n.accept(o.Listener) })
 	n.tasks.Go(n.network.followPeers)
+	if o.Dir == "" {
+		return nil
+	}
+	n.tasks.Go(n.watchDir)
+	return n.checkNotCloned(ctx)
+}
 
+// start starts Raft and creates the stores.
+func (n *Node) start(context.Context) error {
+	o := &n.opts
 	stopped := make(chan struct{})
 	n.tasks.Go(func() {
 		defer close(stopped)

@@ -138,8 +138,10 @@ func (o *Options) listen() error {
 	if tcp, ok := o.Listener.Addr().(*net.TCPAddr); len(o.Secret) < minSecret && (!ok || !tcp.IP.IsLoopback()) {
 		return fmt.Errorf("cluster: Options.Secret must have at least %d bytes for a node that listens beyond loopback", minSecret)
 	}
-	o.Addr, err = normalize(net.JoinHostPort(host, port))
-	return err
+	if o.Addr, err = normalize(net.JoinHostPort(host, port)); err != nil {
+		return fmt.Errorf("cluster: Options.Addr: %w", err)
+	}
+	return nil
 }
 
 func (o *Options) tick() time.Duration { return o.Timeout / time.Duration(node.ElectionTimeout) }

@@ -47,7 +47,7 @@ func normalize(addr string) (string, error) {
 	host, service, err := net.SplitHostPort(strings.TrimSpace(addr))
 	port, portErr := strconv.ParseUint(service, 10, 16)
 	if err != nil || portErr != nil || port == 0 || strings.ContainsAny(host, " ,/@") {
-		return "", fmt.Errorf("cluster: invalid address %q: %w", addr, errAddress)
+		return "", fmt.Errorf("invalid address %q: %w", addr, errAddress)
 	}
 	return net.JoinHostPort(cmp.Or(host, "127.0.0.1"), strconv.FormatUint(port, 10)), nil
 }

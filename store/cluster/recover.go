@@ -57,10 +57,10 @@ func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 func (n *Node) findLosses(ctx context.Context) ([]node.Loss, error) {
 	start := n.core.Topology().Now()
 	t, err := n.await(ctx, func(t *node.Topology) bool {
-		return t.Now()-start > 2*node.ElectionTimeout && t.Decided() || t.Now()-start > 20*node.ElectionTimeout
+		return t.Now()-start > 2*node.ElectionTimeout && t.Decided() || t.Now()-start > 10*node.ElectionTimeout
 	})
 	if err == nil && !t.Decided() {
-		err = errors.New("a shard has no leader although most of its voters are reachable; check the status, disks and network")
+		err = errors.New("a shard has no leader although most of its voters are reachable; nothing was changed, and the status may show the cause")
 	}
 	return t.Losses(), err
 }

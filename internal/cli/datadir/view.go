@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/snapshot"
 )
 
@@ -66,6 +67,9 @@ const maxRecopies = 4
 // Open opens the files of the store in dir for reading. The returned View includes everything that was written to
 // them before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
+	if err := vfs.RejectNodeDir(dir); err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
 	copies := map[string][]byte{}
 	for try := 0; ctx.Err() == nil; try++ {
 		if try < maxRecopies {

@@ -236,3 +236,12 @@ func TestFixADirectoryOfRedis(t *testing.T) {
 	require.False(t, sh.redisCheckAOF("--fix "+manifest))
 	require.Equal(t, before, sh.files("."))
 }
+
+func TestDirectoryOfClusterNodeIsRefused(t *testing.T) {
+	sh := newShell(t)
+	sh.write("NODE", "")
+	sh.write("LOCK", "")
+	for _, line := range []string{"backup . out.backup", "verify .", "inspect .", "keys .", "get . key"} {
+		sh.requireOutput(3, line, "belongs to a cluster node")
+	}
+}

@@ -35,10 +35,21 @@ func (a *app) admin(syntax, usage string, action func(context.Context, *session)
 		defer t.Close()
 		s := &session{Client: rpc.Client{Transport: t}, arg: arg}
 		if s.status, err = rpc.Get[cluster.Status](ctx, rpc.Client{Transport: t, Idle: time.Minute}, a.addr, rpc.Status); err != nil {
-			return fmt.Errorf("cannot connect to the node at %s: %w", a.addr, err)
+			return fmt.Errorf("cannot connect to the node at %s: %w", a.addr, explain(err))
 		}
 		return action(ctx, s)
 	}, flags...)
+}
+
+// explain replaces the remedies that are meant for nodes.
+func explain(err error) error {
+	switch {
+	case errors.Is(err, transport.ErrSecret):
+		return errors.New("wrong secret; check $" + secretEnv + " or --secret-file")
+	case errors.Is(err, transport.ErrTLS):
+		return errors.New("only one side uses TLS; pass --tls if the node does")
+	}
+	return err
 }
 
 func (a *app) leave() *cli.Command {
@@ -46,6 +57,8 @@ func (a *app) leave() *cli.Command {
 		err := s.Call(ctx, a.addr, rpc.Leave, nil, io.Discard)
 		if err == nil {
 			a.Notef("Node %s has no copies left. You can stop it now.", s.status.Self)
+		} else if ctx.Err() != nil {
+			return errors.New("interrupted; the node remains a member, although some of its copies may have moved")
 		}
 		return err
 	})
@@ -68,6 +81,9 @@ func (a *app) backup() *cli.Command {
 			report, err = snapshot.Verify(ctx, io.TeeReader(in, w), snapshot.Options{Name: "the backup"})
 			return err
 		})
+		if err != nil && ctx.Err() != nil {
+			return errors.New("interrupted; no backup was written")
+		}
 		if err != nil || s.arg == "-" {
 			return err
 		}
@@ -76,19 +92,23 @@ func (a *app) backup() *cli.Command {
 }
 
 func (a *app) restore() *cli.Command {
+	var flush bool
 	return a.admin("restore FILE", "write a backup to an empty cluster", func(ctx context.Context, s *session) (err error) {
-		in, err := file.Open(s.arg, a.In)
+		in, err := file.OpenMetered(s.arg, a.Console)
 		if err != nil {
 			return err
 		}
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.Dial(ctx, addr, rpc.Commands) }
 		dst := remote.New(remote.Options{Addresses: []string{a.addr}, Dial: dial, Timeout: time.Minute})
-		keys, err := backup.Restore(ctx, dst, in)
+		keys, err := backup.Restore(ctx, dst, in, flush)
+		if errors.Is(err, backup.ErrNotEmpty) {
+			err = errors.New("the cluster is not empty; pass --flush to delete its keys")
+		}
 		if err = errors.Join(err, dst.Close(), in.Close()); err != nil {
 			return fmt.Errorf("cannot restore %s: %w", s.arg, err)
 		}
 		return a.Print(keyCount{keys})
-	})
+	}, &cli.BoolFlag{Name: "flush", Usage: "delete all keys of the cluster once the backup is verified", Destination: &flush})
 }
 
 type recovery struct{ Shards []cluster.RecoveredShard }

@@ -51,7 +51,7 @@ func run(ctx context.Context, c *console.Console, args []string) int {
 	switch {
 	case !a.argsValid || errors.As(err, new(console.UsageError)) || strings.HasPrefix(text, "Options."):
 		return exitUsage
-	case errors.Is(err, context.Canceled):
+	case ctx.Err() != nil:
 		return exitInterrupted
 	case errors.As(err, new(console.AnswerError)):
 		return exitNo

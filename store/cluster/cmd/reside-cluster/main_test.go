@@ -100,6 +100,7 @@ func TestAdministration(t *testing.T) {
 	other := startServer(t, "--size", "1", "--shards", "2", "--dir", t.TempDir(), "--debug-page", ":0")
 	expect(t, 0, "1 keys", "restore", backup, "--addr", other.Address)
 	expect(t, exitFailure, "not empty", "restore", backup, "--addr", other.Address)
+	expect(t, 0, "1 keys", "restore", backup, "--flush", "--addr", other.Address)
 	page, err := http.Get(other.URL)
 	require.NoError(t, err)
 	require.NoError(t, page.Body.Close())

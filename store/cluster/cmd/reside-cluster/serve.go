@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -74,8 +75,11 @@ func (s *server) configure() (err error) {
 	case min(o.Size, o.Shards, o.Copies) < 1:
 		return errors.New("--size, --shards and --copies must be at least 1")
 	}
+	if err := o.Eviction.UnmarshalText([]byte(s.policy)); err != nil {
+		return fmt.Errorf("--maxmemory-policy %q: %w", s.policy, err)
+	}
 	o.MaxMemory, err = resp.ParseMemory(cmp.Or(s.maxMemory, "0"))
-	return cmp.Or(err, o.Eviction.UnmarshalText([]byte(s.policy)))
+	return err
 }
 
 func (s *server) run(ctx context.Context, _ string) (err error) {

@@ -40,8 +40,12 @@ func (s status) String() string {
 	fmt.Fprintf(w, "cluster %s, seen from node %s (ready: %t)\n", cmp.Or(s.Cluster, "-"), s.Self, s.Ready)
 	fmt.Fprintln(w, "\nNODE\tADDRESS\tSTATE\tDISK\tCOPIES\tLEADS\tKEYS\tMEMORY")
 	for _, n := range s.Nodes {
+		if n.Addr == "" { // it has never reported
+			fmt.Fprintf(w, "%s\t-\t%s\t-\t%d\t-\t-\t-\n", n.ID, n.State, n.Copies)
+			continue
+		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%d\t%d\t%d\t%.1f MiB\n",
-			n.ID, cmp.Or(n.Addr, "-"), n.State, n.Durable, n.Copies, n.Leads, n.Keys, float64(n.Memory)/(1<<20))
+			n.ID, n.Addr, n.State, n.Durable, n.Copies, n.Leads, n.Keys, float64(n.Memory)/(1<<20))
 	}
 	fmt.Fprintln(w, "\nSHARD\tSLOTS\tLEADER\tTERM\tKEYS\tMEMBERS")
 	for i, shard := range s.Shards {

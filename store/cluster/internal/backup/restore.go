@@ -1,48 +1,137 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/remote"
 )
 
 // ErrNotEmpty is returned by Restore for a cluster that has keys.
 var ErrNotEmpty = errors.New("the cluster is not empty; flush it first")
 
-var functionLoad = command.Info{Name: "function|load", Flags: command.Write}
+var errTooLarge = errors.New("the backup does not fit in the cluster's memory limit")
 
 // Restore loads a backup into memory, which verifies it, and then writes its keys and function libraries to dst, the
-// remote store of an empty cluster. It returns the number of keys.
-func Restore(ctx context.Context, dst *store.Store, backup io.Reader) (keys int64, err error) {
-	if n, err := dst.Len(ctx); err != nil {
-		return 0, err
-	} else if n > 0 {
-		return 0, ErrNotEmpty
+// remote store of a cluster. The cluster must be empty unless flush is set. Restore returns the number of keys.
+func Restore(ctx context.Context, dst *store.Store, backup io.Reader, flush bool) (keys int64, err error) {
+	if n, err := dst.Len(ctx); err != nil || n > 0 && !flush {
+		return 0, cmp.Or(err, ErrNotEmpty)
 	}
-	src := store.New(store.Options{})
-	defer func() { err = errors.Join(err, src.Close()) }()
-	if err := src.Restore(ctx, backup); err != nil {
+	r := &restorer{dst: dst, src: store.New(store.Options{})}
+	defer func() { err = errors.Join(err, r.src.Close()) }()
+	if err := r.load(ctx, backup); err != nil {
 		return 0, err
 	}
-	e := bridge.Engine(src)
-	for db := 1; db < e.Databases(); db++ {
+	steps := []func(context.Context) error{r.copyLibraries, r.copyKeys, r.checkCount}
+	if flush {
+		steps = slices.Insert(steps, 0, dst.Flush)
+	}
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return 0, fmt.Errorf("%w; the cluster may now hold a part of the backup", cmp.Or(ctx.Err(), err))
+		}
+	}
+	return r.stored, nil
+}
+
+type restorer struct {
+	dst, src *store.Store
+	keys     []string
+	stored   int64 // the keys in dst at the end
+}
+
+func (r *restorer) load(ctx context.Context, backup io.Reader) (err error) {
+	if err := r.src.Restore(ctx, backup); err != nil {
+		return err
+	}
+	for e, db := bridge.Engine(r.src), 1; db < e.Databases(); db++ {
 		if e.Len(db) > 0 {
-			return 0, fmt.Errorf("the backup has keys in database %d, but a cluster has only database 0", db)
+			return fmt.Errorf("the backup has keys in database %d, but a cluster has only database 0", db)
 		}
 	}
-	for _, l := range e.Libraries() {
+	r.keys, err = r.src.Keys(ctx, "*")
+	return err
+}
+
+var functionLoad = command.Info{Name: "function|load", Flags: command.Write}
+
+func (r *restorer) copyLibraries(ctx context.Context) error {
+	for _, l := range bridge.Engine(r.src).Libraries() {
 		args := [][]byte{[]byte("function"), []byte("load"), []byte("replace"), l.Source}
-		if _, err := bridge.Target(dst).Remote.Do(ctx, &command.Request{Info: &functionLoad, Commands: [][][]byte{args}}); err != nil {
-			return 0, fmt.Errorf("function library %q: %w", l.Name, err)
+		if _, err := bridge.Target(r.dst).Remote.Do(ctx, &command.Request{Info: &functionLoad, Commands: [][][]byte{args}}); err != nil {
+			return fmt.Errorf("function library %q: %w", l.Name, err)
 		}
 	}
-	// Without Cutover, Copy would wait for a moment in which no key expires.
-	err = remote.Copy(ctx, dst, src, remote.CopyOptions{Cutover: func(context.Context) error { return nil }})
-	return e.Len(0), err
+	return nil
+}
+
+// copyKeys uses many goroutines, so that many keys share each Raft round.
+func (r *restorer) copyKeys(ctx context.Context) error {
+	const writers = 512
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var copies sync.WaitGroup
+	for keys := range slices.Chunk(r.keys, len(r.keys)/writers+1) {
+		copies.Go(func() {
+			for _, key := range keys {
+				if err := bridge.Engine(r.src).Contain("restore", func() error { return r.copyKey(ctx, key) }); err != nil {
+					cancel(err)
+					return
+				}
+			}
+		})
+	}
+	copies.Wait()
+	return context.Cause(ctx)
+}
+
+func (r *restorer) copyKey(ctx context.Context, key string) error {
+	const attempts = 3 // the write is idempotent, so a failover need not end the restore
+	deadline, _, err := r.src.ExpireTime(ctx, key)
+	payload, ok, dumpErr := r.src.DumpKey(ctx, key)
+	if err = cmp.Or(err, dumpErr); err != nil || !ok {
+		return err
+	}
+	for range attempts {
+		err = r.dst.RestoreKey(ctx, key, payload, store.RestoreOptions{Deadline: deadline, Replace: true})
+		if !errors.Is(err, command.ErrUnknown) {
+			break
+		}
+	}
+	if errors.Is(err, store.ErrNoMemory) {
+		return errTooLarge
+	}
+	return err
+}
+
+// checkCount fails if the cluster lacks more keys than can have expired, which means that it has evicted them.
+func (r *restorer) checkCount(ctx context.Context) (err error) {
+	const maxClockSkew = time.Minute
+	if r.stored, err = r.dst.Len(ctx); err != nil {
+		return err
+	}
+	missing := int64(len(r.keys)) - r.stored
+	for i := 0; i < len(r.keys) && missing > 0; i++ {
+		ttl, expires, err := r.src.TTL(ctx, r.keys[i])
+		found, existsErr := r.src.Exists(ctx, r.keys[i])
+		if err = cmp.Or(err, existsErr); err != nil {
+			return err
+		}
+		if found == 0 || expires && ttl < maxClockSkew {
+			missing--
+		}
+	}
+	if missing > 0 {
+		return fmt.Errorf("%w: %d of its %d keys were evicted", errTooLarge, missing, len(r.keys))
+	}
+	return nil
 }

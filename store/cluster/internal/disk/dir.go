@@ -168,6 +168,9 @@ func (d *Dir) Close() error {
 	if d.lock == nil {
 		return nil
 	}
+	if d.appending {
+		_ = d.writeManifest(d.identity) // lets Open tell a truncated log from a torn write; the data is durable anyway
+	}
 	err := errors.Join(d.closeLog(), d.lock.Close())
 	d.lock = nil
 	return err

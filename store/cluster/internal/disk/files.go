@@ -11,7 +11,7 @@ import (
 
 const (
 	lockName     = "LOCK" // as in a standalone store, so that the two exclude each other
-	manifestName = "NODE"
+	manifestName = vfs.NodeManifest
 	filePrefix   = "raft-"
 	tempSuffix   = ".tmp"
 )

@@ -48,7 +48,8 @@ func New(c Config) (linearizable, local *store.Store) {
 type unsupportedError struct{}
 
 func (unsupportedError) Error() string {
-	return "reside: operation is not supported by the store of a cluster node: see the methods of cluster.Node"
+	return "reside: operation is not supported by the store of a cluster node: " +
+		"use Node.Backup, Node.Restore or Node.Local().Events instead"
 }
 
 func (unsupportedError) Unwrap() error { return store.ErrRemote }

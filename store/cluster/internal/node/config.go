@@ -14,7 +14,7 @@ import (
 type Ticks int64
 
 // ElectionTimeout is the time after which a follower gives up on a silent leader. A leader sends a heartbeat at each
-// tick.
+// tick, or with each report if its shard is idle.
 const ElectionTimeout Ticks = 10
 
 const (

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/binary"
 	"maps"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -8,11 +9,12 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
-// A follower holds the limits that a leader puts on its retries to one member. Raft itself retries at every response
-// to a heartbeat, and so after every read.
+// A follower is the state with which a leader omits unnecessary messages to one member. Raft treats them as lost.
 type follower struct {
 	sentAfter uint64 // the index that precedes the last sent entries
 	resendAt  Ticks  // when those entries may be sent again
+
+	confirmed uint64 // the last read-only round that it confirmed in time
 
 	failures   int // consecutive snapshots that failed
 	snapshotAt Ticks
@@ -32,8 +34,29 @@ func (l *leadership) follower(member uint64) *follower {
 	return l.followers[member]
 }
 
-// shouldSend reports false for entries that have just been sent, or that the receiver cannot store.
 func (l *leadership) shouldSend(m *pb.Message) bool {
+	switch now := l.node.now; {
+	case len(m.Entries) > 0:
+		return l.shouldSendEntries(m)
+	case m.Type != pb.MsgHeartbeat:
+		return true
+	case len(m.Context) > 0: // within a tick, the majority that confirmed the last read confirms the next one too
+		return now != l.lastReadAt || l.follower(m.To).confirmed == l.lastRead
+	default: // the heartbeats of an idle shard travel with the node's reports
+		return now%reportInterval == 0 || now-l.roundStart < ElectionTimeout || l.applied != l.last || !l.caughtUp(m.To)
+	}
+}
+
+// noteConfirmation records a response to a heartbeat if it is for the round in flight.
+func (l *leadership) noteConfirmation(m *pb.Message) {
+	if len(m.Context) == 8 && binary.BigEndian.Uint64(m.Context) == l.rounds && l.rounds != l.lastRead {
+		l.follower(m.From).confirmed = l.rounds
+	}
+}
+
+// shouldSendEntries reports false for entries that have just been sent, or that the receiver cannot store. Raft would
+// repeat them at every response to a heartbeat, and so after every read.
+func (l *leadership) shouldSendEntries(m *pb.Message) bool {
 	const bytesPerTick = 4 << 20
 	n, f := l.node, l.follower(m.To)
 	if m.Index == f.sentAfter && n.now < f.resendAt || n.Topology().node(protocol.NodeOf(m.To)).Fault != "" {

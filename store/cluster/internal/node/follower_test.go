@@ -65,5 +65,7 @@ func TestReadsDoNotRepeatEntries(t *testing.T) {
 			s.do(get)
 		}
 		require.LessOrEqual(t, sent, int(leader.now-start)+1)
+		s.run(12 * time.Second)
+		require.Contains(t, leader.Status().Problems[0], congested.addr+" has not caught up")
 	})
 }

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"fmt"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
@@ -45,10 +48,21 @@ func (id *entryID) advance(entries []pb.Entry) {
 	}
 }
 
+// CorruptionRemedy ends the message of an error about a corrupt directory.
+const CorruptionRemedy = "if the other nodes are healthy, move the directory away and start this node again"
+
 // receive handles a message from another member.
 func (g *group) receive(m *pb.Message) {
 	if m.To != g.member || g.recovering || !g.accepts(m) {
 		return
+	}
+	if m.Type == pb.MsgHeartbeat && m.Commit > g.last.index { // a leader sends only indexes that this member has acknowledged
+		g.node.Fail(fmt.Errorf("%w: shard %d lacks log entries that this node has acknowledged; %s",
+			persist.ErrCorrupt, g.shard, CorruptionRemedy))
+		return
+	}
+	if m.Type == pb.MsgHeartbeatResp && g.lead != nil {
+		g.lead.noteConfirmation(m)
 	}
 	g.step(m)
 	if m.Type == pb.MsgApp || m.Type == pb.MsgHeartbeat || m.Type == pb.MsgSnap {
@@ -61,9 +75,7 @@ func (g *group) receive(m *pb.Message) {
 // accepts reports false for a message that would lengthen a full queue, or that refers to entries that cannot exist.
 func (g *group) accepts(m *pb.Message) bool {
 	switch m.Type {
-	case pb.MsgHeartbeat:
-		return m.Commit <= g.last.index
-	case pb.MsgHeartbeatResp:
+	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
 		return true
 	case pb.MsgAppResp:
 		return m.Index <= g.last.index
@@ -144,7 +156,7 @@ func (g *group) deliver(responses []pb.Message) {
 }
 
 func (g *group) send(m *pb.Message) {
-	if len(m.Entries) > 0 && g.lead != nil && !g.lead.shouldSend(m) {
+	if g.lead != nil && !g.lead.shouldSend(m) {
 		return
 	}
 	lane := transport.Control

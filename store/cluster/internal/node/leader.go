@@ -25,6 +25,8 @@ type leadership struct {
 
 	roundIndex uint64 // the entry of the round in flight; 0 if it has none, or none yet
 	roundStart Ticks
+	lastRead   uint64 // the last read-only round that was confirmed
+	lastReadAt Ticks
 	barriers   []barrier
 
 	successor   uint64               // the member that leadership is transferred to
@@ -184,6 +186,7 @@ func (l *leadership) observe(rd *raft.Ready) {
 	}
 	for _, read := range rd.ReadStates {
 		if binary.BigEndian.Uint64(read.RequestCtx) == l.rounds {
+			l.lastRead, l.lastReadAt = l.rounds, l.node.now
 			l.commitRound()
 		}
 	}

@@ -233,7 +233,6 @@ func TestMisaddressedMessagesAreDropped(t *testing.T) {
 		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Raft.To++ }))
 		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Epoch++ }))
 		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Shard++ }))
-		require.False(t, deliver(func(_ *protocol.Header, m *protocol.Message) { m.Raft.Commit = 1000 }))
 		require.True(t, deliver(func(*protocol.Header, *protocol.Message) {}))
 	})
 }
@@ -259,4 +258,18 @@ func TestFatalErrorStopsOnlyTheNode(t *testing.T) {
 			require.False(t, n.Status().Ready)
 		})
 	}
+}
+
+func TestNodeWithForgottenEntriesStops(t *testing.T) {
+	scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
+		m := s.others(s.leader(0))[0]
+		outdated := m.mem.Clone().Kill()
+		s.do(incr)
+		m.crash()
+		m.mem, m.mayFail = outdated, true
+		m.start()
+		n := m.Node
+		s.run(time.Second)
+		require.ErrorContains(t, context.Cause(n.Context()), "lacks log entries")
+	})
 }

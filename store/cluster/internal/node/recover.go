@@ -22,7 +22,7 @@ type Loss struct {
 }
 
 func (t *Topology) majorityLost(shard int) bool {
-	return !t.Starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable)
+	return !t.starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable)
 }
 
 // Losses returns the shards that have lost their majority.

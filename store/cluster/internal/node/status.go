@@ -86,11 +86,16 @@ func (t *Topology) problems() (list []string) {
 	for _, err := range t.conflicts {
 		add("%v", err)
 	}
+	someDurable := t.countNodes(func(n *nodeInfo) bool { return n.reachable && n.Durable }) > 0
 	for _, node := range t.nodes {
-		if node.reachable && node.Fault != "" {
-			add("node %s at %s cannot write to its disk: %s", node.Node, node.Addr, node.Fault)
-		} else if !node.reachable && t.copiesOn(node.Node) > 0 {
-			add("node %s at %s is %s, and its copies have not been replaced", node.Node, cmp.Or(node.Addr, "an unknown address"), node.state())
+		switch addr := cmp.Or(node.Addr, "an unknown address"); {
+		case node.reachable && node.Fault != "":
+			add("node %s at %s cannot write to its disk: %s", node.Node, addr, node.Fault)
+		case t.copiesOn(node.Node) == 0:
+		case !node.reachable:
+			add("node %s at %s is %s, and its copies have not been replaced", node.Node, addr, node.state())
+		case someDurable && !node.Durable:
+			add("node %s at %s has no directory, unlike other nodes", node.Node, addr)
 		}
 	}
 	for shard, s := range t.shards {
@@ -99,6 +104,8 @@ func (t *Topology) problems() (list []string) {
 			add("shard %d is unavailable: %s", shard, outage)
 		case t.now-s.served > stallTimeout:
 			add("shard %d has had no reachable leader for ten election timeouts", shard)
+		case t.now-s.inSync > stallTimeout:
+			add("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
 		case s.leader != nil && len(s.config.Voters) < t.wantedVoters():
 			add("shard %d has only %d of %d voters", shard, len(s.config.Voters), t.wantedVoters())
 		}

@@ -55,6 +55,7 @@ type shardInfo struct {
 	config  pb.ConfState   // the members as of applied
 	leader  *protocol.Copy // nil if no reachable node serves the shard
 	served  Ticks          // the last time at which it had a leader
+	inSync  Ticks          // the last time at which it had no straggler
 }
 
 // Topology returns the node's current knowledge of the cluster.
@@ -82,11 +83,8 @@ func (n *Node) refresh() {
 		}
 	}
 	for shard, g := range n.groups {
-		s := t.summarize(shard)
-		if s.served = n.now; s.leader == nil && shard < len(old.shards) {
-			s.served = old.shards[shard].served
-		}
-		t.shards[shard] = s
+		t.shards[shard] = t.summarize(shard)
+		t.updateTimes(shard, old)
 		if failure := g.snapshots.failure; failure != "" && n.now < g.snapshots.failedAt+2*stallTimeout {
 			t.failures = append(t.failures, fmt.Sprintf("shard %d: %s", shard, failure))
 		}
@@ -100,6 +98,28 @@ func (n *Node) refresh() {
 	t.counters, n.stale = n.counters, false
 	n.topology.Store(t)
 	close(old.Changed)
+}
+
+func (t *Topology) updateTimes(shard int, old *Topology) {
+	s := &t.shards[shard]
+	switch s.served, s.inSync = t.now, t.now; {
+	case shard >= len(old.shards):
+	case s.leader == nil:
+		s.served = old.shards[shard].served
+	case t.straggler(shard) != nil:
+		s.inSync = old.shards[shard].inSync
+	}
+}
+
+// straggler returns the node of a voter that seems healthy but is not caught up, or nil. The shard must have a leader.
+func (t *Topology) straggler(shard int) *nodeInfo {
+	s := &t.shards[shard]
+	for _, member := range s.config.Voters {
+		if node := t.node(protocol.NodeOf(member)); node.healthy() && !s.leader.ProgressOf(member).CaughtUp {
+			return node
+		}
+	}
+	return nil
 }
 
 // gone reports whether a peer that has reported is not expected to keep its copies.

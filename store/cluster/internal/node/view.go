@@ -90,7 +90,7 @@ func (t *Topology) Outage(shard int) string {
 		return "this node has stopped"
 	case len(t.shards) == 0:
 		return "this node has not joined a cluster yet"
-	case t.shards[shard].leader != nil || t.Starting() || t.hasMajority(shard, (*nodeInfo).healthy):
+	case t.shards[shard].leader != nil || t.starting() || t.hasMajority(shard, (*nodeInfo).healthy):
 		return ""
 	case t.shards[shard].applied == 0:
 		return "no reachable node has a copy"
@@ -106,5 +106,5 @@ func (t *Topology) Outage(shard int) string {
 		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
 }
 
-// Starting reports whether the node has joined so recently that running peers may not have reported to it yet.
-func (t *Topology) Starting() bool { return len(t.shards) == 0 || t.now-t.joined < 2*ElectionTimeout }
+// starting reports whether the node has joined so recently that running peers may not have reported to it yet.
+func (t *Topology) starting() bool { return len(t.shards) == 0 || t.now-t.joined < 2*ElectionTimeout }

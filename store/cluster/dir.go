@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/store/cluster/internal/disk"
+	"github.com/residedb/reside/store/cluster/internal/rpc"
+)
+
+// openDir opens the node's directory, and makes its path absolute.
+func (n *Node) openDir(ctx context.Context) (*disk.Dir, disk.Contents, error) {
+	path, err := filepath.Abs(n.opts.Dir)
+	if err != nil {
+		return nil, disk.Contents{}, err
+	}
+	n.opts.Dir = path
+	dir, err := vfs.OS(path)
+	if err != nil {
+		return nil, disk.Contents{}, err
+	}
+	return disk.Open(ctx, dir, disk.Options{})
+}
+
+// watchDir stops the node if its directory is deleted. Writes to the open log would otherwise continue to succeed.
+func (n *Node) watchDir() {
+	for {
+		select {
+		case <-time.After(n.opts.Timeout):
+		case <-n.Done():
+			return
+		}
+		if _, err := os.Stat(filepath.Join(n.opts.Dir, vfs.NodeManifest)); errors.Is(err, fs.ErrNotExist) {
+			n.core.Fail(asynclog.Errorf("cluster: directory %s was deleted or moved while the node was running", n.opts.Dir))
+		}
+	}
+}
+
+// checkNotCloned returns an error if a peer has this node's ID, because one of their directories is a copy of the
+// other. The two would cast the same vote twice.
+func (n *Node) checkNotCloned(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, n.opts.Timeout)
+	defer cancel()
+	addrs, _ := n.network.Seeds()
+	id, errs := n.core.ID().String(), make([]error, len(addrs))
+	var probes sync.WaitGroup
+	for i, addr := range addrs {
+		probes.Go(n.front.Contained("probing a peer", func() {
+			s, _ := rpc.Get[Status](ctx, n.network.client(), addr, rpc.Status)
+			for _, peer := range s.Nodes {
+				if s.Self == id && peer.ID == id && peer.Addr != n.opts.Addr {
+					errs[i] = fmt.Errorf("cluster: node %s is already running at %s, so %s is a copy of its directory; "+
+						"give a new node an empty directory", id, peer.Addr, n.opts.Dir)
+				}
+			}
+		}))
+	}
+	probes.Wait()
+	return errors.Join(errs...)
+}
