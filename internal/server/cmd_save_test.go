@@ -50,8 +50,8 @@ func TestInfoCountsKeysExpiredAtLoad(t *testing.T) {
 			p := dial(t, start(t))
 			p.do("DEBUG SET-ACTIVE-EXPIRE 0", "+OK\r\n")
 			for i := range 30 {
-				p.do(fmt.Sprintf("SET k%d v", i), "+OK\r\n")
-				p.do(fmt.Sprintf("PEXPIRE k%d %d", i, 1+i%3*1_000_000), ":1\r\n")
+				// Not PEXPIRE, with which Redis 7.0 may delete the key at once.
+				p.do(fmt.Sprintf("SET k%d v PX %d", i, 1+i%3*1_000_000), "+OK\r\n")
 			}
 			p.do("DEBUG SLEEP 0.01", "+OK\r\n")
 			p.do("DEBUG RELOAD", "+OK\r\n")

@@ -55,7 +55,7 @@ func TestScriptKillUnblocksWaiters(t *testing.T) {
 	looping, waiting, killer := dial(t, addr), dial(t, addr), dial(t, addr)
 	killer.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
 	looping.send("EVAL \"while true do end\" 1 k\r\n")
-	until(t, s.runsScripts)
+	until(t, s.scriptHoldsKey)
 	waiting.send("INCR k\r\n")
 	until(t, func() bool { return strings.Contains(killer.ask("CLIENT LIST"), "cmd=incr") })
 	killer.do("SCRIPT KILL", "+OK\r\n")
@@ -87,7 +87,7 @@ func TestWaitersReceiveBusyError(t *testing.T) {
 				}
 				admin.do("CONFIG SET busy-reply-threshold 3600000", "+OK\r\n")
 				looping.send("EVAL \"while true do end\" 1 k\r\n")
-				until(t, s.runsScripts)
+				until(t, s.scriptHoldsKey)
 				waiting.send(c.asks + "\r\n")
 				until(t, func() bool { return strings.Contains(admin.ask("CLIENT LIST"), "cmd="+name+" ") })
 				s.configure(func(s *settings) { s.busyAfter = 1 })
@@ -124,7 +124,14 @@ func TestBusyScriptLocksMoreKeys(t *testing.T) {
 	other.do("MGET k1 k100", "*2\r\n$1\r\n1\r\n$1\r\n1\r\n")
 }
 
-func (s *Server) runsScripts() bool {
+// scriptHoldsKey reports whether a script runs and the key "k" is locked. A script counts as running before it has
+// its locks.
+func (s *Server) scriptHoldsKey() bool {
+	k := engine.StringKey("k")
+	if guard, _, free := s.eng.AcquireString(s.ctx, &k, 0); free {
+		guard.Cancel()
+		return false
+	}
 	return slices.ContainsFunc(s.clients(), func(c *conn) bool { return c.script.RunsScript() })
 }
 
