@@ -165,7 +165,7 @@ func (p *pool[T]) finish(r result) {
 		p.shutdownErr = ErrShutdownTimeout
 	}
 	r.stopTimer()
-	r.cancel(nil)
+	r.cancel(context.Cause(p.workCtx)) // workCtx is done before its children are
 	p.results = append(p.results, r)
 }
 

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -232,6 +233,23 @@ func TestShutdownTimeoutReleasesJobs(t *testing.T) {
 			return nil
 		})
 		requireNoKeys(t, s)
+	})
+}
+
+// TestShutdownTimeoutIsTheCause uses many handlers, so that the pool releases their jobs while the cancellation is
+// still propagating to their contexts.
+func TestShutdownTimeoutIsTheCause(t *testing.T) {
+	const workers = 1000
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		for i := range workers {
+			add(t, q, i)
+		}
+		for range 5 {
+			var causes recorder[error]
+			require.ErrorIs(t, start(t, q, workers, recordCause(&causes))(), ErrShutdownTimeout)
+			require.Equal(t, []error{ErrShutdownTimeout}, slices.Compact(causes.take()))
+		}
 	})
 }
 
