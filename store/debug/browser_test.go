@@ -55,6 +55,7 @@ func TestBrowser(t *testing.T) {
 	var canaries atomic.Int64
 	mux := http.NewServeMux()
 	mux.Handle("/debug/", h)
+	mux.Handle("/cluster/", clusterHandler(t, statusWith(hostile[0])))
 	mux.HandleFunc("/canary", func(http.ResponseWriter, *http.Request) { canaries.Add(1) })
 	mux.HandleFunc("/no-policy", func(w http.ResponseWriter, r *http.Request) { // escaping must suffice
 		fmt.Fprint(w, request(h, http.MethodGet, r.RequestURI).Body)
@@ -75,9 +76,11 @@ func TestBrowser(t *testing.T) {
 			require.NotRegexp(t, injected, dom, query)
 			require.Zero(t, canaries.Load(), query)
 		}
-		dom := browse(t, "--dump-dom", srv.URL+"/debug/?page=keys")
-		require.NotRegexp(t, injected, dom)
-		require.Contains(t, plain(dom), hostile[0])
+		for _, path := range []string{"/debug/?page=keys", "/cluster/"} {
+			dom := browse(t, "--dump-dom", srv.URL+path)
+			require.NotRegexp(t, injected, dom, path)
+			require.Contains(t, plain(dom), hostile[0], path)
+		}
 	})
 	t.Run("style sheet applies", func(t *testing.T) {
 		for scheme, want := range map[string]color.RGBA{

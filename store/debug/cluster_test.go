@@ -25,9 +25,21 @@ type nodeClient struct {
 
 func (c nodeClient) Node() sharding.Node { return c.node }
 
-func clusterPage(t *testing.T, status sharding.Status) string {
+func clusterHandler(t *testing.T, status sharding.Status) *Handler {
 	s := bridge.NewRemote(nodeClient{node: fixedNode{status: status}}, engine.New(engine.Options{}), 0)
-	return get(t, newHandler(t, s, Options{}), "")
+	return newHandler(t, s, Options{})
+}
+
+func clusterPage(t *testing.T, status sharding.Status) string {
+	return get(t, clusterHandler(t, status), "")
+}
+
+// statusWith returns a status that has text in every field that comes from a peer.
+func statusWith(text string) sharding.Status {
+	return sharding.Status{
+		Cluster: text, Problems: []string{text}, Nodes: []sharding.NodeStatus{{ID: text, Addr: text, State: text}},
+		Shards: []sharding.ShardStatus{{Leader: text, MovingTo: text + "2", Members: []sharding.MemberStatus{{Node: text}}}},
+	}
 }
 
 func TestClusterPage(t *testing.T) {
@@ -49,11 +61,7 @@ func TestClusterPage(t *testing.T) {
 }
 
 func TestClusterPageEscapesTextOfPeers(t *testing.T) {
-	const text = "<u>\u202e"
-	page := clusterPage(t, sharding.Status{
-		Cluster: text, Problems: []string{text}, Nodes: []sharding.NodeStatus{{ID: text, Addr: text, State: text}},
-		Shards: []sharding.ShardStatus{{Leader: text, MovingTo: text + "2", Members: []sharding.MemberStatus{{Node: text}}}},
-	})
+	page := clusterPage(t, statusWith("<u>\u202e"))
 	require.Contains(t, page, "&lt;u&gt;")
 	require.NotContains(t, page, "<u>")
 	require.NotContains(t, page, "\u202e")
