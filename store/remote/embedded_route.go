@@ -71,14 +71,19 @@ func (v *view) noLeader(shard int) error {
 }
 
 // explain adds the state of a shard to err, the error of an attempt, if the attempt may have failed because the shard
-// has no leader.
+// has no reachable leader.
 func (e *embedded) explain(err error, shard int) error {
 	f, v := *failureOf(err), e.view()
-	if f.outcome == executed || f.outcome == refused && !f.transient || v.leader(shard) != "" ||
-		errors.Is(err, sharding.ErrUnavailable) {
+	switch {
+	case f.outcome == executed, f.outcome == refused && !f.transient, errors.Is(err, sharding.ErrUnavailable):
+		return err
+	case v.leader(shard) == "":
+		f.err = fmt.Errorf("%w (%w)", f.err, v.noLeader(shard))
+	case f.outcome == notSent && f.transient: // the leader has not timed out yet
+		f.err = fmt.Errorf("%w: cannot reach the leader of shard %d: %w", sharding.ErrUnavailable, shard, f.err)
+	default:
 		return err
 	}
-	f.err = fmt.Errorf("%w (%w)", f.err, v.noLeader(shard))
 	return &f
 }
 

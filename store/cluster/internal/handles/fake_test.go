@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -26,9 +27,11 @@ var (
 	electing = sharding.Route{Leader: cluster.None}
 	down     = sharding.Route{Leader: cluster.None, Down: "no majority"}
 	silent   = sharding.Route{Leader: 1}
+	dead     = sharding.Route{Leader: 2}
 )
 
-// A fakeNode has a real server, and views that the test controls. The second node in its views never replies.
+// A fakeNode has a real server, and views that the test controls. The second node in its views never replies, and the
+// third refuses connections.
 type fakeNode struct {
 	store, local *store.Store
 
@@ -49,6 +52,7 @@ func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
 	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []cluster.Node{
 		{ID: strings.Repeat("a", 40), Host: "self", Port: 1, Primary: cluster.None},
 		{ID: strings.Repeat("b", 40), Host: "silent", Port: 1, Primary: cluster.None},
+		{ID: strings.Repeat("c", 40), Host: "dead", Port: 1, Primary: cluster.None},
 	}})
 	for shard := range shards {
 		n.copies = append(n.copies, engine.New(engine.Options{Databases: 1, Stripes: 4, Replica: true}))
@@ -57,6 +61,9 @@ func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
 	srv := server.NewSharded(n.front, n, server.Options{})
 	require.NoError(t, srv.Start(nil))
 	n.store, n.local = New(Config{Node: n, Patience: patience, Dial: func(_ context.Context, _, to string) (net.Conn, error) {
+		if to == "dead:1" {
+			return nil, syscall.ECONNREFUSED
+		}
 		addr := &net.TCPAddr{IP: net.IPv6loopback}
 		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
 		if to == "self:1" {

@@ -70,6 +70,19 @@ func TestCallWithoutLeaderIsUnavailable(t *testing.T) {
 	})
 }
 
+func TestCallToDeadLeaderIsUnavailable(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *fakeNode) {
+		n.route(0, dead)
+		for name, write := range writes {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			err := write(ctx, n.store)
+			cancel()
+			require.ErrorIs(t, err, context.DeadlineExceeded, name)
+			require.ErrorIs(t, err, sharding.ErrUnavailable, name)
+		}
+	})
+}
+
 func TestNewLeaderWakesCall(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *fakeNode) {
 		n.route(0, electing)
