@@ -15,14 +15,15 @@ var (
 	// ErrUnknown is returned by a write that may or may not have taken effect, because its leader failed or its
 	// context ended. Repeat the write only if it is idempotent. It is the same error as remote.ErrUnknown.
 	ErrUnknown = remote.ErrUnknown
-	// ErrUnavailable is returned by a call that gave up waiting for its shard to get a leader. The call had no effect,
-	// unless the error also matches ErrUnknown.
+	// ErrUnavailable is returned by a call that gave up waiting for its shard to get a reachable leader. The call had
+	// no effect, unless the error also matches ErrUnknown.
 	ErrUnavailable = sharding.ErrUnavailable
 	// ErrSecret is returned by Open if most peers have another secret.
 	ErrSecret = transport.ErrSecret
 	// ErrMismatch is returned by Open if Shards or Copies differs from the setting of the directory or of most peers.
 	ErrMismatch = node.ErrMismatch
-	// ErrOtherCluster is returned by Open if the directory belongs to another cluster than most peers.
+	// ErrOtherCluster is returned by Open if the directory belongs to another cluster than most peers, or was
+	// recovered separately from them.
 	ErrOtherCluster = node.ErrOtherCluster
 	// ErrNoSpare is returned by Leave if too few nodes would remain for the copies of a shard.
 	ErrNoSpare = errors.New("cluster: no other node can take over this node's copies")

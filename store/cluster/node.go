@@ -100,7 +100,8 @@ func (n *Node) Leave(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cluster: cannot leave with %d copies still on this node: %w", t.Copies(), err)
 	}
-	return fmt.Errorf("%w: each shard needs %d nodes, and only %d others are up; add a node first", ErrNoSpare, n.opts.Copies, t.Others())
+	return fmt.Errorf("%w: each shard needs %d nodes, and only %d others are up; start or add a node first",
+		ErrNoSpare, n.opts.Copies, t.Others())
 }
 
 // announce calls change under the node's lock, and announces the resulting state to the peers.

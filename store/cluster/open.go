@@ -34,9 +34,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	})
 	for _, step := range []func(context.Context) error{n.prepare, n.load, n.connect, n.start, n.join} {
 		if err := step(ctx); err != nil {
-			if n.release(); errors.Is(err, persist.ErrCorrupt) {
-				err = fmt.Errorf("%w; %s", err, node.CorruptionRemedy)
-			}
+			n.release()
 			return nil, err
 		}
 	}
@@ -60,6 +58,11 @@ func (n *Node) prepare(ctx context.Context) error {
 
 // load creates the node's state, from its directory if it has one.
 func (n *Node) load(ctx context.Context) (err error) {
+	defer func() {
+		if errors.Is(err, persist.ErrCorrupt) {
+			err = fmt.Errorf("%w; %s", err, node.CorruptionRemedy)
+		}
+	}()
 	o := &n.opts
 	cfg := node.Config{
 		Addr: o.Addr, Size: o.Size, Shards: o.Shards, Copies: o.Copies, Everywhere: o.Everywhere,

@@ -47,8 +47,8 @@ type Options struct {
 	// Timeout is how long a leader may be silent before another is elected, at least 50 ms. It should be the same on
 	// all nodes, and ten times the round-trip time or more. The default is 1 second.
 	Timeout time.Duration
-	// ReplaceAfter is how long a node may be unreachable before its copies are recreated on other nodes. The default
-	// is 10 seconds, and 10 minutes for a node that has a directory.
+	// ReplaceAfter is how long a node may be unreachable before its copies are recreated on other nodes. A node that
+	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory.
 	ReplaceAfter time.Duration
 	// RetryTimeout is how long a call is retried, as while its shard has no leader. A negative value disables
 	// retries. The default is 30 seconds.

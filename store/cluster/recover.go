@@ -18,9 +18,9 @@ type RecoveredShard struct {
 // Recover restarts each shard that has lost the majority of its voters, from its most advanced reachable copy. It
 // returns those shards once they are available. Other shards are not affected, and neither is a healthy cluster.
 //
-// Recover loses the acknowledged writes that only the missing nodes have. If those nodes return, they discard their
-// copies. Call it only when they are stopped and their data is lost for good, and after starting all nodes that still
-// have data.
+// Recover loses the acknowledged writes that only the missing nodes have. Call it only when they are stopped and their
+// data is lost for good, and after starting all nodes that still have data. The missing nodes should return only with
+// empty directories: otherwise they can serve their old copies until they reach a recovered node, and then discard them.
 func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 	losses, err := n.findLosses(ctx)
 	if err != nil {

@@ -28,6 +28,7 @@ type founding struct {
 	since     Ticks  // the time of the last change of phase
 	abandoned uint64 // the last proposal that timed out
 	saving    bool   // a new identity is being written
+	joining   bool   // see protocol.Report
 }
 
 // loadIdentity sets the node's identity from its stored form, or creates one if stored is empty.
@@ -160,6 +161,10 @@ func (n *Node) checkSeed(seed transport.Probe) (*protocol.Report, error) {
 		return nil, fmt.Errorf("%w: this node is in cluster %016x, but peer %s is in cluster %016x; "+
 			"correct the list of peers, or start the misplaced node with an empty directory",
 			ErrOtherCluster, own.Cluster.ID, seed.Addr, p.report.Cluster.ID)
+	case n.divergedShard(p.report) >= 0:
+		return nil, fmt.Errorf("%w: this node and peer %s have recovered shard %d separately; "+
+			"stop all nodes with the unwanted data, and then start them with empty directories",
+			ErrOtherCluster, seed.Addr, n.divergedShard(p.report))
 	}
 	return p.report, n.checkOptions("peer "+seed.Addr, p.report.Cluster)
 }
@@ -225,6 +230,7 @@ func (n *Node) setIdentity(id protocol.Identity) {
 	n.identity, n.stale, n.changed = id, true, true
 	n.founding.saving, n.founding.since = false, n.now
 	if id.Phase == protocol.Active {
+		n.founding.joining = true
 		n.log(slog.LevelInfo, "joined the cluster", "cluster", fmt.Sprintf("%016x", id.Cluster.ID), "node", n.id.String())
 		if err := n.startGroups(n.ctx, nil); err != nil {
 			n.Fail(err)

@@ -29,6 +29,7 @@ type group struct {
 	configEntry entryID      // the entry or snapshot that config comes from
 	rounds      uint64       // the number of rounds started
 	writes      int          // writes that wait for the disk
+	unsynced    int          // applied membership changes whose commit is not on disk yet
 
 	leaderSeen Ticks
 	campaignAt Ticks
@@ -138,6 +139,7 @@ func (g *group) apply(entries []pb.Entry) {
 			must(change.Unmarshal(entries[i].Data))
 			g.config, g.node.changed = *g.raft.ApplyConfChange(change), true
 			g.configEntry.advance(entries[:i+1])
+			g.storeCommit()
 		}
 	}
 	g.data.apply(entries)
@@ -201,7 +203,8 @@ func (g *group) report() protocol.Copy {
 	c := protocol.Copy{
 		Member: g.member, Epoch: g.epoch, Term: g.state.Term, LastTerm: g.last.term, LastIndex: g.last.index,
 		Applied: g.applied.index, Config: g.config, Keys: max(g.data.eng.Len(0), 0), Memory: max(g.data.eng.Memory(), 0),
-		ConfigTerm: g.configEntry.term, ConfigIndex: g.configEntry.index, Busy: g.data.backlog.Load() > maxBacklog/4,
+		ConfigTerm: g.configEntry.term, ConfigIndex: g.configEntry.index,
+		Busy: g.unsynced > 0 || g.data.backlog.Load() > maxBacklog/4,
 	}
 	if l := g.lead; l != nil {
 		c.Serving, c.Incoming, c.Progress = l.phase == serving, l.incoming, l.progress

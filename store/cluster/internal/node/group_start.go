@@ -120,8 +120,12 @@ func (g *group) obsolete(s *shardInfo) bool {
 // discard deletes the copy, and replaces g with an empty member in the given epoch.
 func (g *group) discard(epoch uint64) {
 	n, s := g.node, &disk.Shard{Member: g.nextMember(), Epoch: epoch}
-	if g.applied.index > 0 {
-		n.log(slog.LevelInfo, "copy deleted", "shard", g.shard, "recovered", epoch != g.epoch)
+	switch {
+	case g.applied.index == 0:
+	case epoch == g.epoch:
+		n.log(slog.LevelInfo, "copy deleted", "shard", g.shard)
+	default:
+		n.log(slog.LevelWarn, "copy deleted, because the shard was recovered from another node", "shard", g.shard)
 	}
 	g.data.discard()
 	g.replace(s)

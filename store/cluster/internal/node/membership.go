@@ -42,8 +42,9 @@ func members(c *pb.ConfState) iter.Seq[uint64] {
 	}
 }
 
-func sameVoters(a, b *pb.ConfState) bool {
-	return slices.Equal(a.Voters, b.Voters) && slices.Equal(a.VotersOutgoing, b.VotersOutgoing)
+// knowsVoters reports whether c has the voters of config, and would still have them after a restart.
+func knowsVoters(c *protocol.Copy, config *pb.ConfState) bool {
+	return !c.Busy && slices.Equal(c.Config.Voters, config.Voters) && slices.Equal(c.Config.VotersOutgoing, config.VotersOutgoing)
 }
 
 // measureProgress records how far each member has followed the log. A member is caught up if it knows the current
@@ -55,7 +56,7 @@ func (l *leadership) measureProgress(t *Topology) {
 		node, c := t.copyOf(l.shard, member)
 		progress = append(progress, protocol.Progress{
 			Member: member, Lag: commit - min(p.Match, commit),
-			CaughtUp: c != nil && node.healthy() && !c.Busy && p.Match >= *oldest && sameVoters(&c.Config, &l.config),
+			CaughtUp: c != nil && node.healthy() && p.Match >= *oldest && knowsVoters(c, &l.config),
 		})
 	})
 	if !slices.EqualFunc(progress, l.progress, func(a, b protocol.Progress) bool { return a.CaughtUp == b.CaughtUp }) {
@@ -211,7 +212,7 @@ func (l *leadership) adjustLearners(t *Topology) bool {
 		}
 	}
 	for _, member := range l.config.Voters {
-		if node, c := t.copyOf(l.shard, member); c != nil && node.healthy() && !sameVoters(&c.Config, &l.config) {
+		if node, c := t.copyOf(l.shard, member); c != nil && node.healthy() && !knowsVoters(c, &l.config) {
 			return false
 		}
 	}

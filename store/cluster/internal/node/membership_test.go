@@ -65,6 +65,52 @@ func TestReadyMeansAnyNodeCanBeLost(t *testing.T) {
 	})
 }
 
+// The cluster grows from one voter to three, and no later write syncs the commit of the last change.
+func TestReadyMeansMajorityCanRestart(t *testing.T) {
+	scenario(t, simOptions{nodes: 1, durable: true}, func(t *testing.T, s *sim) {
+		s.do(incr)
+		s.addMachine()
+		s.found()
+		last := s.addMachine()
+		s.each(func(m *machine) { m.slow = 3 * simTick })
+		last.start()
+		s.await("readiness", func() bool { return last.Topology().Ready() && len(last.groups[0].config.Voters) == 3 })
+		s.each((*machine).crash)
+		s.machines[1].start()
+		last.start()
+		require.Equal(t, "2", s.do(incr))
+	})
+}
+
+func TestNewNodeReplacesMissingNodeAtOnce(t *testing.T) {
+	for _, restartAll := range []bool{false, true} {
+		scenario(t, simOptions{shards: 2, durable: true, replaceAfter: math.MaxInt32}, func(_ *testing.T, s *sim) {
+			s.do(incr)
+			if restartAll {
+				s.each((*machine).crash)
+			}
+			s.machines[0].wipe()
+			s.machines[0].addr = "new:1"
+			s.each((*machine).start)
+			s.verify()
+		})
+	}
+}
+
+func TestSpareNodeWaitsForMissingNode(t *testing.T) {
+	scenario(t, simOptions{durable: true, replaceAfter: math.MaxInt32}, func(t *testing.T, s *sim) {
+		spare := s.addMachine()
+		s.found()
+		s.machines[0].crash()
+		for range 2 {
+			s.run(20 * time.Second)
+			require.Zero(t, spare.Topology().Copies())
+			spare.crash()
+			spare.start()
+		}
+	})
+}
+
 func TestGrowAndShrink(t *testing.T) {
 	for _, copies := range []int{1, 3} {
 		scenario(t, simOptions{shards: 6, copies: copies}, func(t *testing.T, s *sim) {

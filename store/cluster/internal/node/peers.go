@@ -21,30 +21,30 @@ type peers struct {
 }
 
 type peer struct {
-	id         protocol.NodeID
-	run        uint64
-	report     *protocol.Report // nil until one arrives
-	reachable  bool
-	connected  bool // frames can be sent to it
-	discovered Ticks
-	seen       Ticks  // the time of its last report, or of its discovery
-	healthy    Ticks  // the same, for a report without a fault
-	published  uint64 // the sequence number of its last published message
-	out        [transport.Lanes][]byte
+	id        protocol.NodeID
+	run       uint64
+	report    *protocol.Report // nil until one arrives
+	reachable bool
+	connected bool   // frames can be sent to it
+	seen      Ticks  // the time of its last report, or of its discovery
+	healthy   Ticks  // the same, for a report without a fault
+	published uint64 // the sequence number of its last published message
+	out       [transport.Lanes][]byte
 }
 
 // peer returns the peer with the given ID, and adds it if it is unknown.
 func (n *Node) peer(id protocol.NodeID) *peer {
 	i, ok := slices.BinarySearchFunc(n.peers.list, id, func(p *peer, id protocol.NodeID) int { return cmp.Compare(p.id, id) })
 	if !ok {
-		n.peers.list = slices.Insert(n.peers.list, i, &peer{id: id, discovered: n.now, seen: n.now, healthy: n.now})
+		n.peers.list = slices.Insert(n.peers.list, i, &peer{id: id, seen: n.now, healthy: n.now})
 	}
 	return n.peers.list[i]
 }
 
-// inCluster reports whether p has accepted this node's cluster.
+// inCluster reports whether p has accepted this node's cluster, and has not split from it by a recovery.
 func (n *Node) inCluster(p *peer) bool {
-	return p.report != nil && p.report.Cluster.ID == n.identity.Cluster.ID && p.report.Cluster.Shards == n.cfg.Shards
+	return p.report != nil && p.report.Cluster.ID == n.identity.Cluster.ID && p.report.Cluster.Shards == n.cfg.Shards &&
+		n.divergedShard(p.report) < 0
 }
 
 func (n *Node) handleFrame(from protocol.NodeID, frame []byte) {
@@ -168,7 +168,7 @@ func (n *Node) report() *protocol.Report {
 	r := &protocol.Report{
 		Identity: n.identity, Seq: n.peers.reportSeq, Addr: n.cfg.Addr, State: n.state, Durable: n.cfg.Dir != nil,
 		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
-		Effects: protocol.EffectsVersion,
+		Effects: protocol.EffectsVersion, Joining: n.founding.joining,
 	}
 	for _, p := range n.peers.list {
 		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {

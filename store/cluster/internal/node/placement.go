@@ -24,7 +24,7 @@ func (t *Topology) complete() bool {
 			return false
 		}
 		for _, member := range voters {
-			if _, c := t.copyOf(shard, member); !s.leader.ProgressOf(member).CaughtUp || !sameVoters(&c.Config, &s.config) {
+			if _, c := t.copyOf(shard, member); !s.leader.ProgressOf(member).CaughtUp || !knowsVoters(c, &s.config) {
 				return false
 			}
 		}

@@ -12,6 +12,21 @@ import (
 // A shard that has lost its majority is recovered by founding a new Raft group, in a higher epoch, whose only voter
 // has the most advanced surviving copy. All other nodes discard their copies when they learn of the epoch, and the new
 // leader adds voters as usual.
+//
+// The high half of an epoch counts the recoveries, and the low half is random. Two epochs that differ only in the low
+// half come from recoveries that did not know of each other. Either group may have acknowledged writes, so their nodes
+// keep their data and treat each other as different clusters.
+const epochRandomBits = 32
+
+// divergedShard returns the first shard that this node and the sender of r have recovered separately, or -1.
+func (n *Node) divergedShard(r *protocol.Report) int {
+	for shard := range min(len(n.groups), len(r.Copies)) {
+		if own, other := n.groups[shard].epoch, r.Copies[shard].Epoch; own != other && own>>epochRandomBits == other>>epochRandomBits {
+			return shard
+		}
+	}
+	return -1
+}
 
 // A Loss describes a shard that has lost its majority.
 type Loss struct {
@@ -96,8 +111,8 @@ func (g *group) continueRecovery() {
 			n.discardFile(saved.File)
 			return
 		}
-		// The random half decides between recoveries on different sides of a partition.
-		s := &disk.Shard{Member: g.nextMember(), Epoch: (g.epoch>>32+1)<<32 | uint64(n.cfg.Rand.Uint32()), Snapshot: saved}
+		epoch := (g.epoch>>epochRandomBits+1)<<epochRandomBits | uint64(n.cfg.Rand.Uint32())
+		s := &disk.Shard{Member: g.nextMember(), Epoch: epoch, Snapshot: saved}
 		bootstrap(s, s.Member)
 		n.persist(write{group: g, update: resetTo(g.shard, s), then: func() {
 			n.log(slog.LevelWarn, "shard recovered from this node's copy", "shard", g.shard)

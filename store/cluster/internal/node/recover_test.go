@@ -37,6 +37,32 @@ func TestRecoverUsesMostAdvancedLog(t *testing.T) {
 	}
 }
 
+func TestSeparateRecoveriesDoNotMerge(t *testing.T) {
+	scenario(t, simOptions{shards: 6, durable: true}, func(t *testing.T, s *sim) {
+		good, stale := s.machines[0], s.machines[1]
+		recoverAlone := func(m *machine) {
+			s.each((*machine).crash)
+			m.start()
+			s.run(5 * time.Second)
+			m.Recover(m.Topology().Losses())
+			s.run(5 * time.Second)
+		}
+		recoverAlone(good)
+		s.do(incr)
+		recoverAlone(stale)
+		good.start()
+		s.run(30 * time.Second)
+		for _, m := range s.running() {
+			require.Contains(t, m.Status().Problems[0], "recovered shard 0 separately")
+			require.Equal(t, s.shards, m.Status().Nodes[0].Leads)
+		}
+		stale.wipe()
+		s.each((*machine).start)
+		s.verify()
+		require.Equal(t, "2", s.do(incr))
+	})
+}
+
 func TestRecoverIsRefusedWithMajority(t *testing.T) {
 	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
 		s.machines[0].Recover([]Loss{{Survivor: s.machines[1].id}})

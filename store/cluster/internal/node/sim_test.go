@@ -33,6 +33,7 @@ const simTick = 100 * time.Millisecond
 type simOptions struct {
 	nodes, shards, copies int
 	durable, everywhere   bool
+	replaceAfter          Ticks
 }
 
 type sim struct {
@@ -75,6 +76,7 @@ type machine struct {
 // simulate runs a test with stopped machines, and checks the history of its calls. It returns a hash of all frames.
 func simulate(t *testing.T, seed uint64, o simOptions, test func(*sim)) (trace uint64) {
 	o.nodes, o.shards, o.copies = cmp.Or(o.nodes, 3), cmp.Or(o.shards, 1), cmp.Or(o.copies, 3)
+	o.replaceAfter = cmp.Or(o.replaceAfter, 3*ElectionTimeout)
 	s := &sim{simOptions: o, rng: rand.New(rand.NewPCG(seed, 0)), trace: fnv.New64(), cut: map[[2]*machine]bool{}}
 	s.digests = map[[3]uint64]engine.Digest{}
 	synctest.Test(t, func(t *testing.T) {
@@ -190,7 +192,7 @@ func (m *machine) start() {
 	s, p := m.sim, &process{machine: m}
 	cfg := Config{
 		Addr: m.addr, Size: max(s.nodes/2+1, min(s.nodes, 3)), Shards: s.shards, Copies: s.copies, Everywhere: s.everywhere,
-		ReplaceAfter: func(bool) Ticks { return 3 * ElectionTimeout }, RetainBytes: 2000, CheckpointBytes: 4000,
+		ReplaceAfter: func(bool) Ticks { return s.replaceAfter }, RetainBytes: 2000, CheckpointBytes: 4000,
 		Front: engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p}), Network: p, Go: p.spawn,
 		Rand: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), OnGap: func() { m.gaps++ },
 	}

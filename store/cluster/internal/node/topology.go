@@ -93,6 +93,9 @@ func (n *Node) refresh() {
 	if t.wasReady = old.wasReady || t.complete(); !t.settled() {
 		t.unsettled = n.now
 	}
+	if t.wasReady && n.founding.joining {
+		n.founding.joining, t.self.Joining, n.changed = false, false, true
+	}
 	t.placement, t.move, t.transfer = sync.OnceValue(t.newPlacement), sync.OnceValue(t.nextMove), sync.OnceValue(t.nextTransfer)
 	n.updateView(t)
 	t.counters, n.stale = n.counters, false
@@ -125,11 +128,15 @@ func (t *Topology) straggler(shard int) *nodeInfo {
 // gone reports whether a peer that has reported is not expected to keep its copies.
 func (n *Node) gone(p *peer) bool {
 	r := p.report
-	replaced := !p.reachable && slices.ContainsFunc(n.peers.list, func(q *peer) bool {
-		return q.reachable && q.report.Addr == r.Addr && q.discovered >= p.seen // a new node has taken its address
-	})
-	return replaced || r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable ||
+	return r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable || !p.reachable && n.hasReplacement() ||
 		(!p.reachable || r.Fault != "") && n.now-p.healthy > n.cfg.ReplaceAfter(r.Durable)
+}
+
+// hasReplacement reports whether a new node is waiting for the cluster to become complete. Unreachable nodes are then
+// replaced without delay. Their addresses do not matter, because those can change and are forgotten at a restart.
+func (n *Node) hasReplacement() bool {
+	return n.founding.joining ||
+		slices.ContainsFunc(n.peers.list, func(p *peer) bool { return p.reachable && p.report.Joining && n.inCluster(p) })
 }
 
 // addSilentMembers adds the nodes that have copies but have never reported to this node.
@@ -137,7 +144,8 @@ func (n *Node) addSilentMembers(t *Topology) {
 	for i := range t.shards {
 		for member := range members(&t.shards[i].config) {
 			if id := protocol.NodeOf(member); t.node(id) == unknownNode {
-				gone := n.now-n.peer(id).healthy > max(n.cfg.ReplaceAfter(t.self.Durable), peerTimeout)
+				silence := n.now - n.peer(id).healthy
+				gone := silence > peerTimeout && (silence > n.cfg.ReplaceAfter(t.self.Durable) || n.hasReplacement())
 				t.addNode(&nodeInfo{Report: &protocol.Report{Identity: protocol.Identity{Node: id}}, gone: gone})
 			}
 		}

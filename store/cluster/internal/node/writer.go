@@ -42,7 +42,7 @@ func (g *group) store(m *pb.Message) {
 		g.resetElectionTimer()
 	}
 	w := write{group: g, entries: m.Entries, responses: m.Responses}
-	// A new commit index alone is not worth a sync. It is stored with the next entry.
+	// A new commit index alone is not worth a sync. It is stored with the next entry, or by storeCommit.
 	if m.Snapshot != nil || g.node.cfg.Dir != nil && raft.MustSync(g.state, old, len(m.Entries)) {
 		w.update = &disk.Update{Shard: g.shard, State: g.state, Entries: m.Entries}
 	}
@@ -51,6 +51,16 @@ func (g *group) store(m *pb.Message) {
 	}
 	g.last.advance(m.Entries)
 	g.node.persist(w)
+}
+
+// storeCommit writes the commit index after a membership change. Otherwise the member would restart with the former
+// voters, whose majority may no longer exist.
+func (g *group) storeCommit() {
+	g.unsynced++
+	g.node.persist(write{group: g, update: &disk.Update{Shard: g.shard, State: g.state}, then: func() {
+		g.unsynced--
+		g.node.changed = true
+	}})
 }
 
 // persist finishes w once its update and all earlier ones of its group are durable.

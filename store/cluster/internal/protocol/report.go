@@ -86,6 +86,7 @@ type Report struct {
 	State      State
 	Durable    bool
 	Everywhere bool
+	Joining    bool     // the node has started without data, and has not been ready yet
 	Fault      string   // the reason why the node cannot write to its disk, or empty
 	Peers      []string // the addresses of the other reachable members
 	Copies     []Copy   // indexed by shard; empty unless the node is Active
@@ -101,7 +102,7 @@ type Copy struct {
 	Config                  pb.ConfState // the shard's members as of Applied
 	ConfigTerm, ConfigIndex uint64       // the committed entry or the snapshot that Config comes from
 	Keys, Memory            int64
-	Busy                    bool // the copy's data is far behind Applied
+	Busy                    bool // the copy's data is far behind Applied, or Config is not on disk yet
 
 	// Only a leader sets these:
 	Serving  bool
@@ -159,6 +160,7 @@ func (r *Report) walk(c *codec) {
 	bounded(c, &r.State, Up, Closed)
 	c.flag(&r.Durable)
 	c.flag(&r.Everywhere)
+	c.flag(&r.Joining)
 	c.text(&r.Fault)
 	list(c, &r.Peers, MaxNodes, c.text)
 	list(c, &r.Copies, MaxShards, func(p *Copy) {
