@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/store"
 )
 
-// Diff prints the keys that differ between two files, and returns console.ErrDifferent if there are any.
+// Diff prints the keys and function libraries that differ between two files, and returns console.ErrDifferent if
+// there are any. It ignores libraries if the key filter Match or Type is set.
 func (o *Options) Diff(ctx context.Context, one, other string) error {
 	a, err := o.Load(ctx, one)
 	if err != nil {
@@ -45,6 +47,11 @@ func (o *Options) Diff(ctx context.Context, one, other string) error {
 	if err = side(console.First, a, b); err == nil {
 		err = side(console.Second, b, a)
 	}
+	if err == nil && o.Match+o.Type == "" {
+		for _, d := range diffLibraries(a, b) {
+			answer, err = console.ErrDifferent, cmp.Or(err, o.Print(d))
+		}
+	}
 	return cmp.Or(err, answer)
 }
 
@@ -65,4 +72,40 @@ func differs(ctx context.Context, db int, first, second *store.Store, key string
 		return "another value", nil
 	}
 	return console.Deadlines(cmp.Or(a.Expires, &timestamp{}).Time, cmp.Or(b.Expires, &timestamp{}).Time, 0), nil
+}
+
+// diffLibraries returns the function libraries that differ between two stores.
+func diffLibraries(first, second *store.Store) (found []libraryDifference) {
+	a, b := bridge.Engine(first).Libraries(), bridge.Engine(second).Libraries()
+	for _, l := range a {
+		if other := b.Find(l.Name); other == nil {
+			found = append(found, libraryDifference{Library: l.Name, Only: console.First})
+		} else if !bytes.Equal(l.Source, other.Source) {
+			found = append(found, libraryDifference{Library: l.Name, Why: "different code"})
+		}
+	}
+	for _, l := range b {
+		if a.Find(l.Name) == nil {
+			found = append(found, libraryDifference{Library: l.Name, Only: console.Second})
+		}
+	}
+	return found
+}
+
+// libraryDifference is like console.Difference, but describes a function library.
+type libraryDifference struct {
+	Library string `json:"library"`
+	Only    string `json:"only,omitzero"`
+	Why     string `json:"why,omitzero"`
+}
+
+// String formats the difference with the same prefixes as that of a key.
+func (d libraryDifference) String() string {
+	switch d.Only {
+	case console.First:
+		return fmt.Sprintf("- library %q", d.Library)
+	case console.Second:
+		return fmt.Sprintf("+ library %q", d.Library)
+	}
+	return fmt.Sprintf("~ library %q: %s", d.Library, d.Why)
 }

@@ -92,7 +92,7 @@ func (a *app) summary() *cli.Command {
 
 func (a *app) diff() *cli.Command {
 	var o dump.Options
-	return a.dataCommand(&o, "diff DATA DATA", "show the keys that differ between two stores or files", func(ctx context.Context, args []string) error {
+	return a.dataCommand(&o, "diff DATA DATA", "show the keys and function libraries that differ between two stores or files", func(ctx context.Context, args []string) error {
 		return o.Diff(ctx, args[0], args[1])
 	}, matchFlag(&o.Match), typeFlag(&o.Type))
 }

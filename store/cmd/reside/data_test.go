@@ -143,3 +143,21 @@ func TestGetDecodesMessagePack(t *testing.T) {
 	const others = `,{"base64":"gqRjdXQ="},{"base64":"/w=="},"text"`
 	require.Equal(t, "["+decoded+others+"]\n", sh.ok("get a.aof l --decode"))
 }
+
+func TestDiffReportsLibraries(t *testing.T) {
+	sh := newShell(t)
+	load := func(name string, result int) string {
+		return fmt.Sprintf(`FUNCTION LOAD "#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)"`, name, result)
+	}
+	sh.write("a.aof", commands("SET k v", load("same", 1), load("changed", 1), load("removed", 1)))
+	sh.write("b.aof", commands("SET k v", load("same", 1), load("changed", 2), load("added", 1)))
+	out, _ := sh.exits(exitNo, "diff a.aof b.aof")
+	require.Equal(t, `~ library "changed": different code
+- library "removed"
++ library "added"
+`, out)
+	sh.requireOutput(exitNo, "diff a.aof b.aof --json", `{"library":"added","only":"second"}`)
+	for _, args := range []string{"a.aof a.aof", "a.aof b.aof --match k", "a.aof b.aof --type string"} {
+		require.Empty(t, sh.ok("diff "+args))
+	}
+}
