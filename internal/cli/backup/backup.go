@@ -90,6 +90,9 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 		if _, err := os.Stat(from.Archive); err != nil {
 			return nil, err
 		}
+		if err := datadir.RejectNode(from.Archive); err != nil {
+			return nil, err
+		}
 		logs = append(logs, os.DirFS(from.Archive))
 	}
 	if from.Dir != "" {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ func open(c *console.Console, name string) (*file.Input, error) {
 
 // Restore creates a store in dir from the named backup. dir must be new or empty.
 func Restore(ctx context.Context, c *console.Console, name, dir string) error {
-	if err := checkEmpty(dir); err != nil {
+	if err := cmp.Or(datadir.RejectNode(dir), checkEmpty(dir)); err != nil {
 		return err
 	}
 	in, err := open(c, name)

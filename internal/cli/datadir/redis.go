@@ -15,6 +15,9 @@ func CheckAOF(path string) error {
 	if !file.IsDir(path) || Has(path, manifests) {
 		return nil
 	}
+	if err := RejectNode(path); err != nil {
+		return err
+	}
 	var found []string
 	for _, name := range Find(path, "*") {
 		inner := filepath.Join(path, name)

@@ -48,6 +48,14 @@ func Has(dir string, patterns ...string) bool { return len(Find(dir, patterns...
 // IsStore reports whether dir contains a snapshot or a log segment.
 func IsStore(dir string) bool { return Has(dir, Snapshots, Segments) }
 
+// RejectNode returns an error that names dir if it belongs to a cluster node.
+func RejectNode(dir string) error {
+	if err := vfs.RejectNodeDir(dir); err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	return nil
+}
+
 // View is an fs.FS of a store's files at one point in time. It holds them open, so they stay readable if the store
 // deletes them.
 type View struct {
@@ -67,8 +75,8 @@ const maxRecopies = 4
 // Open opens the files of the store in dir for reading. The returned View includes everything that was written to
 // them before the call.
 func Open(ctx context.Context, dir string, c *console.Console) (*View, error) {
-	if err := vfs.RejectNodeDir(dir); err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+	if err := RejectNode(dir); err != nil {
+		return nil, err
 	}
 	copies := map[string][]byte{}
 	for try := 0; ctx.Err() == nil; try++ {

@@ -238,10 +238,19 @@ func TestFixADirectoryOfRedis(t *testing.T) {
 }
 
 func TestDirectoryOfClusterNodeIsRefused(t *testing.T) {
-	sh := newShell(t)
-	sh.write("NODE", "")
-	sh.write("LOCK", "")
-	for _, line := range []string{"backup . out.backup", "verify .", "inspect .", "keys .", "get . key"} {
-		sh.requireOutput(3, line, "belongs to a cluster node")
+	for _, line := range []string{
+		"backup node out.backup", "verify node", "inspect node", "log node", "check node", "fix node",
+		"keys node", "get node key", "summary node", "convert node out.rdb", "merge node -o out.rdb", "diff node node",
+		"restore in.backup node", "past node out.backup --position 1", "past data out.backup --position 1 --archive node",
+	} {
+		t.Run(line, func(t *testing.T) {
+			sh := newShell(t)
+			sh.write("node/NODE", "")
+			sh.write("node/LOCK", "")
+			sh.write("data/LOCK", "")
+			before := sh.files(".")
+			sh.requireOutput(exitFailure, line, "node: the directory belongs to a cluster node")
+			require.Equal(t, before, sh.files("."))
+		})
 	}
 }
