@@ -16,7 +16,7 @@ import (
 )
 
 // Merge combines the snapshots of all shards into one. It reads them concurrently, so that no sender waits for the
-// others. log receives panics.
+// others. Each function library is taken from the lowest-numbered shard that has it. log receives panics.
 func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 	about := persist.Snapshot{History: replicate.NewHistory(), Databases: 1}
 	readers, firstParts := make([]*snapshot.Reader, len(shards)), make([]int, len(shards))
@@ -33,7 +33,7 @@ func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 	if err != nil {
 		return err
 	}
-	m, errs := &merger{to: w}, make([]error, len(shards))
+	copiers, errs := make([]copier, len(shards)), make([]error, len(shards))
 	var copies sync.WaitGroup
 	for i, r := range readers {
 		copies.Go(func() {
@@ -42,33 +42,39 @@ func Merge(to io.Writer, shards []io.Reader, log *asynclog.Log) error {
 					errs[i] = log.Panic("backup", v)
 				}
 			}()
-			errs[i] = m.copy(r, firstParts[i])
+			errs[i] = copiers[i].copy(w, r, firstParts[i])
 		})
 	}
 	copies.Wait()
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
+	if err := writeLibraries(w, copiers); err != nil {
+		return err
+	}
 	return w.Close()
 }
 
-type merger struct {
-	to        *snapshot.Writer
-	libraries sync.Map // the names of the function libraries that have been written
+// A copier copies the keys of one shard, and collects its function libraries.
+type copier struct{ libraries []library }
+
+type library struct {
+	name   string
+	effect []byte
 }
 
 // copy writes the chunks of one shard, whose parts it numbers from firstPart.
-func (m *merger) copy(from *snapshot.Reader, firstPart int) error {
+func (c *copier) copy(to *snapshot.Writer, from *snapshot.Reader, firstPart int) error {
 	for {
-		c, err := from.Next()
+		chunk, err := from.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err == nil && c.Part == 0 {
-			c.Effects, err = m.dropRepeatedLibraries(c.Effects)
+		if err == nil && chunk.Part == 0 {
+			chunk.Effects, err = c.extractLibraries(chunk.Effects)
 		}
-		if c.Part += firstPart; err == nil && len(c.Effects) > 0 {
-			err = m.to.Write(c)
+		if chunk.Part += firstPart; err == nil && len(chunk.Effects) > 0 {
+			err = to.Write(chunk)
 		}
 		if err != nil {
 			return err
@@ -76,16 +82,33 @@ func (m *merger) copy(from *snapshot.Reader, firstPart int) error {
 	}
 }
 
-// dropRepeatedLibraries returns effects without the function libraries that another shard has contributed.
-func (m *merger) dropRepeatedLibraries(effects []byte) (rest []byte, err error) {
+// extractLibraries adds the function libraries in effects to c.libraries, and returns the other effects.
+func (c *copier) extractLibraries(effects []byte) (rest []byte, err error) {
 	in := effect.NewReader(effects)
 	for ef, ok := in.Next(); ok; ef, ok = in.Next() {
 		if ef.Op == effect.Library {
-			if _, repeated := m.libraries.LoadOrStore(string(ef.Key), true); repeated {
-				continue
-			}
+			encoded := effect.Append(nil, false, ef.Op, ef.DB, ef.Key, ef.Ints, ef.Blobs)
+			c.libraries = append(c.libraries, library{string(ef.Key), encoded})
+		} else {
+			rest = effect.Append(rest, false, ef.Op, ef.DB, ef.Key, ef.Ints, ef.Blobs)
 		}
-		rest = effect.Append(rest, false, ef.Op, ef.DB, ef.Key, ef.Ints, ef.Blobs)
 	}
 	return rest, in.Err()
+}
+
+// writeLibraries writes each function library in the version of the first shard that has it.
+func writeLibraries(to *snapshot.Writer, shards []copier) error {
+	written := map[string]bool{}
+	for _, shard := range shards {
+		for _, l := range shard.libraries {
+			if written[l.name] {
+				continue
+			}
+			written[l.name] = true
+			if err := to.Write(persist.Chunk{Effects: l.effect}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -21,7 +21,8 @@ var ErrNotEmpty = errors.New("the cluster is not empty; flush it first")
 var errTooLarge = errors.New("the backup does not fit in the cluster's memory limit")
 
 // Restore loads a backup into memory, which verifies it, and then writes its keys and function libraries to dst, the
-// remote store of a cluster. The cluster must be empty unless flush is set. Restore returns the number of keys.
+// remote store of a cluster. The cluster must be empty unless flush is set, in which case its keys and libraries are
+// deleted once the backup is verified. Restore returns the number of keys.
 func Restore(ctx context.Context, dst *store.Store, backup io.Reader, flush bool) (keys int64, err error) {
 	if n, err := dst.Len(ctx); err != nil || n > 0 && !flush {
 		return 0, cmp.Or(err, ErrNotEmpty)
@@ -33,7 +34,7 @@ func Restore(ctx context.Context, dst *store.Store, backup io.Reader, flush bool
 	}
 	steps := []func(context.Context) error{r.copyLibraries, r.copyKeys, r.checkCount}
 	if flush {
-		steps = slices.Insert(steps, 0, dst.Flush)
+		steps = slices.Insert(steps, 0, dst.Flush, r.flushLibraries)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -62,12 +63,25 @@ func (r *restorer) load(ctx context.Context, backup io.Reader) (err error) {
 	return err
 }
 
-var functionLoad = command.Info{Name: "function|load", Flags: command.Write}
+// function runs a subcommand of FUNCTION on every shard.
+func (r *restorer) function(ctx context.Context, subcommand string, args ...[]byte) error {
+	_, err := bridge.Target(r.dst).Remote.Do(ctx, &command.Request{
+		Info:     &command.Info{Name: "function|" + subcommand, Flags: command.Write},
+		Commands: [][][]byte{append([][]byte{[]byte("function"), []byte(subcommand)}, args...)},
+	})
+	return err
+}
+
+func (r *restorer) flushLibraries(ctx context.Context) error {
+	if err := r.function(ctx, "flush"); err != nil {
+		return fmt.Errorf("cannot delete the function libraries: %w", err)
+	}
+	return nil
+}
 
 func (r *restorer) copyLibraries(ctx context.Context) error {
 	for _, l := range bridge.Engine(r.src).Libraries() {
-		args := [][]byte{[]byte("function"), []byte("load"), []byte("replace"), l.Source}
-		if _, err := bridge.Target(r.dst).Remote.Do(ctx, &command.Request{Info: &functionLoad, Commands: [][][]byte{args}}); err != nil {
+		if err := r.function(ctx, "load", []byte("replace"), l.Source); err != nil {
 			return fmt.Errorf("function library %q: %w", l.Name, err)
 		}
 	}
