@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -52,15 +53,21 @@ func explain(err error) error {
 	return err
 }
 
+// requestError adds the operation and the node's address to the error of a request.
+func (a *app) requestError(operation string, err error) error {
+	return fmt.Errorf("%s failed on the node at %s: %s", operation, a.addr, strings.TrimPrefix(err.Error(), "cluster: "))
+}
+
 func (a *app) leave() *cli.Command {
 	return a.admin("leave", "move a node's copies to other nodes, so that it can be removed", func(ctx context.Context, s *session) error {
-		err := s.Call(ctx, a.addr, rpc.Leave, nil, io.Discard)
-		if err == nil {
-			a.Notef("Node %s has no copies left. You can stop it now.", s.status.Self)
-		} else if ctx.Err() != nil {
-			return errors.New("interrupted; the node remains a member, although some of its copies may have moved")
+		if err := s.Call(ctx, a.addr, rpc.Leave, nil, io.Discard); err != nil {
+			if ctx.Err() != nil {
+				return errors.New("interrupted; the node remains a member, although some of its copies may have moved")
+			}
+			return a.requestError("leave", err)
 		}
-		return err
+		a.Notef("Node %s has no copies left. You can stop it now.", s.status.Self)
+		return nil
 	})
 }
 
@@ -70,10 +77,15 @@ func (k keyCount) String() string { return fmt.Sprint(k.Keys, " keys") }
 
 func (a *app) backup() *cli.Command {
 	return a.admin("backup FILE", "save all shards to a file", func(ctx context.Context, s *session) error {
+		switch ext := strings.ToLower(filepath.Ext(file.TrimCompressionExt(s.arg))); ext {
+		case ".rdb", ".json", ".jsonl", ".ndjson":
+			return console.Usagef("cannot back up to %s: backups are in Reside's format; "+
+				"write a .backup file, and use reside convert to create a %s file from it", s.arg, ext)
+		}
 		s.Idle = 2 * time.Minute
 		in, err := s.Open(ctx, a.addr, rpc.Backup, nil)
 		if err != nil {
-			return err
+			return a.requestError("backup", err)
 		}
 		defer func() { _ = in.Close() }()
 		var report snapshot.Report
@@ -98,17 +110,21 @@ func (a *app) restore() *cli.Command {
 		if err != nil {
 			return err
 		}
+		if head, _ := in.Peek(len("VALKEY")); strings.HasPrefix(string(head), "REDIS") || string(head) == "VALKEY" {
+			_ = in.Close()
+			return fmt.Errorf("cannot restore %s: it is an RDB file; use reside convert to create a backup from it", s.arg)
+		}
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.Dial(ctx, addr, rpc.Commands) }
 		dst := remote.New(remote.Options{Addresses: []string{a.addr}, Dial: dial, Timeout: time.Minute})
 		keys, err := backup.Restore(ctx, dst, in, flush)
 		if errors.Is(err, backup.ErrNotEmpty) {
-			err = errors.New("the cluster is not empty; pass --flush to delete its keys")
+			err = errors.New("the cluster is not empty; pass --flush to delete its keys and function libraries")
 		}
 		if err = errors.Join(err, dst.Close(), in.Close()); err != nil {
 			return fmt.Errorf("cannot restore %s: %w", s.arg, err)
 		}
 		return a.Print(keyCount{keys})
-	}, &cli.BoolFlag{Name: "flush", Usage: "delete all keys of the cluster once the backup is verified", Destination: &flush})
+	}, &cli.BoolFlag{Name: "flush", Usage: "delete all keys and function libraries once the backup is verified", Destination: &flush})
 }
 
 type recovery struct{ Shards []cluster.RecoveredShard }
@@ -138,7 +154,7 @@ func (a *app) recover() *cli.Command {
 		}
 		shards, err := rpc.Get[[]cluster.RecoveredShard](ctx, s.Client, a.addr, rpc.Recover)
 		if err != nil {
-			return err
+			return a.requestError("recover", err)
 		}
 		return a.Print(recovery{shards})
 	}, &cli.BoolFlag{Name: "accept-data-loss", Usage: "confirm that the missing nodes will not return", Destination: &accepted})

@@ -72,6 +72,7 @@ func TestAdministration(t *testing.T) {
 	require.NoError(t, types.NewString[int](node.Store(), "k").Set(t.Context(), 1))
 	expect(t, 0, "0-16383  "+node.Status().Self, "status", "--ready")
 	expect(t, exitFailure, "add a node first", "leave")
+	expect(t, exitFailure, "leave failed on the node at "+node.Addr(), "leave")
 
 	secret := filepath.Join(dir, "secret")
 	require.NoError(t, os.WriteFile(secret, []byte("\ufeff"+testcluster.Secret+"\r\n"), 0o600))
@@ -105,4 +106,21 @@ func TestAdministration(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, page.Body.Close())
 	require.Equal(t, http.StatusOK, page.StatusCode)
+}
+
+func TestOtherFormatsNameConvert(t *testing.T) {
+	t.Setenv(secretEnv, testcluster.Secret)
+	t.Setenv("RESIDE_ADDR", testcluster.Start(t, 1, nil).Nodes[0].Addr())
+	t.Chdir(t.TempDir())
+	t.Run("backup", func(t *testing.T) {
+		for _, name := range []string{"x.rdb", "x.RDB.gz", "x.json", "x.jsonl.zst"} {
+			expect(t, exitUsage, "reside convert", "backup", name)
+			require.NoFileExists(t, name)
+		}
+		expect(t, 0, "0 keys", "backup", "x.rdb.backup")
+	})
+	t.Run("restore", func(t *testing.T) {
+		require.NoError(t, os.WriteFile("dump", []byte("REDIS0003\xff"), 0o600))
+		expect(t, exitFailure, "reside convert", "restore", "dump")
+	})
 }
