@@ -20,8 +20,9 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
 )
 
+// source returns a library with one function, whose name is the first letter of the library's.
 func source(name string, version int) string {
-	return fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)", name, version)
+	return fmt.Sprintf("#!lua name=%s\nredis.register_function('%.1[1]s', function() return %d end)", name, version)
 }
 
 // backupWith returns a backup that has one version of the named function libraries.
@@ -84,6 +85,10 @@ func TestRestoreWithFlushDeletesLibraries(t *testing.T) {
 
 	_, err := backup.Restore(ctx, dst, io.LimitReader(backupWith(t, 1, "new"), 100), true)
 	require.ErrorIs(t, err, persist.ErrCorrupt)
+	require.Equal(t, []string{source("old", 1)}, stored())
+
+	_, err = backup.Restore(ctx, dst, backupWith(t, 1, "new", "newer"), true)
+	require.ErrorContains(t, err, "Function n already exists")
 	require.Equal(t, []string{source("old", 1)}, stored())
 
 	_, err = backup.Restore(ctx, dst, backupWith(t, 1, "new"), true)

@@ -12,6 +12,9 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/scripting"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/store"
 )
 
@@ -59,7 +62,29 @@ func (r *restorer) load(ctx context.Context, backup io.Reader) (err error) {
 			return fmt.Errorf("the backup has keys in database %d, but a cluster has only database 0", db)
 		}
 	}
+	if err := r.checkLibraries(ctx); err != nil {
+		return fmt.Errorf("the backup's function libraries cannot be loaded: %w", err)
+	}
 	r.keys, err = r.src.Keys(ctx, "*")
+	return err
+}
+
+// checkLibraries loads the function libraries into src again, with the checks of FUNCTION RESTORE. Libraries that come
+// from different shards may register the same function.
+func (r *restorer) checkLibraries(ctx context.Context) error {
+	e := bridge.Engine(r.src)
+	registry := scripting.NewRegistry(e)
+	var libraries []*scripting.Library
+	for _, l := range e.Libraries() {
+		compiled, err := registry.CompileLibrary(l.Source, true)
+		if err != nil {
+			return err
+		}
+		libraries = append(libraries, compiled)
+	}
+	_, err := runner.Run(ctx, e, runner.AllKeys, nil, func(tx *engine.Tx) error {
+		return registry.Restore(tx, libraries, scripting.Flush)
+	})
 	return err
 }
 
