@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.79
-	github.com/residedb/reside v0.0.0-20261228021209-1c185656b8f5
+	github.com/residedb/reside v0.0.0-20261228051508-110eafb2791e
 	github.com/stretchr/testify v1.11.1
 )
 
