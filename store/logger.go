@@ -6,6 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate"
@@ -17,7 +18,7 @@ const defaultSlowTransaction = 100 * time.Millisecond
 // publicErrors are the errors whose texts contain no user data, and so may be logged.
 var publicErrors = []error{
 	ErrClosed, ErrDisk, ErrNotDurable, ErrNoBackend, ErrSaving, ErrTooSlow, ErrNoMemory, ErrWrongType, ErrKeyNotReplicated, ErrPartialReplica,
-	engine.ErrSnapshotFailed, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported,
+	engine.ErrSnapshotFailed, engine.ErrDB, engine.ErrMalformed, rdb.ErrUnsupported, vfs.ErrReplaced,
 	persist.ErrCorrupt, persist.ErrGap, persist.ErrHistory, persist.ErrTooLong, persist.ErrVersion,
 	replicate.ErrGap, replicate.ErrNotFollower, replicate.ErrSuperseded, replicate.ErrTooSlow,
 }

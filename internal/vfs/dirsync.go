@@ -10,8 +10,8 @@ import (
 
 // syncDir makes the entries of dir durable. It ignores the error from file systems that cannot sync a directory,
 // such as some network file systems.
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
+func syncDir(dir dirHandle) error {
+	f, err := dir.OpenFile(".", os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
 package vfs
 
 // syncDir does nothing. Windows cannot sync a directory, and NTFS journals directory changes itself.
-func syncDir(string) error { return nil }
+func syncDir(dirHandle) error { return nil }

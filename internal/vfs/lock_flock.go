@@ -4,16 +4,22 @@ package vfs
 
 import (
 	"errors"
-	"io"
+	"io/fs"
 	"os"
 	"syscall"
 )
 
-// lock locks the file at path with flock. Such a lock belongs to the open file and not to the process, so it also
+// lock locks the named file with flock. Such a lock belongs to the open file and not to the process, so it also
 // excludes a second store in the same process. The file is not removed on unlock, because another process may have
 // just opened it.
-func lock(path string) (io.Closer, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, fileMode)
+func lock(dir dirHandle, name string) (lockFile, error) {
+	f, err := create(dir, name)
+	if errors.Is(err, fs.ErrExist) {
+		f, err = dir.OpenFile(name, os.O_RDWR, 0)
+		if errors.Is(err, fs.ErrPermission) && isWritable(dir.Name()) {
+			f, err = dir.OpenFile(name, os.O_RDONLY, 0) // another user's file; only NFS needs write access for a lock
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -24,11 +30,19 @@ func lock(path string) (io.Closer, error) {
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		err = ErrLocked
 	}
-	return nil, errors.Join(pathError("lock", path, err), f.Close())
+	return nil, errors.Join(pathError("lock", f.Name(), err), f.Close())
+}
+
+// isWritable reports whether the process may write to path.
+func isWritable(path string) bool {
+	const write = 2 // W_OK
+	return syscall.Access(path, write) == nil
 }
 
 // flocked is a file locked with flock.
 type flocked struct{ f *os.File }
+
+func (l *flocked) Stat() (fs.FileInfo, error) { return l.f.Stat() }
 
 // Close unlocks the file and then closes it. The explicit unlock is needed because a forked child shares the
 // descriptor, and thus the lock, until it calls exec.

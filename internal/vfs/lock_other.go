@@ -2,13 +2,10 @@
 
 package vfs
 
-import (
-	"errors"
-	"io"
-)
+import "errors"
 
 // lock returns errors.ErrUnsupported. This platform has no lock that is released when the process exits. Without
 // one, either two processes could write to a directory, or none could after a crash.
-func lock(path string) (io.Closer, error) {
-	return nil, pathError("lock", path, errors.ErrUnsupported)
+func lock(_ dirHandle, name string) (lockFile, error) {
+	return nil, pathError("lock", name, errors.ErrUnsupported)
 }

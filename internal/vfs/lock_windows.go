@@ -2,16 +2,17 @@ package vfs
 
 import (
 	"errors"
-	"io"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
 // errSharing is ERROR_SHARING_VIOLATION: the file is open exclusively elsewhere.
 const errSharing = syscall.Errno(32)
 
-// lock locks the file at path by opening it exclusively. The lock is released when the process exits.
-func lock(path string) (io.Closer, error) {
+// lock locks the named file by opening it exclusively. The lock is released when the process exits.
+func lock(dir dirHandle, file string) (lockFile, error) {
+	path := filepath.Join(dir.Name(), file)
 	name, err := syscall.UTF16PtrFromString(path)
 	if err != nil {
 		return nil, pathError("lock", path, err)

@@ -182,14 +182,20 @@ func (m *Mem) available(bytes int) (int, error) {
 	if m.limit == 0 {
 		return bytes, nil
 	}
+	left := m.unused()
+	if left >= int64(bytes) {
+		return bytes, nil
+	}
+	return int(left), syscall.ENOSPC
+}
+
+// unused returns the number of free bytes on the simulated disk. m.mu must be held.
+func (m *Mem) unused() int64 {
 	left := m.limit
 	for _, n := range m.files {
 		left -= int64(len(n.data))
 	}
-	if left >= int64(bytes) {
-		return bytes, nil
-	}
-	return int(max(left, 0)), syscall.ENOSPC
+	return max(left, 0)
 }
 
 // memLock is a lock returned by Mem.Lock.

@@ -21,14 +21,6 @@ func checkName(op, name string) error {
 	return nil
 }
 
-// checkNames returns an error unless from and to are both valid file names.
-func checkNames(op, from, to string) error {
-	if err := checkName(op, from); err != nil {
-		return err
-	}
-	return checkName(op, to)
-}
-
 // pathError wraps err in an *fs.PathError, as package os does.
 func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}

@@ -1,23 +1,34 @@
 package vfs
 
 import (
-	"io"
+	"cmp"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 )
 
 // Permissions of new directories and files, before the umask: full access for the owner, read access for the group,
-// and none for others. A file that replaces another inherits its permissions.
+// and none for others. A file that replaces another inherits its permissions. See also inheritAccess.
 const (
 	dirMode  = 0o750
 	fileMode = 0o640
 )
 
 // osFS implements FS for an operating system directory.
-type osFS struct{ dir string }
+type osFS struct {
+	dir    string
+	locked atomic.Pointer[lockedDir] // nil unless the directory is locked
+}
 
 // OS returns an FS for the operating system directory dir, which it durably creates, with its parents, if
 // necessary. If dir is read-only, its files can be read and modifications fail.
+//
+// While the FS holds a lock, it uses the directory that it locked, whatever happens to the path. If the directory or
+// the lock file is no longer at its path, modifications and syncs fail with ErrReplaced. Files must not stay open
+// while that lock is taken or released.
 func OS(dir string) (FS, error) {
 	dir, err := filepath.Abs(dir) // the working directory may change later
 	if err != nil {
@@ -26,7 +37,7 @@ func OS(dir string) (FS, error) {
 	if err := makeDir(dir); err != nil {
 		return nil, err
 	}
-	return osFS{dir}, nil
+	return &osFS{dir: dir}, nil
 }
 
 // makeDir creates dir and any missing parents. It syncs the parent of each new directory to make it durable.
@@ -40,10 +51,12 @@ func makeDir(dir string) error {
 			return err
 		}
 	}
-	if err := os.Mkdir(dir, dirMode); err != nil && !isDir(dir) { // it may have been created concurrently
+	if err := os.Mkdir(dir, dirMode); err == nil {
+		inheritDirAccess(dir)
+	} else if !isDir(dir) { // it may have been created concurrently
 		return err
 	}
-	return syncDir(above)
+	return syncDir(pathDir(above))
 }
 
 func isDir(path string) bool {
@@ -51,85 +64,147 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-func (d osFS) path(name string) string { return filepath.Join(d.dir, name) }
-
-func (d osFS) Create(name string) (File, error) {
-	if err := checkName("create", name); err != nil {
-		return nil, err
+// handle returns the means of accessing the directory, and the state of its lock, which is nil if it is not locked.
+func (d *osFS) handle() (dirHandle, *lockedDir) {
+	if l := d.locked.Load(); l != nil {
+		return l.root, l
 	}
-	f, err := os.OpenFile(d.path(name), os.O_RDWR|os.O_CREATE|os.O_EXCL, fileMode)
+	return pathDir(d.dir), nil
+}
+
+// modify is like handle for the operation op, which changes the named files. It returns an error if a name is
+// invalid or the lock no longer protects the directory.
+func (d *osFS) modify(op string, names ...string) (dirHandle, *lockedDir, error) {
+	for _, name := range names {
+		if err := checkName(op, name); err != nil {
+			return nil, nil, err
+		}
+	}
+	h, l := d.handle()
+	return h, l, l.checkLock()
+}
+
+func (d *osFS) Create(name string) (File, error) {
+	h, l, err := d.modify("create", name)
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{f: f}, nil
+	f, err := create(h, name)
+	if err != nil {
+		return nil, err
+	}
+	l.untrack(name) // an earlier file of that name, which another program removed
+	return &osFile{f: f, tracked: l.track(name, f)}, nil
 }
 
-func (d osFS) Open(name string) (File, error) {
+// create creates the named file, which must not exist.
+func create(dir dirHandle, name string) (*os.File, error) {
+	f, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, fileMode)
+	if err == nil {
+		inheritAccess(dir, f)
+	}
+	return f, err
+}
+
+func (d *osFS) Open(name string) (File, error) {
 	if err := checkName("open", name); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(d.path(name), os.O_RDWR, 0)
-	if err == nil {
-		return &osFile{f: f}, nil
+	h, l := d.handle()
+	defer l.lockNames()()
+	var f *os.File
+	readOnly := retry(func() (err error) {
+		f, err = h.OpenFile(name, os.O_RDWR, 0)
+		return err
+	})
+	if readOnly != nil { // for example, a backup on a read-only mount
+		var err error
+		if f, err = openToRead(h, name); err != nil {
+			return nil, err
+		}
+		if info, err := f.Stat(); err != nil || info.IsDir() {
+			_ = f.Close() // nothing was written
+			return nil, readOnly
+		}
 	}
-	return openToRead(d.path(name), err)
+	return &osFile{f: f, readOnly: readOnly, tracked: l.track(name, f)}, nil
 }
 
-// openToRead opens path read-only, for example a backup on a read-only mount. reason is the error that prevented
-// opening it for writing. Writes to the returned file fail with that error.
-func openToRead(path string, reason error) (File, error) {
-	f, err := os.Open(path)
+// openToRead opens the named file read-only. Unlike an os.Root, it follows a symbolic link out of the directory.
+func openToRead(dir dirHandle, name string) (*os.File, error) {
+	if info, err := dir.Lstat(name); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		dir = pathDir(dir.Name())
+	}
+	return dir.OpenFile(name, os.O_RDONLY, 0)
+}
+
+func (d *osFS) Remove(name string) error {
+	h, l, err := d.modify("remove", name)
+	if err != nil {
+		return err
+	}
+	defer l.lockNames()()
+	l.untrack(name)
+	return retry(func() error { return h.Remove(name) })
+}
+
+func (d *osFS) Rename(from, to string) error {
+	h, l, err := d.modify("rename", from, to)
+	if err != nil {
+		return err
+	}
+	copyPermissions(h, from, to)
+	defer l.lockNames()()
+	moved, replaced := l.untrack(from), l.untrack(to)
+	if err := retry(func() error { return h.Rename(from, to) }); err != nil {
+		moved.trackAs(from)
+		replaced.trackAs(to)
+		return err
+	}
+	moved.trackAs(to)
+	return nil
+}
+
+func (d *osFS) Link(from, to string) error {
+	h, l, err := d.modify("link", from, to)
+	if err != nil {
+		return err
+	}
+	if err = h.Link(from, to); err == nil && l != nil {
+		l.hasLinks.Store(true)
+	}
+	return err
+}
+
+func (d *osFS) List() ([]string, error) {
+	h, l := d.handle()
+	names, err := list(h)
+	if err != nil {
+		return nil, cmp.Or(l.checkLock(), err)
+	}
+	return names, nil
+}
+
+// list returns the sorted names of the files in dir.
+func list(dir dirHandle) (names []string, err error) {
+	f, err := dir.OpenFile(".", os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}
-	if info, err := f.Stat(); err != nil || info.IsDir() {
-		_ = f.Close() // nothing was written
-		return nil, reason
-	}
-	return &osFile{f: f, readOnly: reason}, nil
-}
-
-func (d osFS) Remove(name string) error {
-	if err := checkName("remove", name); err != nil {
-		return err
-	}
-	return os.Remove(d.path(name))
-}
-
-func (d osFS) Rename(from, to string) error {
-	if err := checkNames("rename", from, to); err != nil {
-		return err
-	}
-	copyPermissions(d.path(from), d.path(to))
-	return os.Rename(d.path(from), d.path(to))
-}
-
-func (d osFS) Link(from, to string) error {
-	if err := checkNames("link", from, to); err != nil {
-		return err
-	}
-	return os.Link(d.path(from), d.path(to))
-}
-
-func (d osFS) List() ([]string, error) {
-	entries, err := os.ReadDir(d.dir) // sorted by name
-	if err != nil {
-		return nil, err
-	}
-	var names []string
+	entries, err := f.ReadDir(-1)
 	for _, e := range entries {
 		if !e.IsDir() {
 			names = append(names, e.Name())
 		}
 	}
-	return names, nil
+	slices.Sort(names)
+	return names, errors.Join(err, f.Close())
 }
 
-func (d osFS) Sync() error { return syncDir(d.dir) }
-
-func (d osFS) Lock(name string) (io.Closer, error) {
-	if err := checkName("lock", name); err != nil {
-		return nil, err
+func (d *osFS) Sync() error {
+	h, _, err := d.modify("sync")
+	if err != nil {
+		return err
 	}
-	return lock(d.path(name))
+	return syncDir(h)
 }

@@ -11,8 +11,9 @@ import (
 // and WriteTo and bypass that.
 type osFile struct {
 	f        *os.File
-	read     int64 // offset of the next Read; Write uses the descriptor's offset
-	readOnly error // why the file could not be opened for writing
+	read     int64        // offset of the next Read; Write uses the descriptor's offset
+	readOnly error        // why the file could not be opened for writing
+	tracked  *trackedFile // nil unless the directory is locked
 }
 
 func (f *osFile) Read(b []byte) (int, error) {
@@ -30,10 +31,16 @@ func (f *osFile) Write(b []byte) (int, error) {
 	if f.readOnly != nil {
 		return 0, f.readOnly
 	}
-	if _, err := f.f.Seek(0, io.SeekEnd); err != nil {
+	end, err := f.f.Seek(0, io.SeekEnd)
+	if err == nil {
+		err = f.tracked.beginResize(end)
+	}
+	if err != nil {
 		return 0, err
 	}
-	return f.f.Write(b)
+	n, err := f.f.Write(b)
+	f.tracked.endResize(end + int64(n))
+	return n, err
 }
 
 func (f *osFile) Size() (int64, error) {
@@ -55,8 +62,21 @@ func (f *osFile) Truncate(size int64) error {
 	if size < 0 || size > now {
 		return pathError("truncate", f.f.Name(), fs.ErrInvalid)
 	}
-	return f.f.Truncate(size)
+	if err := f.tracked.beginResize(now); err != nil {
+		return err
+	}
+	if err = f.f.Truncate(size); err == nil {
+		now = size
+	}
+	f.tracked.endResize(now)
+	return err
 }
 
-func (f *osFile) Sync() error  { return f.f.Sync() }
+func (f *osFile) Sync() error {
+	if err := f.f.Sync(); err != nil {
+		return err
+	}
+	return f.tracked.check()
+}
+
 func (f *osFile) Close() error { return f.f.Close() }

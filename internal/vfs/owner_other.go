@@ -2,5 +2,10 @@
 
 package vfs
 
-// copyPermissions does nothing on this platform, where a new file inherits the permissions of its directory.
-func copyPermissions(file, replaced string) {}
+import "os"
+
+// These functions do nothing on this platform, where a new file inherits the permissions of its directory.
+
+func copyPermissions(dir dirHandle, file, replaced string) {}
+func inheritAccess(dirHandle, *os.File)                    {}
+func inheritDirAccess(string)                              {}

@@ -3,19 +3,64 @@
 package vfs
 
 import (
+	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
-// copyPermissions gives file the mode of the file at the path replaced, so that the same users can read it. It also
-// copies the owner and group if the process is allowed to.
-func copyPermissions(file, replaced string) {
-	old, err := os.Stat(replaced)
+// copyPermissions gives file the mode of the file named replaced, so that the same users can read it. It also copies
+// the owner and group if the process is allowed to.
+func copyPermissions(dir dirHandle, file, replaced string) {
+	old, err := dir.Stat(replaced)
 	if err != nil || !old.Mode().IsRegular() {
 		return
 	}
-	_ = os.Chmod(file, old.Mode().Perm()) // before Chown gives the file away
-	if s, ok := old.Sys().(*syscall.Stat_t); ok && os.Chown(file, int(s.Uid), int(s.Gid)) != nil {
-		_ = os.Chown(file, -1, int(s.Gid)) // allowed if the process is in that group
+	f, err := dir.OpenFile(file, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return
+	}
+	_ = f.Chmod(old.Mode().Perm()) // before copyOwner gives the file away
+	copyOwner(f, old)
+	_ = f.Close() // nothing was written
+}
+
+// copyOwner gives f the owner and the group of another file, as far as the process is allowed to.
+func copyOwner(f *os.File, other fs.FileInfo) {
+	if uid, gid := ownerOf(other); f.Chown(uid, gid) != nil {
+		_ = f.Chown(-1, gid) // allowed if the process is in that group
+	}
+}
+
+func ownerOf(info fs.FileInfo) (uid, gid int) {
+	s := info.Sys().(*syscall.Stat_t)
+	return int(s.Uid), int(s.Gid)
+}
+
+// inheritAccess keeps the new file or directory f usable for the users of dir, who could replace it anyway. If root
+// creates f in another user's directory, that user becomes its owner. If dir is shared through its group, that group
+// gets the owner's permissions. A sticky directory, such as /tmp, passes nothing on.
+func inheritAccess(dir dirHandle, f *os.File) {
+	parent, err := dir.Stat(".")
+	if err != nil || parent.Mode()&fs.ModeSticky != 0 {
+		return
+	}
+	uid, gid := ownerOf(parent)
+	shared := parent.Mode()&0o020 != 0 && (parent.Mode()&fs.ModeSetgid != 0 || uid != os.Geteuid() || gid != os.Getegid())
+	if shared && f.Chown(-1, gid) == nil {
+		if info, err := f.Stat(); err == nil {
+			_ = f.Chmod(info.Mode() | info.Mode()&0o700>>3)
+		}
+	}
+	if os.Geteuid() == 0 && uid != 0 {
+		copyOwner(f, parent)
+	}
+}
+
+// inheritDirAccess calls inheritAccess for the new directory at path.
+func inheritDirAccess(path string) {
+	if f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0); err == nil {
+		inheritAccess(pathDir(filepath.Dir(path)), f)
+		_ = f.Close() // nothing was written
 	}
 }

@@ -144,6 +144,9 @@ func TestRandomHistories(t *testing.T) {
 		actors := []*actor{{d: d}, {d: m}, {d: vfs.NewFaults(vfs.NewMem())}}
 		for _, a := range actors {
 			a.rng = rand.New(rand.NewPCG(seed, 0))
+			held, err := a.d.Lock("HELD") // as in a store, files are used only under one lock
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = held.Close() })
 		}
 		for i := range 500 {
 			want := actors[0].step()

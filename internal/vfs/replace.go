@@ -61,12 +61,12 @@ func replaceFile(path string, managed bool, write func(io.Writer) error) error {
 		if !managed {
 			err = f.Chmod(old.Mode().Perm()) // copyPermissions would ignore a failure
 		}
-		copyPermissions(f.Name(), target) // before the sync, so that the mode and owner are durable too
+		copyPermissions(pathDir(dir), filepath.Base(f.Name()), name) // before the sync, so that the mode and owner are durable too
 	}
 	if err == nil {
 		err = f.Sync()
 	}
-	t, temp := AtomicName{FS: osFS{dir}, Name: name}, filepath.Base(f.Name())
+	t, temp := AtomicName{FS: &osFS{dir: dir}, Name: name}, filepath.Base(f.Name())
 	if !managed {
 		t.FS = writeOnlyDir{t.FS}
 	}
@@ -88,12 +88,12 @@ func createTemp(dir, name string, managed, isNew bool) (*os.File, error) {
 	if !managed {
 		return os.CreateTemp(dir, name+".*.tmp")
 	}
-	path, mode := filepath.Join(dir, name+".tmp"), fs.FileMode(0o600)
-	if isNew {
-		mode = fileMode
-	}
+	path := filepath.Join(dir, name+".tmp")
 	_, _ = os.Remove(path), os.Remove(path+backupSuffix) // left by a crash, if they exist
-	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if isNew {
+		return create(pathDir(dir), name+".tmp")
+	}
+	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 }
 
 // writeOnlyDir is a directory that the process may lack the permission to read, and therefore to sync.
