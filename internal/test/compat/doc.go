@@ -9,4 +9,7 @@
 //	store.rdb         an RDB file
 //	content.jsonl.gz  the content of each of these, as sorted JSON lines of examples/dump
 //	flags.txt         the programs' output for -h
+//	formats.backup    a store with a queue, a lock and a limiter, if the release has them
+//
+// The module store/cluster has samples and tests of its own, in the files named released_test.go.
 package compat

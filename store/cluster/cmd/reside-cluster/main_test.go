@@ -27,8 +27,19 @@ func expect(t *testing.T, code int, text string, args ...string) {
 	require.Equal(t, code, got, out.String())
 }
 
+type addresses struct{ Msg, Address, URL string }
+
+// awaitServing reads a server's log until it is serving, and discards the rest.
+func awaitServing(t *testing.T, r io.Reader) (logged addresses) {
+	for log := json.NewDecoder(r); logged.Msg != "serving"; {
+		require.NoError(t, log.Decode(&logged))
+	}
+	go func() { _, _ = io.Copy(io.Discard, r) }()
+	return logged
+}
+
 // startServer runs the command serve until the test ends, and returns the addresses that it logs.
-func startServer(t *testing.T, args ...string) (logged struct{ Msg, Address, URL string }) {
+func startServer(t *testing.T, args ...string) addresses {
 	ctx, cancel := context.WithCancel(t.Context())
 	r, w := io.Pipe()
 	code := make(chan int, 1)
@@ -36,10 +47,7 @@ func startServer(t *testing.T, args ...string) (logged struct{ Msg, Address, URL
 		code <- run(ctx, &console.Console{Out: w, Err: w}, append([]string{"reside-cluster", "serve", "--json", "--addr", ":0"}, args...))
 		_ = w.Close()
 	}()
-	for log := json.NewDecoder(r); logged.Msg != "serving"; {
-		require.NoError(t, log.Decode(&logged))
-	}
-	go func() { _, _ = io.Copy(io.Discard, r) }()
+	logged := awaitServing(t, r)
 	t.Cleanup(func() {
 		cancel()
 		require.Zero(t, <-code)

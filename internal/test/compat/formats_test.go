@@ -1,0 +1,161 @@
+package compat
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/types/limiter"
+	"github.com/residedb/reside/types/lock"
+	"github.com/residedb/reside/types/queue"
+)
+
+var keep = flag.String("keep", "", "write a sample of the stored formats to this `file`, and test only that")
+
+// sampleTime is the time at which the samples were written, by their store's clock.
+var sampleTime = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+type mail struct{ Subject string }
+
+// formats is a store with a frozen clock, and the handles whose stored formats are tested.
+type formats struct {
+	store   *store.Store
+	clock   *redistest.Clock
+	queue   *queue.Queue[mail]
+	lock    *lock.Lock
+	limiter *limiter.Limiter
+}
+
+func newFormats(t *testing.T) formats {
+	clock := redistest.NewClock(sampleTime)
+	s := store.New(store.Options{Clock: clock})
+	t.Cleanup(func() { require.NoError(t, s.Close()) })
+	l, err := limiter.New(s, "rate:", limiter.Limit{Rate: 7, Per: time.Hour})
+	require.NoError(t, err)
+	q := queue.New[mail](s, "mail{100%}", queue.Options{Lease: time.Hour})
+	return formats{s, clock, q, lock.New(s, "report", lock.Options{TTL: time.Hour}), l}
+}
+
+// TestStoredFormats continues to use the queue, lock and limiter of each released version.
+func TestStoredFormats(t *testing.T) {
+	samples, err := filepath.Glob("testdata/*/formats.backup")
+	require.NoError(t, err)
+	if *keep != "" {
+		samples = []string{*keep}
+		require.NoError(t, os.WriteFile(*keep, newFormats(t).sample(t), 0o644))
+	}
+	require.NotEmpty(t, samples)
+	for _, sample := range samples {
+		for name, test := range map[string]func(formats, *testing.T){
+			"queue": formats.useQueue, "lock": formats.useLock, "limiter": formats.useLimiter,
+		} {
+			t.Run(filepath.Base(filepath.Dir(sample))+"/"+name, func(t *testing.T) {
+				f := newFormats(t)
+				require.NoError(t, f.store.Restore(t.Context(), open(t, sample)))
+				test(f, t)
+			})
+		}
+	}
+}
+
+// sample returns a backup with a job in each state, a held lock and a partly empty bucket.
+func (f formats) sample(t *testing.T) []byte {
+	ctx := t.Context()
+	_, err := f.lock.Wait(ctx)
+	require.NoError(t, err)
+	require.NoError(t, f.limiter.WaitN(ctx, "ada", 5))
+	add := func(subject string, delay time.Duration) {
+		_, err := f.queue.AddAfter(ctx, mail{subject}, delay)
+		require.NoError(t, err)
+	}
+	add("dead", 0)
+	add("running", 0)
+	f.runWorker(t, func(job queue.Job[mail]) error {
+		if job.Value.Subject == "dead" {
+			return queue.Permanent(errors.New("no such address"))
+		}
+		<-ctx.Done()
+		return nil
+	})
+	f.awaitStats(t, queue.Stats{Running: 1, Dead: 1})
+	add("ready", 0)
+	add("delayed", 2*time.Hour)
+	var backup bytes.Buffer
+	_, err = f.store.Backup(ctx, &backup)
+	require.NoError(t, err)
+	return backup.Bytes()
+}
+
+// runWorker runs one worker until the test ends.
+func (f formats) runWorker(t *testing.T, handle func(queue.Job[mail]) error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = f.queue.Run(t.Context(), 1, func(_ context.Context, job queue.Job[mail]) error { return handle(job) })
+	}()
+	t.Cleanup(func() { <-done })
+}
+
+func (f formats) awaitStats(t *testing.T, want queue.Stats) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		got, err := f.queue.Stats(t.Context())
+		return err == nil && got == want
+	}, 3*time.Minute, time.Millisecond)
+}
+
+func (f formats) useQueue(t *testing.T) {
+	stats, err := f.queue.Stats(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, queue.Stats{Ready: 1, Running: 1, Delayed: 1, Dead: 1}, stats)
+	for letter, err := range f.queue.Dead(t.Context()) {
+		require.NoError(t, err)
+		require.Equal(t, "no such address", letter.LastError)
+		require.Equal(t, sampleTime, letter.Failed.UTC())
+		found, err := f.queue.Requeue(t.Context(), letter.ID)
+		require.NoError(t, err)
+		require.True(t, found)
+	}
+	f.clock.Advance(2 * time.Hour)
+	jobs, attempts := make(chan queue.Job[mail], 4), map[string]int{}
+	f.runWorker(t, func(job queue.Job[mail]) error { jobs <- job; return nil })
+	f.awaitStats(t, queue.Stats{})
+	for range len(jobs) {
+		job := <-jobs
+		attempts[job.Value.Subject] = job.Attempt
+		require.Equal(t, sampleTime, job.Added.UTC())
+	}
+	require.Equal(t, map[string]int{"ready": 1, "running": 2, "delayed": 1, "dead": 1}, attempts)
+}
+
+func (f formats) useLock(t *testing.T) {
+	_, ok, err := f.lock.Try(t.Context())
+	require.NoError(t, err)
+	require.False(t, ok, "the lock is still held")
+	_, err = f.store.Delete(t.Context(), "report")
+	require.NoError(t, err)
+	lease, ok, err := f.lock.Try(t.Context())
+	require.NoError(t, err)
+	require.True(t, ok)
+	require.Greater(t, lease.Token(), sampleTime.UnixMicro(), "the clock has not moved, so this needs the stored token")
+	require.NoError(t, lease.Release(t.Context()))
+}
+
+func (f formats) useLimiter(t *testing.T) {
+	for _, remaining := range []int{1, 3} {
+		r, err := f.limiter.Allow(t.Context(), "ada")
+		require.NoError(t, err)
+		require.True(t, r.Allowed)
+		require.Equal(t, remaining, r.Remaining)
+		f.clock.Advance(30 * time.Minute)
+	}
+}

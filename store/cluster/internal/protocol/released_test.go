@@ -1,0 +1,73 @@
+package protocol
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/internal/pubsub"
+)
+
+var keep = flag.String("keep", "", "write a sample frame to this `file`, and test only that")
+
+// version1 returns messages that use every field of protocol version 1. Their values differ, so that a change in the
+// order of fields changes the encoding. They are never changed to fit a later version.
+func version1() []Message {
+	a, b, c := sender.FirstMember(), NodeID(8).FirstMember(), NodeID(9).FirstMember()
+	config := pb.ConfState{
+		Voters: []uint64{a}, VotersOutgoing: []uint64{a, b}, Learners: []uint64{c}, LearnersNext: []uint64{b}, AutoLeave: true,
+	}
+	messages := []Message{
+		{Kind: KindRaft, Shard: 1, Epoch: 2, Raft: pb.Message{
+			Type: pb.MsgApp, From: a, To: b, Term: 6, LogTerm: 4, Index: 300, Commit: 299,
+			Entries: []pb.Entry{{Term: 5, Index: 301, Data: []byte("records")}, {Term: 6, Index: 302, Type: pb.EntryConfChangeV2}},
+		}},
+		{Kind: KindRaft, Raft: pb.Message{Type: pb.MsgAppResp, From: a, To: b, Term: 6, Reject: true, RejectHint: 7}},
+		{Kind: KindRaft, Raft: pb.Message{Type: pb.MsgHeartbeat, From: a, To: b, Term: 6, Context: []byte("round")}},
+		{Kind: KindRaft, Raft: pb.Message{
+			Type: pb.MsgSnap, From: a, To: c, Term: 6,
+			Snapshot: &pb.Snapshot{Metadata: pb.SnapshotMetadata{Index: 200, Term: 3, ConfState: config}},
+		}},
+		{Kind: KindPublish, Seq: 8, Published: pubsub.Message{Kind: pubsub.Channel, Channel: []byte("news"), Payload: []byte("a")}},
+		{Kind: KindPublish, Seq: 9, Published: pubsub.Message{Kind: pubsub.Shard, Channel: []byte("news")}},
+		{Kind: KindPublished, Seq: 9},
+		{Kind: KindRecover, Shard: 10, Epoch: 11},
+	}
+	for i, state := range []State{Up, Closing, Leaving, Closed} {
+		messages = append(messages, Message{Kind: KindReport, Report: &Report{
+			Identity: Identity{Node: sender, Phase: []Phase{Proposed, Committed, Active, Active}[i],
+				Cluster: Cluster{ID: 12, Size: 2, Shards: 1, Copies: 5, Founders: []NodeID{7, 8}}},
+			Seq: 13, Effects: 1, Addr: "a:1", State: state, Fault: "full", Peers: []string{"b:2", "c:3"},
+			Durable: i == 0, Everywhere: i == 1, Joining: i == 2,
+			Copies: []Copy{{
+				Member: a, Epoch: 14, Term: 15, LastTerm: 16, LastIndex: 17, Applied: 18, Config: config, ConfigTerm: 19,
+				ConfigIndex: 20, Keys: 21, Memory: 22, Busy: i == 0, Serving: i == 1, Incoming: c,
+				Progress: []Progress{{Member: b, Lag: 23, CaughtUp: true}},
+			}},
+		}})
+	}
+	return messages
+}
+
+// TestReleasedFrames checks that this version and the released ones can decode each other's frames.
+func TestReleasedFrames(t *testing.T) {
+	files, err := filepath.Glob("../../testdata/*/frame.bin")
+	require.NoError(t, err)
+	if *keep != "" {
+		files = []string{*keep}
+		require.NoError(t, os.WriteFile(*keep, encode(version1()...), 0o644))
+	}
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		frame, err := os.ReadFile(file)
+		require.NoError(t, err)
+		messages, err := decode(frame)
+		require.NoError(t, err, file)
+		require.Equal(t, version1(), messages, file)
+		require.Equal(t, frame, encode(messages...), file)
+	}
+}
