@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -44,12 +43,12 @@ func ParsePoint(position int64, timeText string) (p store.Point, err error) {
 	return p, err
 }
 
-// ParseTime parses an RFC 3339 time or a ten-digit Unix time in seconds.
+// ParseTime parses a time as console.ParseTime does, or a ten-digit Unix time in seconds.
 func ParseTime(s string) (time.Time, error) {
 	if seconds, err := strconv.ParseUint(s, 10, 64); err == nil && len(s) == len("1700000000") { // the length rules out a date or milliseconds
 		return time.Unix(int64(seconds), 0), nil
 	}
-	t, err := time.Parse(time.RFC3339, strings.Replace(s, " ", "T", 1))
+	t, err := console.ParseTime(s)
 	if err != nil {
 		return t, console.Usagef("invalid time %q: use RFC 3339 with a time zone, such as 2026-11-29T12:00:00Z, or Unix seconds", s)
 	}

@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -57,12 +56,19 @@ func (m timestamp) MarshalJSON() ([]byte, error) {
 	return m.UTC().MarshalJSON()
 }
 
-// UnmarshalJSON decodes a timestamp from an RFC 3339 string or, for a time after the year 9999, from a number of
+// UnmarshalJSON decodes a timestamp from a string or, for a time after the year 9999, from a number of
 // Unix milliseconds. It rejects smaller numbers, because their author might have meant seconds.
 func (m *timestamp) UnmarshalJSON(b []byte) error {
+	if b[0] == '"' {
+		s, err := unquote(b)
+		if err == nil {
+			m.Time, err = console.ParseTime(s)
+		}
+		return err
+	}
 	millis, err := strconv.ParseInt(string(b), 10, 64)
 	if err != nil {
-		return m.Time.UnmarshalJSON(bytes.Replace(b, []byte(" "), []byte("T"), 1))
+		return m.Time.UnmarshalJSON(b) // accepts only null
 	}
 	if m.Time = time.UnixMilli(millis); m.UTC().Year() <= lastYear {
 		return fmt.Errorf("a time must be an RFC 3339 string such as %q, not a number", time.Unix(millis, 0).UTC().Format(time.RFC3339))
