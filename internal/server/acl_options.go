@@ -105,8 +105,8 @@ func (s *Server) saveUsers() error {
 
 // initAccess creates the default user, and renames commands. Invalid names are reported by Start.
 func (s *Server) initAccess() {
-	if a := s.opt.ACL; a != nil {
-		if t, err := s.table.Renamed(a.RenamedCommands); err == nil {
+	if renames := s.opt.renames(); len(renames) > 0 {
+		if t, err := s.table.Renamed(renames); err == nil {
 			s.table = t
 		}
 	}

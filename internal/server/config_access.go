@@ -11,8 +11,22 @@ import (
 	"github.com/residedb/reside/internal/base/redisconf"
 )
 
-// ErrDuplicateUser is the error for a second user directive with the same name in one file. It has Redis's text.
-var ErrDuplicateUser = errors.New("Duplicate user found. A user can only be defined once in config files")
+// UserLines holds the valid user directives of a configuration.
+type UserLines []redisconf.Line
+
+// Add applies a user directive to a. A user may be defined once in each file and once on the command line, and the
+// last definition counts. CONFIG REWRITE relies on that to change a user of an included file.
+func (u *UserLines) Add(a *ACL, l redisconf.Line) error {
+	sameUser := func(other redisconf.Line) bool { return other.File == l.File && other.Args[0] == l.Args[0] }
+	if len(l.Args) > 0 && slices.ContainsFunc(*u, sameUser) {
+		return errors.New("Duplicate user found. A user can only be defined once in config files") // Redis's text
+	}
+	err := AddUser(a, l.Args)
+	if err == nil {
+		*u = append(*u, l)
+	}
+	return err
+}
 
 // AddUser applies the arguments of a user directive to a. It replaces a user of the same name.
 func AddUser(a *ACL, args []string) error {
@@ -33,8 +47,22 @@ func AddUser(a *ACL, args []string) error {
 	return nil
 }
 
-// AddRename applies the arguments of a rename-command directive to a. The error does not contain the new name.
-func AddRename(a *ACL, args []string) error {
+// missingCommands lists the commands of Redis and Valkey that Reside lacks.
+var missingCommands = []string{"clusterscan", "commandlog"}
+
+// AddRename applies a rename-command directive of c to a. It ignores missingCommands.
+// Any other unknown command is an error, as it is probably misspelled.
+func AddRename(a *ACL, c *redisconf.Config, l redisconf.Line) error {
+	err := addRename(a, l.Args)
+	if err != nil && len(l.Args) == 2 && slices.Contains(missingCommands, strings.ToLower(l.Args[0])) {
+		c.Ignore(l.Name+" "+l.Args[0], "Reside has no such command")
+		return nil
+	}
+	return err
+}
+
+// addRename applies the arguments of a rename-command directive to a. The error does not contain the new name.
+func addRename(a *ACL, args []string) error {
 	if len(args) != 2 {
 		return errors.New(`requires a command and its new name, or "" to disable it`)
 	}
@@ -96,36 +124,4 @@ func (s *Server) UserSetting(inherited map[string]string) redisconf.Setting {
 		}
 	}
 	return users
-}
-
-// fileACL collects the access directives of Options.ConfigFile on top of Options.ACL.
-type fileACL struct {
-	ACL
-	defined []string // names of the users in the file
-}
-
-func newFileACL(options *ACL) (f fileACL) {
-	if options != nil {
-		f.ACL = *options
-		f.Users = maps.Clone(f.Users)
-	}
-	return f
-}
-
-// load applies l and reports true if it is an access directive.
-func (f *fileACL) load(l configLine) (ok bool, err error) {
-	switch l.name {
-	case "user":
-		if slices.Contains(f.defined, l.words[0]) {
-			return true, ErrDuplicateUser
-		}
-		f.defined = append(f.defined, l.words[0])
-		return true, AddUser(&f.ACL, l.words)
-	case "aclfile":
-		f.File = strings.Join(l.words, " ")
-		return true, nil
-	case "rename-command":
-		return true, errors.New("not supported in this file: use Options.ACL.RenamedCommands")
-	}
-	return false, nil
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/base/redisconf"
@@ -16,105 +15,6 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/vfs"
 )
-
-// configLine is a line of a configuration file.
-type configLine struct {
-	text  string
-	name  string // canonical parameter name; "" for a comment
-	words []string
-}
-
-// readConfig reads a file in the syntax of redis.conf. A missing file is treated as empty.
-func readConfig(path string) (lines []configLine, err error) {
-	b, err := os.ReadFile(path)
-	if path == "" || errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if slices.Contains(b, 0) {
-		return nil, fmt.Errorf("%s is not UTF-8 text; was it saved as UTF-16?", path)
-	}
-	for i, text := range redisconf.SplitLines(string(b)) {
-		d, ok := redisconf.Parse(text)
-		l := configLine{text: strings.TrimRight(text, "\r\n"), name: paramName(d), words: d.Args}
-		if !ok || len(d.Args) == 0 && d.Name != "" {
-			l.name = ""
-			const why = "invalid directive: missing value or unbalanced quotes"
-			err = errors.Join(err, fmt.Errorf("%s:%d: %s", path, i+1, why))
-		}
-		lines = append(lines, l)
-	}
-	return lines, err
-}
-
-// paramName returns the name of a directive, with aliases resolved.
-func paramName(d redisconf.Directive) string {
-	if p := findParam(d.Name); p != nil {
-		return p.canonicalName()
-	}
-	return d.Name
-}
-
-// Primary returns the address of the primary that a server with these options replicates at startup, or "" if there
-// is none.
-func (o *Options) Primary() (address string, err error) {
-	lines, err := readConfig(o.ConfigFile)
-	if err == nil && o.Cluster != nil {
-		return o.primaryInCluster()
-	}
-	address = o.ReplicaOf
-	for i, l := range lines {
-		if l.name != "replicaof" {
-			continue
-		}
-		if address, err = (primaryArgs{[]byte(l.words[0]), []byte(strings.Join(l.words[1:], " "))}).address(); err != nil {
-			return "", fmt.Errorf("%s:%d: replicaof needs a host and a port", o.ConfigFile, i+1)
-		}
-	}
-	return address, err
-}
-
-// loadConfig reads and applies Options.ConfigFile, if it is set.
-func (s *Server) loadConfig() error {
-	lines, err := readConfig(s.opt.ConfigFile)
-	if err != nil || s.opt.ConfigFile == "" {
-		return err
-	}
-	inherited, access := newFileACL(s.opt.ACL).Users, newFileACL(s.opt.ACL)
-	s.unconfigured, s.rewrite = s.draft(), func() error { return s.rewriteFile(inherited) }
-	d, rules := s.draft(), ""
-	for i, l := range lines {
-		value := strings.Join(l.words, " ")
-		if l.name == "save" { // save directives accumulate
-			rules = orElse(value == "", "", rules+" "+value)
-			value = rules
-		}
-		isAccess, why := access.load(l)
-		if !isAccess {
-			why = d.load(l.name, value)
-		}
-		if why != nil {
-			err = errors.Join(err, fmt.Errorf("%s:%d: %s: %w", s.opt.ConfigFile, i+1, redisconf.SafeName(l.name), why))
-		}
-	}
-	if err != nil {
-		return err
-	}
-	access.AllChannels = d.settings.allChannels
-	s.opt.ACL = &access.ACL // for startAccess
-	return s.applyConfig(d, false)
-}
-
-func (d *draft) load(name, value string) error {
-	switch p := findParam(name); {
-	case name == "" || name == "replicaof":
-		return nil
-	case p == nil || !p.mutable(d) && p.get(d) != value:
-		return errors.New("unknown or read-only parameter")
-	case p.mutable(d):
-		return p.set(d, value)
-	}
-	return nil
-}
 
 // configRewrite implements CONFIG REWRITE.
 func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
@@ -131,39 +31,42 @@ func (c *conn) configRewrite(command.NoArgs) (r reply.None, err error) {
 	return r, nil
 }
 
-// rewriteFile rewrites Options.ConfigFile. inherited holds the users that the options define.
-func (s *Server) rewriteFile(inherited map[string]string) error {
-	lines, err := readConfig(s.opt.ConfigFile)
-	if err != nil {
+// rewriteFile rewrites Options.ConfigFile. inherited is the configuration that the server would have without the file's
+// own directives.
+func (s *Server) rewriteFile(inherited *fileConfig) error {
+	text, err := os.ReadFile(s.opt.ConfigFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	lines, listed := redisconf.SplitLines(string(text)), map[string]bool{}
+	for i, line := range lines {
+		d, ok := redisconf.Parse(line)
+		if !ok {
+			return fmt.Errorf("%s:%d: unbalanced quotes, or not UTF-8 text", s.opt.ConfigFile, i+1)
+		}
+		lines[i], listed[DirectiveName(d)] = strings.TrimRight(line, "\r\n")+"\n", true
+	}
+	r := redisconf.Rewriter{Name: DirectiveName, AtFirst: true}
 	return vfs.ReplaceManagedFile(s.opt.ConfigFile, func(w io.Writer) error {
-		_, err := io.WriteString(w, s.rewritten(lines, s.UserSetting(inherited)))
+		_, err := io.WriteString(w, r.Rewrite(lines, s.fileSettings(listed, inherited)))
 		return err
 	})
 }
 
-// rewritten returns the new text of the configuration file for CONFIG REWRITE, given its present lines. It updates
-// the directives to the current values and preserves comments. It adds a line for each parameter whose value
-// differs from the one that the server would have without the file.
-func (s *Server) rewritten(lines []configLine, users redisconf.Setting) string {
-	d, listed := s.draft(), map[string]bool{}
-	var texts []string
-	for _, l := range lines {
-		texts, listed[l.name] = append(texts, l.text+"\n"), true
-	}
-	var settings []redisconf.Setting
+// fileSettings returns the current values of the users and parameters that are listed in the configuration file, or
+// that differ from the inherited ones.
+func (s *Server) fileSettings(listed map[string]bool, inherited *fileConfig) (settings []redisconf.Setting) {
+	d := s.draft()
 	for _, p := range params {
-		if p.aliasOf != "" {
+		role := p.name == "replicaof"
+		if p.aliasOf != "" || !p.mutable(d) && !role {
 			continue
 		}
-		role := p.name == "replicaof"
-		changed := p.get(d) != p.get(s.unconfigured) || role && p.get(d)+s.opt.ReplicaOf != ""
-		if changed || listed[p.name] && (p.mutable(d) || role) {
+		if listed[p.name] || p.get(d) != p.get(inherited.draft) || role && p.get(d)+inherited.primary != "" {
 			settings = append(settings, redisconf.Setting{Name: p.name, Value: fileValue(&p, d)})
 		}
 	}
-	return redisconf.Rewriter{Name: paramName, AtFirst: true}.Rewrite(texts, append(settings, users))
+	return append(settings, s.UserSetting(inherited.acl.Users))
 }
 
 // fileValue returns the value of parameter p in the configuration d, formatted for the configuration file.
@@ -172,18 +75,10 @@ func fileValue(p *param, d *draft) string {
 	switch {
 	case p.name == "replicaof":
 		return cmp.Or(v, "no one")
-	case v != "" && IsMultiArg(p.name) && !strings.ContainsAny(v, `"'\`+"\x00\r\n"):
+	case v != "" && redisconf.IsMultiArg(p.name) && !strings.ContainsAny(v, `"'\`+"\x00\r\n"):
 		return v
 	}
 	return redisconf.Quote(v)
-}
-
-// IsMultiArg reports whether the named parameter may have several arguments in a configuration file.
-func IsMultiArg(name string) bool {
-	return slices.Contains([]string{
-		"bind", "client-output-buffer-limit", "latency-tracking-info-percentiles", "oom-score-adj-values", "replicaof",
-		"save", "shutdown-on-sigint", "shutdown-on-sigterm",
-	}, name)
 }
 
 // Settable maps each name that SetParam accepts to the canonical name of its parameter.

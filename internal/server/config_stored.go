@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/residedb/reside/internal/base/redisconf"
 )
 
 // A parser validates the value of a parameter, and returns it in the form that CONFIG GET reports.
@@ -77,14 +79,8 @@ func oneOf(choices ...string) parser {
 	}
 }
 
-// An UnsupportedError rejects a value that is valid in Redis, but requests a behavior that Reside cannot provide.
-type UnsupportedError string
-
-// Error returns the reason.
-func (e UnsupportedError) Error() string { return string(e) }
-
 // defaultOnly returns a parameter that rejects all values but its default, for the reason why.
-func defaultOnly(name, byDefault string, parse parser, why UnsupportedError) param {
+func defaultOnly(name, byDefault string, parse parser, why redisconf.UnsupportedError) param {
 	return storedParam(name, byDefault, func(v string) (string, error) {
 		v, err := parse(v)
 		if err == nil && v != byDefault {
@@ -119,7 +115,7 @@ func unsupportedParams() []param {
 // parseLocale accepts the locales that sort strings bytewise.
 func parseLocale(v string) (string, error) {
 	if !slices.Contains([]string{"", "C", "POSIX", "C.UTF-8", "C.utf8"}, v) {
-		return "", UnsupportedError("Invalid locale name: strings are sorted bytewise, as in the locale C")
+		return "", redisconf.UnsupportedError("Invalid locale name: strings are sorted bytewise, as in the locale C")
 	}
 	return v, nil
 }

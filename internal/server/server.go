@@ -82,10 +82,9 @@ type Server struct {
 
 	debugInScripts atomic.Bool // DEBUG SET-DISABLE-DENY-SCRIPTS
 
-	configMu     sync.Mutex   // serializes CONFIG SET
-	fileMu       sync.Mutex   // serializes CONFIG REWRITE and ACL SAVE
-	unconfigured *draft       // the configuration before the file was applied; nil without a file
-	rewrite      func() error // implements CONFIG REWRITE; nil without a file
+	configMu sync.Mutex   // serializes CONFIG SET
+	fileMu   sync.Mutex   // serializes CONFIG REWRITE and ACL SAVE
+	rewrite  func() error // implements CONFIG REWRITE; nil without a file
 
 	repl         *repl.Node
 	dial         replica.Dial    // nil if outgoing connections are disabled

@@ -3,6 +3,7 @@ package resp
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -40,7 +41,7 @@ func TestConfigFileErrorNamesEveryBadLine(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { require.NoError(t, s.Close()) }()
 	path := filepath.Join(t.TempDir(), "redis.conf")
-	for _, text := range []string{"hz x\nhz 1\nport 1\n", "hz\nhz 1\nmasterauth \"a\n"} {
+	for _, text := range []string{"timeout x\nhz 1\ntls-port 1\n", "timeout\nhz 1\nmasterauth \"a\n"} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		srv := NewServer(s, Options{ConfigFile: path})
 		require.ErrorContains(t, srv.Err(), "redis.conf:1: ")
@@ -90,4 +91,60 @@ func TestConfigFileKeepsUsers(t *testing.T) {
 	p = dial(t, addr)
 	p.do("AUTH same a\r\nAUTH changed b\r\nAUTH file a\r\nPUBLISH c m", "+OK\r\n+OK\r\n+OK\r\n:0\r\n")
 	p.do("AUTH deleted a", "-WRONGPASS")
+}
+
+func TestConfigFileOfAServerProcess(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const text = `daemonize yes
+bind 127.0.0.1 -::1
+port 6379
+dir /var/lib/redis
+pidfile /run/redis/redis.pid
+logfile /var/log/redis/redis.log
+supervised systemd
+io-threads 4
+commandlog-request-larger-than 1
+rename-command DBSIZE count
+databases 4
+databases 16
+`
+	require.NoError(t, os.WriteFile("redis.conf", []byte(text+"save \"''\"\nprimaryuser ada\n"), 0o600))
+	var log strings.Builder
+	s := store.New(store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	_, addr := serve(t, s, Options{ConfigFile: "redis.conf"})
+	dial(t, addr).do("CONFIG GET io-threads\r\nCONFIG REWRITE", pair("io-threads", "4")+"+OK\r\n")
+	dial(t, addr).do("COUNT\r\nDBSIZE", ":0\r\n-ERR unknown command")
+	rewritten, err := os.ReadFile("redis.conf")
+	require.NoError(t, err)
+	require.Equal(t, text+"save \"\"\nmasteruser ada\n", string(rewritten))
+	require.NoError(t, s.Close())
+	require.Contains(t, log.String(), "bind, port, pidfile, logfile, supervised, dir")
+	require.Contains(t, log.String(), "daemonize")
+}
+
+func TestConfigFileIncludes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, primary := start(t, Options{})
+	included := "maxmemory 1gb\nmasterauth secret\nuser same on >a\nuser changed on >a\n" +
+		"slaveof " + strings.Replace(primary, ":", " ", 1)
+	require.NoError(t, os.WriteFile("more.conf", []byte(included), 0o600))
+	require.NoError(t, os.WriteFile("redis.conf", []byte("include m*.conf\n"), 0o600))
+	o := Options{ConfigFile: "redis.conf"}
+	require.True(t, o.Follows())
+	_, addr := start(t, o)
+	p := dial(t, addr)
+	p.do("CONFIG GET maxmemory", pair("maxmemory", "1073741824"))
+	for _, line := range []string{"CONFIG SET maxmemory 0", "ACL SETUSER changed >b", "REPLICAOF NO ONE", "CONFIG REWRITE"} {
+		p.do(line, "+OK\r\n")
+	}
+	text, err := os.ReadFile("redis.conf")
+	require.NoError(t, err)
+	require.NotRegexp(t, "secret|same", string(text))
+
+	require.False(t, o.Follows())
+	_, addr = start(t, o)
+	dial(t, addr).do("CONFIG GET maxmemory\r\nAUTH same a\r\nAUTH changed b", pair("maxmemory", "0")+"+OK\r\n+OK\r\n")
+
+	require.NoError(t, os.WriteFile("redis.conf", []byte("include missing.conf\n"), 0o600))
+	require.ErrorContains(t, o.Check(), "redis.conf:1: include: open missing.conf")
 }

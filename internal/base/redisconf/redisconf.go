@@ -1,5 +1,6 @@
-// Package redisconf parses and rewrites text in the syntax of redis.conf. It does no I/O, and leaves the meaning of
-// directives to its callers: the server, for resp.Options.ConfigFile, and the reside command.
+// Package redisconf loads and rewrites files in the syntax of redis.conf. It follows include directives, and knows which
+// directives Reside ignores or rejects. Its callers apply the others: the server, for resp.Options.ConfigFile, and the
+// reside command.
 package redisconf
 
 import (

@@ -4,39 +4,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/cli/conf"
 	"github.com/residedb/reside/internal/server"
 )
-
-// addUser applies a user directive. A user may be defined once in each file and once on the command line, and the
-// last definition counts. CONFIG REWRITE relies on that to change a user of an included file.
-func (p *Plan) addUser(l conf.Line) error {
-	sameUser := func(other conf.Line) bool { return other.File == l.File && other.Args[0] == l.Args[0] }
-	if len(l.Args) > 0 && slices.ContainsFunc(p.users, sameUser) {
-		return server.ErrDuplicateUser
-	}
-	err := server.AddUser(p.Resp.ACL, l.Args)
-	if err == nil {
-		p.users = append(p.users, l)
-	}
-	return err
-}
-
-// missingCommands lists the commands of Redis and Valkey that Reside lacks.
-var missingCommands = []string{"clusterscan", "commandlog"}
-
-// addRename applies a rename-command directive. Any other unknown command is an error, as it is probably misspelled.
-func (p *Plan) addRename(l conf.Line) error {
-	err := server.AddRename(p.Resp.ACL, l.Args)
-	if err != nil && len(l.Args) == 2 && slices.Contains(missingCommands, strings.ToLower(l.Args[0])) {
-		p.ignore(l.Name+" "+l.Args[0], "Reside has no such command")
-		return nil
-	}
-	return err
-}
 
 // planAccess checks the users as a whole, and reads the ACL file.
 func (p *Plan) planAccess() (err error) {
@@ -69,7 +40,7 @@ func (p *Plan) inheritedUsers() map[string]string {
 	var a server.ACL
 	for _, l := range p.users {
 		if !p.config.InMainFile(l) {
-			_ = server.AddUser(&a, l.Args) // addUser has validated it
+			_ = server.AddUser(&a, l.Args) // UserLines.Add has validated it
 		}
 	}
 	return a.Users

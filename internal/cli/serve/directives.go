@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/store"
@@ -73,7 +74,7 @@ func Names() []string {
 	p := Plan{Options: Options{Resp: resp.Options{ACL: new(resp.ACL)}}}
 	all := slices.AppendSeq([]string{"dir", "include", "user", "rename-command"}, maps.Keys(p.directives()))
 	all = slices.AppendSeq(all, maps.Values(server.Settable()))
-	all = slices.DeleteFunc(all, func(name string) bool { return ignoreReason(name) != "" })
+	all = slices.DeleteFunc(all, func(name string) bool { return redisconf.IgnoreReason(name) != "" })
 	slices.Sort(all)
 	return slices.Compact(all)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/conf"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
@@ -26,12 +27,11 @@ type Plan struct {
 	console  *console.Console
 	config   *conf.Config
 	settable map[string]string
-	last     map[string]conf.Line // the last line of each directive
-	params   []conf.Line          // passed to the server, as by CONFIG SET
-	ignored  map[string][]string  // names of ignored directives, by reason
+	last     map[string]redisconf.Line // the last line of each directive
+	params   []redisconf.Line          // passed to the server, as by CONFIG SET
 
 	socket       Endpoint
-	users        []conf.Line // the valid user directives
+	users        server.UserLines
 	requiresAuth bool
 
 	appendOnly, loadTruncated bool
@@ -52,24 +52,24 @@ type Plan struct {
 // port.
 func NewPlan(c *console.Console, args []string) (*Plan, error) {
 	config, err := conf.Read(args, c.In)
-	if config == nil {
+	if err != nil {
 		return nil, err
 	}
 	p := &Plan{
 		Options: Options{Resp: resp.Options{ACL: new(resp.ACL), ProtectedMode: true}},
 		console: c, config: config, settable: server.Settable(),
-		last: map[string]conf.Line{}, ignored: map[string][]string{},
+		last:          map[string]redisconf.Line{},
 		network:       network{hosts: []string{"localhost"}, port: 6379, files: TLSFiles{Auth: "yes"}},
 		loadTruncated: true,
 		dumpName:      "dump.rdb", aofName: "appendonly.aof", aofDir: "appendonlydir",
 		appendOnly: datadir.Has(config.Path("."), datadir.Segments), // a store that has a log continues to use it
-		params: []conf.Line{
-			{Name: "bind", Args: []string{"127.0.0.1", "-::1"}}, // equivalent to localhost
-			{Name: "port", Args: []string{"6379"}},
-			{Name: "tls-port", Args: []string{"0"}},
+		params: []redisconf.Line{
+			{Directive: redisconf.Directive{Name: "bind", Args: []string{"127.0.0.1", "-::1"}}}, // equivalent to localhost
+			{Directive: redisconf.Directive{Name: "port", Args: []string{"6379"}}},
+			{Directive: redisconf.Directive{Name: "tls-port", Args: []string{"0"}}},
 		},
 	}
-	if err = errors.Join(err, p.applyLines(), p.planAccess(), p.planNetwork(), p.planDebugPage()); err != nil {
+	if err = errors.Join(p.applyLines(), p.planAccess(), p.planNetwork(), p.planDebugPage()); err != nil {
 		return nil, err
 	}
 	p.planStore()
@@ -77,72 +77,31 @@ func NewPlan(c *console.Console, args []string) (*Plan, error) {
 	return p, nil
 }
 
-// nameOf returns the canonical name of the directive on line l.
-func (p *Plan) nameOf(l conf.Line) string { return cmp.Or(aliases[l.Name], p.settable[l.Name], l.Name) }
-
 // applyLines applies all lines of the configuration. It validates the server's parameters on a temporary server.
-func (p *Plan) applyLines() (err error) {
+func (p *Plan) applyLines() error {
 	s := store.New(store.Options{})
 	trial := newServer(s, resp.Options{})
-	lines, final := slices.Clone(p.config.Lines), map[string]int{}
-	for i := range lines {
-		lines[i].Name = p.nameOf(lines[i])
-		final[lines[i].Name] = i
-	}
-	for i, l := range lines {
-		p.last[l.Name] = l
-		why := p.applyLine(l, trial)
-		overridden := i != final[l.Name] && l.Name != "loadmodule"
-		if overridden && errors.As(why, new(server.UnsupportedError)) {
-			continue
+	err := p.config.Apply(func(l redisconf.Line) error {
+		switch p.last[l.Name] = l; l.Name {
+		case "user":
+			return p.users.Add(p.Resp.ACL, l)
+		case "rename-command":
+			return server.AddRename(p.Resp.ACL, &p.config.Config, l)
 		}
-		if why != nil {
-			err = errors.Join(err, l.Invalid(why))
-		}
-	}
+		return p.applyValue(l, trial)
+	})
 	return errors.Join(err, trial.Close(), s.Close())
 }
 
-func (p *Plan) applyLine(l conf.Line, trial *server.Server) error {
-	if limit, ok := limits[l.Name]; ok {
-		if !strings.EqualFold(l.Value(), limit.only) {
-			return server.UnsupportedError(limit.why)
-		}
-		return nil
-	}
-	switch l.Name {
-	case "user":
-		return p.addUser(l)
-	case "rename-command":
-		return p.addRename(l)
-	}
-	why := ignoreReason(l.Name)
-	if why == "" {
-		return p.applyValue(l, trial)
-	}
-	p.ignore(l.Name, why)
-	if p.settable[l.Name] != "" {
-		_ = p.applyValue(l, trial) // only for CONFIG GET; other versions of Redis and Valkey allow other values
-	}
-	return nil
-}
-
-// ignore records that a directive has no effect, for the given reason.
-func (p *Plan) ignore(directive, reason string) {
-	if !slices.Contains(p.ignored[reason], directive) {
-		p.ignored[reason] = append(p.ignored[reason], directive)
-	}
-}
-
 // applyValue passes the value on line l to the directive's handler, to the server, or to both.
-func (p *Plan) applyValue(l conf.Line, trial *server.Server) error {
+func (p *Plan) applyValue(l redisconf.Line, trial *server.Server) error {
 	own, isParam := p.directives()[l.Name], p.settable[l.Name] != "" && !slices.Contains(viaOptions, l.Name)
 	switch {
 	case own == nil && !isParam:
 		return errors.New("unknown directive")
-	case len(l.Args) == 0 && l.Name != "save":
+	case l.LacksValue():
 		return errors.New("missing value")
-	case len(l.Args) > 1 && !server.IsMultiArg(l.Name) && l.Name != "tls-protocols":
+	case len(l.Args) > 1 && !redisconf.IsMultiArg(l.Name) && l.Name != "tls-protocols":
 		if l.File == "" {
 			return errors.New("too many arguments: start each flag with two dashes, and quote a value that has spaces")
 		}
@@ -169,6 +128,9 @@ func (p *Plan) planNetwork() error {
 	}
 	if why := p.checkDebug(&p.network); why != nil {
 		err = errors.Join(err, p.last["enable-debug-command"].Invalid(why))
+	}
+	if n := &p.network; n.port != 0 && n.port == n.tlsPort && len(n.hosts) > 0 {
+		err = errors.Join(err, p.last["tls-port"].Invalid(`must differ from port; for TLS only, set "port 0"`))
 	}
 	if len(p.endpoints(&p.network)) == 0 {
 		err = errors.Join(err, console.UsageError("nowhere to listen: no port, no tls-port and no unixsocket"))
@@ -203,8 +165,8 @@ func (p *Plan) planStore() {
 
 // warn prints the ignored directives, and warnings about settings that may not work as their author expects.
 func (p *Plan) warn() {
-	for _, why := range slices.Sorted(maps.Keys(p.ignored)) {
-		p.console.Notef("ignored, as %s: %s", why, strings.Join(p.ignored[why], ", "))
+	for _, why := range slices.Sorted(maps.Keys(p.config.Ignored)) {
+		p.console.Notef("ignored, as %s: %s", why, strings.Join(p.config.Ignored[why], ", "))
 	}
 	if strings.EqualFold(p.last["supervised"].Value(), "upstart") {
 		p.console.Notef("ignored, as only systemd is notified: supervised upstart")

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/residedb/reside/internal/base/redisconf"
@@ -16,15 +15,11 @@ import (
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/file"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/vfs"
 )
 
 func (p *Plan) logHandler() (slog.Handler, error) {
 	var to io.Writer = p.console
 	if p.logFile != "" {
-		if filepath.Dir(p.logFile) == filepath.Clean(p.Dir) {
-			_, _ = vfs.OS(p.Dir) // creates the directory; the Write below reports a failure
-		}
 		to = appender(p.logFile)
 		if _, err := to.Write(nil); err != nil {
 			return nil, p.last["logfile"].Invalid(err)
@@ -91,7 +86,7 @@ func (r *rewriter) rewrite() error {
 	if params["requirepass"] != r.params["requirepass"] || !slices.Equal(users.Lines, r.users) {
 		settings = append(settings, users)
 	}
-	err := conf.Rewrite(r.plan.config.File, settings, r.plan.nameOf)
+	err := conf.Rewrite(r.plan.config.File, settings)
 	if err == nil {
 		r.params, r.users = params, users.Lines
 	}

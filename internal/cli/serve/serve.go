@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -32,6 +33,9 @@ type Options struct {
 func (p *Plan) Run(ctx context.Context, stop <-chan os.Signal) error {
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP) // never stopped, or SIGHUP could end the process during the final snapshot
+	if p.inDir(p.logFile) || p.inDir(p.socket.Socket) {
+		_, _ = vfs.OS(p.Dir) // creates the directory; its first use reports a failure
+	}
 	handler, err := p.logHandler()
 	if err != nil {
 		return err

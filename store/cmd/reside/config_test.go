@@ -3,6 +3,7 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -59,13 +60,14 @@ aof-mapped-tail no
 func TestServeWarns(t *testing.T) {
 	sh := newShell(t)
 	for args, warning := range map[string]string{
-		"":                           "bind is not set",
-		"--bind ::1 --dir unmounted": "unmounted does not exist",
-		"--bind * -::*":              "protected mode rejects",
-		"--bind ::1 --requirepass s3cret --user default on nopass": "requirepass has no effect",
-		"--bind * --protected-mode no":                             "",
-		"--bind * --user default on >s3cret":                       "",
-		"--port 0 --unixsocket s":                                  "",
+		"":                                 "bind is not set",
+		"--bind localhost --dir unmounted": "unmounted does not exist",
+		"--bind * -::*":                    "protected mode rejects",
+		"--bind localhost --requirepass s3cret --user default on nopass": "requirepass has no effect",
+		"--bind localhost --pidfile missing/pid":                         "pidfile",
+		"--bind * --protected-mode no":                                   "",
+		"--bind * --user default on >s3cret":                             "",
+		"--port 0 --unixsocket s":                                        "",
 	} {
 		_, log := sh.exits(0, "serve --dry-run "+args)
 		require.Contains(t, log, warning, args)
@@ -174,4 +176,47 @@ func TestOverriddenPasswordIsReported(t *testing.T) {
 	require.Contains(t, stderr, "requirepass has no effect")
 	_, stderr = sh.exits(0, "serve --aclfile users.acl --requirepass old --dry-run")
 	require.NotContains(t, stderr, "requirepass has no effect")
+}
+
+func TestDryRunAgreesWithStart(t *testing.T) {
+	sh := newShell(t)
+	sh.write("file", "text")
+	sh.write("node/NODE", "RNODE\n")
+	const base = "serve --port 0 --unixsocket s --dir data "
+	refused := map[string]string{
+		"--logfile missing/log":                    "logfile",
+		"--logfile ../node":                        "logfile",
+		"--logfile ../file/log":                    "logfile",
+		"--unixsocket missing/s":                   "unixsocket",
+		"--unixsocket ../file":                     "unixsocket",
+		"--unixsocket " + strings.Repeat("s", 120): "unixsocket",
+		"--dir ../file":                            "not a directory",
+		"--dir ../file/data":                       "not a directory",
+		"--dir ../node":                            "cluster node",
+	}
+	if os.Geteuid() != 0 {
+		require.NoError(t, os.Mkdir(sh.path("readonly"), 0o500))
+		for _, flag := range []string{"--dir", "--logfile", "--unixsocket"} {
+			refused[flag+" ../readonly/new"] = "permission denied"
+		}
+	}
+	sh.ok(base + "--logfile log --dry-run")
+	require.NoDirExists(t, sh.path("data"))
+	for flags, want := range refused {
+		sh.requireOutput(exitUsage, base+flags+" --dry-run", want)
+		require.Error(t, sh.command(base+flags).Run(), flags)
+	}
+	sh.requireOutput(exitUsage, "serve --port 7000 --debug-page :7000 --dry-run", "debug-page")
+	sh.requireOutput(exitUsage, "serve --port 7000 --tls-port 7000 --dry-run", "must differ")
+
+	sh.serve("--dir new --unixsocket s")
+	sh.ok("serve --dir new --unixsocket s --dry-run") // as before a restart
+}
+
+func TestQuotedArgumentsAreSplitAgain(t *testing.T) {
+	sh := newShell(t)
+	for line, rules := range map[string]string{`save "''"`: "0", `save '""'`: "0", `save "'1' 2"`: "2"} {
+		sh.write("redis.conf", "save 5 5\n"+line)
+		sh.requireOutput(0, "serve redis.conf --dry-run --json", `"save_rules":`+rules)
+	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/residedb/reside/internal/base/redisconf"
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 )
@@ -65,7 +66,7 @@ func run(args []string) int {
 
 func (a *app) exitCode(err error) int {
 	switch {
-	case !a.argsValid || errors.As(err, new(console.UsageError)):
+	case !a.argsValid || errors.As(err, new(console.UsageError)) || errors.As(err, new(redisconf.LineError)):
 		return exitUsage
 	case errors.Is(err, context.Canceled):
 		return exitInterrupted

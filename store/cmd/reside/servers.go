@@ -41,6 +41,9 @@ func (a *app) serve() *cli.Command {
 			return err
 		}
 		if dry {
+			if err := plan.Check(ctx); err != nil {
+				return err
+			}
 			return a.Print(plan.Outline())
 		}
 		a.Out = os.Stdout     // do not buffer the log

@@ -1,7 +1,8 @@
-package serve
+package redisconf
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -25,8 +26,8 @@ var ignoredDirectives = map[string]string{
 		extended-redis-compatibility availability-zone slot-migration-* rdma-*`,
 }
 
-// ignoreReason returns the reason why the named directive has no effect, or "" if it is not in ignoredDirectives.
-func ignoreReason(name string) string {
+// IgnoreReason returns the reason why the named directive has no effect, or "" if it is not in ignoredDirectives.
+func IgnoreReason(name string) string {
 	for why, patterns := range ignoredDirectives {
 		for pattern := range strings.FieldsSeq(patterns) {
 			if ok, _ := filepath.Match(pattern, name); ok {
@@ -53,5 +54,16 @@ var limits = map[string]limit{
 	"tls-auto-reload-interval": {"0", "not supported: send SIGHUP to reload the certificates"},
 }
 
-// aliases maps alternative names of directives to their usual names, in addition to those that the server knows.
-var aliases = map[string]string{"slaveof": "replicaof", "primaryauth": "masterauth", "primaryuser": "masteruser"}
+// An UnsupportedError rejects a value that is valid in Redis, but requests a behavior that Reside cannot provide.
+type UnsupportedError string
+
+// Error returns the reason.
+func (e UnsupportedError) Error() string { return string(e) }
+
+// IsMultiArg reports whether the named parameter may have several arguments in a configuration file.
+func IsMultiArg(name string) bool {
+	return slices.Contains([]string{
+		"bind", "client-output-buffer-limit", "latency-tracking-info-percentiles", "oom-score-adj-values", "replicaof",
+		"save", "shutdown-on-sigint", "shutdown-on-sigterm",
+	}, name)
+}
