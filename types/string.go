@@ -35,6 +35,9 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	if s.tgt.Tx != nil {
 		return s.get(ctx)
 	}
+	if !engine.OptimisticReads && s.tgt.Remote == nil {
+		return s.getLocked(ctx)
+	}
 	value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash)
 	if seen == engine.NeedsLock {
 		return s.get(ctx)

@@ -10,6 +10,27 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
+// getLocked is the fast path of Get in builds without lock-free reads. It locks the key without a transaction.
+func (s *String[T]) getLocked(ctx context.Context) (v T, ok bool, err error) {
+	l, value, handled := s.tgt.Engine.ReadLocked(ctx, s.keyAt(new(engine.Key)))
+	if !handled {
+		return s.get(ctx)
+	}
+	if s.format() == formatString {
+		text := string(value)
+		if err = s.finishRead(ctx, l.Release()); err != nil {
+			return v, false, err
+		}
+		return as[T](text), value != nil, nil
+	}
+	var r decoder[T]
+	if r.take(s.c(), value) != nil {
+		l.Cancel()
+		return s.get(ctx) // which names the key in the error
+	}
+	return r.finish(s.c(), s.finishRead(ctx, l.Release()))
+}
+
 // getOther completes the lock-free read of Get when T is not a string, and returns Get's results. value is the
 // stored string, which a writer may be changing concurrently. getOther parses a short integer or a bool directly
 // from value, and leaves all other values to getCopied.

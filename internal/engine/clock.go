@@ -75,8 +75,8 @@ var startTime = time.Now()
 // there are none, and a test that sleeps for years of fake time would have to run every wakeup.
 func InSynctest() bool { return time.Now().Round(0).Before(startTime.Round(0).AddDate(-1, 0, 0)) }
 
-// coarseNow returns the time in Unix milliseconds, up to coarseClockMs out of date. It is for hot paths, where
-// reading the clock would be the main cost.
+// coarseNow returns the time in Unix milliseconds, usually at most coarseClockMs out of date. It is for the access
+// times of eviction. It must not decide expiration, because it is arbitrarily old after the process was frozen.
 //
 // coarseNow caches the time, and starts a one-shot timer that clears the cache. Unlike a ticker, that costs nothing
 // while the engine is idle. A clock other than the system clock is read on every call.
@@ -91,22 +91,23 @@ func (e *Engine) coarseNow() int64 {
 	return now
 }
 
-// Reached reports whether the engine's clock has reached the given time, in Unix milliseconds. It avoids reading
-// the clock if that time is far in the future.
-func (e *Engine) Reached(at int64) bool { return at < e.coarseNow()+distantMs && at <= e.Now() }
+// Reached reports whether the engine's clock has reached the given time, in Unix milliseconds.
+func (e *Engine) Reached(at int64) bool { return !e.isFuture(at) && at <= e.Now() }
+
+// isFuture is the fast path for comparing a time, in Unix milliseconds, with the engine's clock. If it reports false,
+// the caller must use Now.
+//
+// It reads the time of day, because no cheaper source is right after every kind of pause: timers run late, and the
+// monotonic clock and the processor's counter may stop while the machine is suspended.
+func (e *Engine) isFuture(at int64) bool { return e.realTime && systemMillis() < at }
 
 // liveAt reports whether a key with the given expiration time has not expired at now. Both are in Unix milliseconds.
 // If now is 0, liveAt reads the clock.
 func (e *Engine) liveAt(deadline, now int64) bool {
 	if now == 0 {
-		now = e.Now()
+		return e.isFuture(deadline) || e.Now()+e.expiryOffset <= deadline
 	}
 	return now+e.expiryOffset <= deadline
-}
-
-// liveCoarse is like liveAt for the current time, but does not read the clock if the deadline is far in the future.
-func (e *Engine) liveCoarse(deadline int64) bool {
-	return deadline >= e.coarseNow()+distantMs || e.liveAt(deadline, 0)
 }
 
 // At starts a timer that calls f at the given time, in Unix milliseconds. The timer may fire earlier (see
@@ -116,12 +117,7 @@ func (e *Engine) At(at int64, f func()) Timer {
 	return e.clock.AfterFunc(time.Duration(min(at-e.Now(), e.timer.maxDelay, year))*time.Millisecond, f)
 }
 
-const (
-	coarseClockMs = 100
-	// distantMs is the distance beyond which an expiration time is known to be in the future from coarseNow alone.
-	// The timer of coarseNow can be that late only if the whole process was suspended.
-	distantMs = 10_000
-)
+const coarseClockMs = 100
 
 // PauseExpiry suspends expiration and eviction until resume is called, which must happen exactly once. Meanwhile
 // reads treat expired keys as missing but do not delete them, and MaxMemory may be exceeded. A write still deletes

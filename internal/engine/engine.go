@@ -44,6 +44,7 @@ type Engine struct {
 	expiryOffset int64     // 1 with Options.ExactExpiry, otherwise 0
 	wall         WallClock // the clock if it is a WallClock, otherwise nil
 	systemClock  bool      // the clock is SystemClock
+	realTime     bool      // likewise, and the engine is not in a testing/synctest bubble
 
 	config atomic.Pointer[Config]
 
@@ -135,6 +136,7 @@ func New(o Options) *Engine {
 	}
 	e.wall, _ = o.Clock.(WallClock)
 	_, e.systemClock = o.Clock.(SystemClock)
+	e.realTime = e.systemClock && !InSynctest()
 	e.replica.Store(o.Replica)
 	e.snapshotSem = make(chan struct{}, 1)
 	e.config.Store(DefaultConfig())

@@ -23,7 +23,7 @@ type ReadGuard struct {
 // is busy, the key does not hold a collection of this kind, the key has expired, a field has a TTL, or the eviction
 // policy tracks accesses.
 func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection) {
-	l, ent := e.acquire(ctx, k)
+	l, ent := e.acquire(ctx, k, false)
 	if ent != nil && ent.flags == entryFlags(kind) {
 		if b := ent.asObject(); b.heapPos == 0 || !b.fieldTTL && e.readable(b.deadline) {
 			ent.touch(second)
@@ -38,7 +38,7 @@ func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) 
 // is true, the caller must release l, and value is nil if the key does not exist. If ok is false, the caller must
 // use a transaction. The parameter second is as for Acquire.
 func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l ReadGuard, value []byte, ok bool) {
-	l, ent := e.acquire(ctx, k)
+	l, ent := e.acquire(ctx, k, false)
 	switch {
 	case l.s == nil:
 		return l, nil, false
@@ -53,9 +53,34 @@ func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l Re
 	return l, ent.Bytes(), true
 }
 
+// ReadLocked replaces ReadOptimistic in builds without optimistic reads. Its results are those of AcquireString, but it
+// reads strings of any length, and records the access as ReadOptimistic does.
+func (e *Engine) ReadLocked(ctx context.Context, k *Key) (l ReadGuard, value []byte, ok bool) {
+	l, ent := e.acquire(ctx, k, true)
+	if l.miss = l.s != nil && ent == nil && !e.Partial(); l.miss {
+		return l, nil, true
+	}
+	if ent == nil || ent.Kind() != String || ent.Deadline() != 0 && !e.readable(ent.Deadline()) {
+		l.Cancel()
+		return l, nil, false
+	}
+	if c := e.config.Load(); c.Policy.TracksUse() {
+		// A custom clock must not run under this lock. A shared lock does not count hits in the stripe, which LFU needs.
+		if !e.systemClock || l.readers != nil {
+			l.Cancel()
+			return l, nil, false
+		}
+		old := ent.loadAccess()
+		if is := e.accessAfterRead(c, l.s, old, l.s.stats.hits); is != old {
+			atomic.StoreUint32(&ent.access, is)
+		}
+	}
+	return l, ent.Bytes(), true
+}
+
 // readable reports whether a key with the given expiration time is known to be live. Like fastWritable, it reads only
 // the system clock.
-func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveCoarse(deadline) }
+func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveAt(deadline, 0) }
 
 // touch atomically sets the entry's access time to the given Unix second. It does nothing if second is 0.
 func (e *Entry) touch(second uint32) {
@@ -65,9 +90,9 @@ func (e *Entry) touch(second uint32) {
 }
 
 // acquire tries to lock the stripe of k without blocking, and looks up the entry. If the fast path does not apply,
-// it returns the zero ReadGuard.
-func (e *Engine) acquire(ctx context.Context, k *Key) (l ReadGuard, ent *Entry) {
-	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || e.config.Load().Policy.TracksUse() {
+// it returns the zero ReadGuard. touches reports whether the caller records the access for the eviction policy.
+func (e *Engine) acquire(ctx context.Context, k *Key, touches bool) (l ReadGuard, ent *Entry) {
+	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || !touches && e.config.Load().Policy.TracksUse() {
 		return l, nil
 	}
 	s := e.stripe(k.Hash)

@@ -10,7 +10,7 @@ const MaxPrefetch = 16
 // their hash table slots and then all their entries, so that the cache misses overlap instead of stalling each
 // command in turn. It changes nothing and ignores the data that it reads.
 func (e *Engine) Prefetch(db int, hashes []uint64) {
-	if !optimisticReads {
+	if !OptimisticReads {
 		return
 	}
 	var views [MaxPrefetch]*view

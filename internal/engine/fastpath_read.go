@@ -25,8 +25,8 @@ import (
 // bounds of its memory, which the view keeps from being freed.
 //
 // The second load of the version must be ordered after all other loads. On amd64, loads are not reordered with
-// other loads, nor stores with other stores. Other architectures would need barriers, so they take the lock. So do
-// builds with the race detector, which would report these reads, and the invariants build.
+// other loads, nor stores with other stores. Other architectures would need barriers, so they use ReadLocked. So do
+// builds with the race detector, which would report these reads, and builds with the tag invariants or lockedreads.
 
 // Seqlock holds the state of a stripe that optimistic readers load without locking. It occupies its own cache line.
 type Seqlock struct {
@@ -68,7 +68,7 @@ func (s *stripe) beginOverwrite() {
 // advance increments the version. Only the holder of the stripe writes it. Where optimistic reads exist, stores are
 // not reordered, so an ordinary store is enough; an atomic one would wait for all earlier cache misses.
 func (l *Seqlock) advance() {
-	if optimisticReads {
+	if OptimisticReads {
 		*(*uint64)(unsafe.Pointer(&l.version))++
 	} else {
 		l.version.Add(1)
@@ -134,7 +134,7 @@ const (
 // The value may be modified concurrently. The caller must copy it and then pass the other results, which include
 // the stripe's seqlock and its version, to Validate. No result can be trusted until Validate succeeds.
 func (e *Engine) ReadOptimistic(ctx context.Context, db int, key string, hash uint64) (value string, at *Seqlock, version uint64, seen ReadResult) {
-	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+	if !OptimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return "", nil, 0, NeedsLock
 	}
 	at, version, v := e.beginRead(db, hash)
@@ -204,7 +204,7 @@ func (e *Engine) skipExpiry(b []byte) []byte {
 	if len(b) < headerSize+expiryLen {
 		return nil
 	}
-	if d := entryIn(b).expiry(); !e.liveCoarse(int64(d.low) | int64(d.high)<<32) {
+	if d := entryIn(b).expiry(); !e.liveAt(int64(d.low)|int64(d.high)<<32, 0) {
 		return nil
 	}
 	return b[expiryLen:]
@@ -260,7 +260,7 @@ type OptimisticRead struct {
 //
 // It locates all values before it reads the first, so that the cache misses overlap.
 func (e *Engine) ReadOptimisticMany(ctx context.Context, keys []Key, reads []OptimisticRead) (ok bool) {
-	if !optimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+	if !OptimisticReads || ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
 		return false
 	}
 	for i := range keys {
@@ -320,14 +320,8 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 // and then nothing is written. Otherwise touchOptimistic tries to lock the stripe, and skips the update if the
 // stripe is busy. That is harmless, because eviction policies are approximate.
 func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old uint32) {
-	s, second, chance := e.stripe(hash), uint32(0), 0.0
-	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
-		second = uint32(e.coarseNow() / 1000)
-	}
-	if c.Policy.lfu() {
-		chance = e.counters().random()
-	}
-	is := c.nextAccess(s, old, second, chance)
+	s := e.stripe(hash)
+	is := e.accessAfterRead(c, s, old, 0)
 	if is == old {
 		return
 	}
@@ -347,10 +341,23 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 	}
 }
 
-// random returns a pseudo-random number in [0, 1) by hashing t's hit count, which avoids writing to memory. Calls
-// therefore return the same number until t counts another hit.
-func (t *readCounters) random() float64 {
-	x := uint64(t.hits().Load()) + uint64(uintptr(unsafe.Pointer(t)))
+// accessAfterRead returns the new access field of an entry in s that a fast path has read. hits must count the reads
+// that Validate does not count.
+func (e *Engine) accessAfterRead(c *Config, s *stripe, old uint32, hits int64) uint32 {
+	second, chance := uint32(0), 0.0
+	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
+		second = uint32(e.coarseNow() / 1000)
+	}
+	if c.Policy.lfu() {
+		chance = e.counters().random(hits)
+	}
+	return c.nextAccess(s, old, second, chance)
+}
+
+// random returns a pseudo-random number in [0, 1) by hashing the sum of t's hit count and hits, which avoids writing to
+// memory. Calls therefore return the same number until another hit is counted.
+func (t *readCounters) random(hits int64) float64 {
+	x := uint64(t.hits().Load()+hits) + uint64(uintptr(unsafe.Pointer(t)))
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the splitmix64 finalizer
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return float64((x^x>>31)>>11) / (1 << 53)

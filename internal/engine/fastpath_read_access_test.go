@@ -14,7 +14,7 @@ import (
 // TestOptimisticReadsRecordAccess checks that an optimistic read updates a key's access stamp as a transaction
 // does, under every policy that uses it.
 func TestOptimisticReadsRecordAccess(t *testing.T) {
-	if !optimisticReads {
+	if !OptimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU, VolatileLRU, VolatileLFU, VolatileTinyLFU} {
@@ -96,17 +96,16 @@ func TestFastWritesRecordAccess(t *testing.T) {
 	}
 }
 
-// TestOptimisticReadsHonorTTL checks that a string is visible exactly until its expiration time, although not every
-// read consults the clock.
+// TestOptimisticReadsHonorTTL checks that a string is visible exactly until its expiration time.
 func TestOptimisticReadsHonorTTL(t *testing.T) {
-	if !optimisticReads {
+	if !OptimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		e, k := New(Options{}), KeyOf([]byte("key"))
 		defer e.Close()
 		defer e.PauseExpiry()() // otherwise the timer would delete the key
-		deadline := e.Now() + 2*distantMs
+		deadline := e.Now() + 2000
 		tx := e.BeginKey(k)
 		require.NoError(t, tx.PutString(k, []byte("value"), deadline))
 		tx.Commit()
@@ -116,4 +115,53 @@ func TestOptimisticReadsHonorTTL(t *testing.T) {
 			time.Sleep(7 * time.Millisecond)
 		}
 	})
+}
+
+// TestExpiredAfterFreeze checks the fast paths while the cached time is an hour old, as after a pause of the process.
+func TestExpiredAfterFreeze(t *testing.T) {
+	ctx, e, k := t.Context(), newEngine(t, Options{}), KeyOf([]byte("key"))
+	defer e.PauseExpiry()()
+	tx := e.BeginKey(k)
+	deadline := tx.Now() + 1
+	require.NoError(t, tx.PutString(k, []byte("value"), deadline))
+	tx.Commit()
+	require.Eventually(t, func() bool { return e.Now() > deadline }, 5*time.Minute, time.Millisecond)
+	e.cachedNow.Store(deadline - time.Hour.Milliseconds())
+
+	_, _, _, seen := e.ReadOptimistic(ctx, 0, "key", k.Hash)
+	require.NotEqual(t, Present, seen)
+	l, value, _ := e.AcquireString(ctx, &k, 0)
+	l.Cancel()
+	require.Nil(t, value)
+	l, value, _ = e.ReadLocked(ctx, &k)
+	l.Cancel()
+	require.Nil(t, value)
+	require.True(t, e.Reached(deadline))
+}
+
+// TestReadLockedRecordsAccess checks that ReadLocked counts hits and updates a key's access stamp as a transaction does.
+func TestReadLockedRecordsAccess(t *testing.T) {
+	for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
+		synctest.Test(t, func(t *testing.T) {
+			e, fast, slow := newEngine(t, Options{Stripes: 1}), KeyOf([]byte("fast")), KeyOf([]byte("slow"))
+			e.Configure(func(c *Config) { c.Policy = policy })
+			tx := e.BeginKey(fast)
+			require.NoError(t, tx.PutString(fast, []byte("value"), 0))
+			require.NoError(t, tx.PutString(slow, []byte("value"), 0))
+			tx.Commit()
+			time.Sleep(2 * time.Minute)
+			for range 3000 {
+				l, value, _ := e.ReadLocked(t.Context(), &fast)
+				require.Equal(t, "value", string(value))
+				l.Release()
+				tx := e.BeginKey(slow)
+				_, _ = tx.Lookup(slow)
+				tx.Commit()
+			}
+			want, got := e.stripes[0].lookup(slow).access, e.stripes[0].lookup(fast).access
+			require.Equal(t, want>>8, got>>8, "access time under %v", policy)
+			require.InDelta(t, want&255, got&255, 18, "frequency under %v", policy)
+			require.GreaterOrEqual(t, e.stripes[0].stats.hits, int64(3000))
+		})
+	}
 }

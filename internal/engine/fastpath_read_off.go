@@ -1,5 +1,6 @@
-//go:build !amd64 || race || invariants
+//go:build !amd64 || race || invariants || lockedreads
 
 package engine
 
-const optimisticReads = false
+// OptimisticReads reports whether this build reads short strings without locking.
+const OptimisticReads = false

@@ -191,7 +191,7 @@ func (g *readHarness) run(t testing.TB, d time.Duration, believe bool) (wrong st
 // TestOptimisticReadsAreConsistent checks every value read without a lock while writers run and strings move in
 // memory. As a control, it checks that ignoring Validate does yield a wrong value.
 func TestOptimisticReadsAreConsistent(t *testing.T) {
-	if !optimisticReads {
+	if !OptimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
@@ -232,7 +232,7 @@ func TestOptimisticReadsDuringClose(t *testing.T) {
 
 // TestReadOptimisticResults checks when ReadOptimistic returns a value and when it returns NeedsLock.
 func TestReadOptimisticResults(t *testing.T) {
-	if !optimisticReads {
+	if !OptimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	ctx, c := t.Context(), newFakeClock()
@@ -305,7 +305,7 @@ func (d *slowDisk) AwaitCommit(_ context.Context, m CommitPoint) error {
 // TestOptimisticReadsAwaitCommit checks that, with a journal attached, a read waits for the last write to a short
 // string in its stripe. It also checks that each read is counted once.
 func TestOptimisticReadsAwaitCommit(t *testing.T) {
-	if !optimisticReads {
+	if !OptimisticReads {
 		t.Skip("this build takes the lock")
 	}
 	ctx, e, k := t.Context(), New(Options{Stripes: 1}), KeyOf([]byte("key"))
