@@ -40,7 +40,7 @@ func Fork(s *Store, clock Clock, d Durability) (*Store, error) {
 		return newStore(e, nil, replicate.Backlog{}), nil
 	}
 	d.NoLog = true // it would have to begin with a snapshot
-	return open(context.Background(), e, Options{Durability: d}, nil)
+	return open(context.Background(), e, Options{}, d.managerOptions(), nil)
 }
 
 // Keeper returns the store's persistence manager, or nil if the store is in memory only.

@@ -17,8 +17,8 @@ var (
 	// ErrNotDurable is returned when the disk fails or the context is done while a write waits for the disk. The
 	// write has been applied in memory, but may not survive a restart.
 	ErrNotDurable = durable.ErrNotDurable
-	// ErrDisk is returned when a write is rejected, without effect, because the disk has failed. Reads still
-	// succeed. The store recovers automatically when the disk works again.
+	// ErrDisk is returned when a write is rejected, without effect, because the disk has failed or is full. Reads
+	// still succeed. The store recovers automatically when the disk works again, or enough keys have been deleted.
 	ErrDisk = durable.ErrDisk
 	// ErrSaving is returned when another snapshot is in progress.
 	ErrSaving = durable.ErrSaving

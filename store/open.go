@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -40,7 +41,7 @@ type Durability struct {
 	// GrowthPercent and GrowthBytes control automatic log rewrites. The log is rewritten when its size is at least
 	// GrowthBytes, and at least GrowthPercent percent of the size of the snapshot that it continues. A negative
 	// GrowthPercent disables automatic rewrites (Redis: auto-aof-rewrite-percentage, auto-aof-rewrite-min-size).
-	// The defaults are 100 and 64 MiB.
+	// Unless they are disabled, the log is rewritten earlier if the disk is small. The defaults are 100 and 64 MiB.
 	GrowthPercent int
 	GrowthBytes   int64
 	// KeepSnapshots is the number of snapshots retained in the directory. The default is 1.
@@ -108,11 +109,14 @@ type Recovered = durable.Found
 // If the log ends in the middle of a transaction, as it may after a power failure, Open truncates it there, and
 // Store.Recovered reports that. Other corruption is returned as a *persist.CorruptionError with the file and
 // offset, unless Durability.Repair is set. Only one store at a time can use a directory; for another, Open returns
-// persist.ErrLocked.
+// persist.ErrLocked. On a full disk Open succeeds, and writes fail with ErrDisk until there is room.
 func Open(dir string, o Options) (*Store, error) { return OpenContext(context.Background(), dir, o) }
 
 // OpenContext is like Open, but gives up when ctx is done.
 func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
+	if dir == "" {
+		return nil, fmt.Errorf(`reside: cannot open the store: the directory name is empty; use "." for the working directory: %w`, os.ErrInvalid)
+	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -129,6 +133,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case errors.Is(err, persist.ErrCorrupt):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
 			"with Durability.Repair or \"reside fix\"", dir, err)
+	case errors.Is(err, os.ErrPermission):
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; the process's user must be able to write "+
+			"the directory and read its files", dir, err)
 	case err != nil:
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w", dir, err)
 	}
@@ -142,7 +149,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 	if o.Durability.Snapshots == nil && o.Durability.Log == nil {
 		return nil, ErrOptions
 	}
-	s, err := open(ctx, newEngine(o), o, nil)
+	s, err := open(ctx, newEngine(o), o, o.Durability.managerOptions(), nil)
 	if err != nil {
 		return nil, fmt.Errorf("reside: cannot open the store: %w", err)
 	}
@@ -162,6 +169,7 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 		return nil, err
 	}
 	e, d := newEngine(o), &o.Durability
+	inDir := d.Snapshots == nil && d.Log == nil
 	if d.Snapshots == nil {
 		d.Snapshots = snapshot.Dir(fs, snapshot.Options{Keep: d.KeepSnapshots})
 	}
@@ -170,19 +178,23 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 			Repair: d.Repair, NoMappedTail: d.NoMappedTail, Archive: durable.Reporting(d.Archive, e.Log()), AfterFunc: o.afterFunc(),
 		})
 	}
-	s, err := open(ctx, e, o, lock)
+	backends := d.managerOptions()
+	backends.Dir, backends.InDir, backends.Archived = fs, inDir, d.Archive != nil
+	s, err := open(ctx, e, o, backends, lock)
 	if err != nil {
 		return nil, errors.Join(err, d.Log.Close(), lock.Close())
 	}
 	return s, nil
 }
 
-// open loads the data of the backends in o.Durability into e and returns the store. The store closes lock, which
+// open loads the data of the backends into e and returns the store. The store closes lock, which
 // may be nil, when it is closed.
-func open(ctx context.Context, e *engine.Engine, o Options, lock io.Closer) (*Store, error) {
-	k, err := durable.Open(ctx, e, o.Durability.managerOptions())
+func open(ctx context.Context, e *engine.Engine, o Options, backends durable.Options, lock io.Closer) (*Store, error) {
+	k, err := durable.Open(ctx, e, backends)
 	if err == nil && !o.Follower {
-		if err = changefeed.EnsureLocalHistory(ctx, e, k); err != nil {
+		if err = changefeed.EnsureLocalHistory(ctx, e, k); vfs.IsFull(err) {
+			err = nil // the next snapshot persists the new history, and no write is logged before it
+		} else if err != nil {
 			err = errors.Join(err, k.Close())
 		}
 	}

@@ -3,9 +3,9 @@ package store
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/internal/vfs/dirview"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -34,18 +34,20 @@ type VerifiedSnapshot struct {
 // is open meanwhile, the end of its log may appear truncated.
 func Verify(ctx context.Context, dir string) (Verification, error) {
 	var v Verification
-	if _, err := os.Stat(dir); err != nil {
-		return v, err
-	}
 	if err := vfs.RejectNodeDir(dir); err != nil {
 		return v, err
 	}
-	newest, err := v.verifySnapshots(ctx, dir)
+	files, err := dirview.Open(ctx, dir)
+	if err != nil {
+		return v, err
+	}
+	defer files.Close()
+	newest, err := v.verifySnapshots(ctx, snapshot.Dir(files.Dir(), snapshot.Options{}))
 	if err != nil {
 		return v, err
 	}
 	v.Position = newest.Position
-	v.Segments, err = appendlog.Verify(ctx, os.DirFS(dir), newest.History, newest.Position)
+	v.Segments, err = appendlog.Verify(ctx, files, newest.History, newest.Position)
 	for _, s := range v.Segments {
 		v.Position = max(v.Position, s.Last)
 	}
@@ -53,23 +55,13 @@ func Verify(ctx context.Context, dir string) (Verification, error) {
 }
 
 // verifySnapshots checks the snapshots in dir and records each result in v. It returns the metadata of the newest
-// snapshot. It returns an error if that snapshot cannot be read, if dir cannot be listed or if ctx is done. Errors
+// snapshot. It returns an error if that snapshot cannot be read or if ctx is done. Errors
 // in older snapshots are only recorded in v.
-func (v *Verification) verifySnapshots(ctx context.Context, dir string) (newest persist.Snapshot, err error) {
-	all, err := snapshot.At(dir, snapshot.Options{})
-	if err != nil {
-		return newest, err
-	}
-	files, err := all.List()
-	if err != nil {
-		return newest, err
-	}
+func (v *Verification) verifySnapshots(ctx context.Context, dir *snapshot.Directory) (newest persist.Snapshot, err error) {
+	files, err := dir.List()
 	for _, f := range files {
-		if f.Unfinished {
-			continue
-		}
 		s := VerifiedSnapshot{Name: f.Name, Size: f.Size}
-		s.Report, s.Err = all.Verify(ctx, f.Name)
+		s.Report, s.Err = dir.Verify(ctx, f.Name)
 		if ctx.Err() != nil {
 			return newest, ctx.Err()
 		}

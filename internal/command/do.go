@@ -27,7 +27,7 @@ func (f Flags) Needs() (n runner.Needs) {
 	for _, x := range [...]struct {
 		flag Flags
 		need runner.Needs
-	}{{Write, runner.Writes}, {DenyOOM, runner.Grows}, {WholeStore, runner.AllKeys}} {
+	}{{Write, runner.Writes}, {DenyOOM, runner.Grows}, {WholeStore, runner.AllKeys}, {DeletesKeys, runner.DeletesKeys}} {
 		if f.Has(x.flag) {
 			n |= x.need
 		}

@@ -35,6 +35,7 @@ const (
 	RunsScript      // like EVAL, may call any other command
 	AllowSubscribed // allowed for a RESP2 client in subscribed mode
 	Touches         // updates access times even under CLIENT NO-TOUCH (TOUCH)
+	DeletesKeys     // only deletes whole keys, which a full disk does not prevent
 )
 
 var flagNames = [...]string{"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale",

@@ -30,12 +30,12 @@ func (a *FlushArgs) walk(w *arg.Walker) {
 
 // FlushDB and FlushAll define FLUSHDB and FLUSHALL.
 var (
-	FlushDB = define(Info{Name: "flushdb", Group: "server", Since: "1.0.0", Flags: Write | WholeStore, ACL: "keyspace,dangerous",
+	FlushDB = define(Info{Name: "flushdb", Group: "server", Since: "1.0.0", Flags: Write | WholeStore | DeletesKeys, ACL: "keyspace,dangerous",
 		Summary: "Deletes all keys of the database."},
 		(*FlushArgs).walk, func(tx *engine.Tx, a FlushArgs) (r reply.None, err error) {
 			return r, flush(tx, a, a.DB)
 		}, &reply.OK)
-	FlushAll = define(Info{Name: "flushall", Group: "server", Since: "1.0.0", Flags: Write | WholeStore, ACL: "keyspace,dangerous",
+	FlushAll = define(Info{Name: "flushall", Group: "server", Since: "1.0.0", Flags: Write | WholeStore | DeletesKeys, ACL: "keyspace,dangerous",
 		Summary: "Deletes all keys of all databases."},
 		(*FlushArgs).walk, func(tx *engine.Tx, a FlushArgs) (r reply.None, err error) {
 			for db := range tx.Engine().Databases() {

@@ -30,6 +30,15 @@ func (j *journal) AwaitCommit(ctx context.Context, m engine.CommitPoint) error {
 	if j.durable.Load() >= m.Position {
 		return nil
 	}
+	err := j.awaitLog(ctx, m)
+	if err != nil && j.savedInstead(ctx, m.Position, err) {
+		return nil
+	}
+	return err
+}
+
+// awaitLog implements AwaitCommit for a record that reaches the log.
+func (j *journal) awaitLog(ctx context.Context, m engine.CommitPoint) error {
 	mode := waitPolicy
 	switch policy := Policy(j.policy.Load()); {
 	case m.Wrote && syncRequested.Load() && ctx.Value(syncKey{}) != nil:
@@ -85,7 +94,7 @@ func (j *journal) MustWait(m engine.CommitPoint) bool {
 		return false
 	}
 	p := Policy(j.policy.Load())
-	return p == Always || p == EverySecond && j.handedOff.Load() < m.Position
+	return p == Always || p == EverySecond && j.handedOff.Load() < m.Position || p == Never && m.Wrote && j.blocked.Load()
 }
 
 // checkLogged returns ErrNotDurable if m belongs to a write whose record did not reach the log because the log
@@ -96,7 +105,7 @@ func (j *journal) checkLogged(m engine.CommitPoint) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if (j.state == broken || j.state == repairing) && m.Position > j.written.Load() {
+	if (j.state == broken || j.state == repairing || j.meter.overflowed) && m.Position > j.written.Load() {
 		return fmt.Errorf("%w: %w", engine.ErrNotDurable, j.err)
 	}
 	return nil
@@ -137,6 +146,7 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 		case j.reached(position, mode): // since the check without the lock
 			j.mu.Unlock()
 			return nil
+		case j.meter.overflowed: // wait for the snapshot
 		case j.state == opening && mode == waitPolicy, j.state != running && mode == waitOS:
 			j.mu.Unlock()
 			return nil
@@ -156,7 +166,7 @@ func (j *journal) await(ctx context.Context, position int64, mode waitMode) erro
 			continue
 		}
 		change := j.changed()
-		if j.state == running {
+		if j.state == running && !j.meter.overflowed {
 			change = j.released()
 		}
 		j.mu.Unlock()

@@ -35,14 +35,10 @@ func (m *Manager) Persists() bool {
 // SaveBackupFile writes the store's data to a new backup file in its directory, and returns the path when the file
 // is durable. The file has the format of Store.Backup. At most maxBackups files are retained.
 func (m *Manager) SaveBackupFile(ctx context.Context) (path string, err error) {
-	if m.Dir == "" {
+	if m.files.fs == nil {
 		return "", errNoDir
 	}
-	dir, err := vfs.OS(m.Dir)
-	if err != nil {
-		return "", err
-	}
-	name, err := m.saveBackupIn(ctx, dir)
+	name, err := m.saveBackupIn(ctx, m.files.fs)
 	return filepath.Join(m.Dir, name), err
 }
 

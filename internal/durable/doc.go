@@ -39,6 +39,17 @@
 //	                     ↑                             │
 //	                     └────── snapshot fails ───────┘
 //
+// Each sync also checks that no other program has removed or replaced the store's files, which is a failure too.
+//
+// # Disk space
+//
+// A spaceMonitor keeps enough of the disk free for the next snapshot; diskUsage has the arithmetic. It gives the
+// journal a budget of bytes, and rewrites the log when half of it is used. When all of it is used, Admit waits for
+// that rewrite. If a rewrite cannot make room, Admit returns an engine.FullError, which lets removals pass.
+//
+// Admit does not know the size of a write, so admitted writes can exceed the budget. Records that would take the room
+// of the next snapshot are not logged. Their writers wait for that snapshot, from which the log restarts.
+//
 // # Snapshots
 //
 // All snapshots work the same way: several goroutines write the parts of an engine.Snapshot, and the result is

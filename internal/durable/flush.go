@@ -1,9 +1,12 @@
 package durable
 
 import (
+	"cmp"
+	"errors"
 	"log/slog"
 	"runtime"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 
@@ -40,12 +43,12 @@ func (j *journal) release() {
 	j.broadcast()
 }
 
-// flushIf takes the flush lock and flushes the buffer if the log is running and cond returns true. It calls cond
-// with j.mu held.
+// flushIf takes the flush lock and flushes the buffer if the log is running and cond returns true. It always calls
+// cond, with j.mu held.
 func (j *journal) flushIf(cond func() bool, sync bool) {
 	j.acquire()
 	j.mu.Lock()
-	if j.state != running || !cond() {
+	if !cond() || j.state != running {
 		j.release()
 		j.mu.Unlock()
 		return
@@ -66,7 +69,7 @@ func (j *journal) flush(sync bool) {
 	j.mu.Unlock()
 	err := appendTo(log, history, b.logRecords(), begins)
 	if err == nil && sync {
-		err = log.Sync()
+		err = cmp.Or(log.Sync(), j.files.check())
 	}
 	j.mu.Lock()
 	j.finishFlush(&b, sync, err)
@@ -80,6 +83,7 @@ func (j *journal) flush(sync bool) {
 func (j *journal) swap() batch {
 	b := j.buffer
 	j.buffer, j.spare = j.spare, batch{}
+	j.meter.swapped = j.meter.recorded
 	if j.mapped != nil && j.state == running {
 		j.mapped.Turn()
 	}
@@ -96,7 +100,7 @@ func (j *journal) finishFlush(b *batch, sync bool, err error) {
 		j.setDurable(j.written.Load())
 	}
 	b.clear()
-	j.spare = *b
+	j.spare, j.meter.flushed = *b, j.meter.swapped
 	if err != nil {
 		j.fail(err)
 	}
@@ -114,7 +118,7 @@ func (j *journal) setDurable(position int64) {
 // fail records a log failure. It drops the buffered records and makes the journal reject writes. j.mu must be held.
 func (j *journal) fail(err error) {
 	j.health.record(err)
-	j.state, j.err, j.overdue, j.rebasing = broken, err, 0, false
+	j.state, j.err, j.overdue, j.rebasing, j.meter.overflowed = broken, err, 0, false, false
 	j.buffer.clear()
 	j.segmentStarts = nil
 	j.blocked.Store(true)
@@ -197,7 +201,9 @@ func (j *journal) onSnapshot(position int64) {
 	defer j.mu.Unlock()
 	switch j.state {
 	case running:
-		j.segmentStarts = append(j.segmentStarts, position)
+		if !j.meter.overflowed { // otherwise the log does not reach position
+			j.segmentStarts = append(j.segmentStarts, position)
+		}
 	case broken:
 		j.state = repairing
 	}
@@ -216,7 +222,9 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	}
 	b := j.swap()
 	j.mu.Unlock()
-	err = j.log.Begin(j.history, position)
+	if err = j.log.Begin(j.history, position); errors.Is(err, vfs.ErrReplaced) {
+		err = j.log.Begin(j.history, position) // the log has abandoned the lost segment
+	}
 	if err == nil {
 		err = appendIfAny(j.log, b.logRecords())
 	}
@@ -227,7 +235,7 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
-		j.state, j.err, j.rebasing = running, nil, false
+		j.state, j.err, j.rebasing, j.meter.overflowed = running, nil, false, false
 		j.setWritten(position)
 	}
 	if j.state == opening { // enabling the log failed; the caller calls abortRepair
@@ -301,6 +309,16 @@ func (j *journal) failed() bool {
 	return j.state == broken || j.state == repairing
 }
 
+// failure returns the error because of which the log is not running, or nil.
+func (j *journal) failure() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.state == off {
+		return nil
+	}
+	return j.err
+}
+
 // withLog calls f with exclusive use of the log. The journal must have a log.
 func (j *journal) withLog(f func(log persist.Log) error) error {
 	j.acquire()
@@ -324,9 +342,11 @@ func (j *journal) stop() (log persist.Log, err error) {
 	j.flushIf(func() bool { return true }, true)
 	j.acquire()
 	j.mu.Lock()
-	log, err = j.log.Log, j.err
+	if log, err = j.log.Log, j.err; vfs.IsFull(err) && j.durable.Load() >= j.seq {
+		err = nil // no change is lost
+	}
 	j.buffer.clear()
-	j.segmentStarts, j.state, j.overdue, j.rebasing = nil, off, 0, false
+	j.segmentStarts, j.state, j.overdue, j.rebasing, j.meter.overflowed = nil, off, 0, false, false
 	j.blocked.Store(false)
 	j.release()
 	j.mu.Unlock()

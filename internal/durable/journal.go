@@ -56,6 +56,7 @@ type journal struct {
 	mu     sync.Mutex // leaf lock; also the lock of engine.Journal; guards the fields from here on
 	seq    int64      // position of the last record
 	buffer batch
+	meter  meter
 	_      [64]byte
 
 	log           *guardedLog
@@ -80,6 +81,8 @@ type journal struct {
 
 	onFlush func(error) // called with the result of each flush, without locks
 	health  health
+	space   *spaceMonitor // nil if the free disk space is not monitored
+	files   *dataFiles    // checked at each sync
 }
 
 // A state determines what the journal does with records.
@@ -97,7 +100,7 @@ func newJournal(e *engine.Engine, maxBuffered int) *journal {
 	if maxBuffered == 0 {
 		maxBuffered = defaultMaxBuffered
 	}
-	return &journal{eng: e, clock: e.Clock(), maxBuffered: maxBuffered}
+	return &journal{eng: e, clock: e.Clock(), maxBuffered: maxBuffered, meter: meter{limit: unlimited}, files: new(dataFiles)}
 }
 
 // A batch holds consecutive records in one buffer.
@@ -170,11 +173,12 @@ func (j *journal) Now() int64 {
 // Record appends r to the buffer and schedules a flush and a sync as needed. j.mu must be held.
 func (j *journal) Record(r engine.Record) {
 	j.seq = r.Seq
+	if j.state == off || j.state == broken || !j.charge(len(r.Effects)) {
+		j.miss(r.Seq)
+		return
+	}
 	if !j.keep(&r) {
 		j.miss(r.Seq)
-	}
-	if j.state == off || j.state == broken {
-		return
 	}
 	j.buffer.add(&r)
 	if n := len(j.buffer.bytes); n >= j.maxBuffered {
@@ -216,14 +220,22 @@ func (j *journal) after(d time.Duration, f func()) {
 	})
 }
 
-// Admit is called before a write. It blocks while the buffer is full or a sync is overdue, and returns ErrDisk if
-// the log has failed.
+// Admit is called before a write. It blocks while the buffer is full, a sync is overdue or a rewrite has to free
+// disk space. It returns ErrDisk if the log has failed or the disk is full.
 func (j *journal) Admit(ctx context.Context) error {
 	if !j.blocked.Load() {
 		return nil
 	}
-	for {
+	for measured := false; ; {
 		j.mu.Lock()
+		if j.exhausted() || j.fullError() != nil && !measured {
+			j.mu.Unlock()
+			if err := j.space.await(ctx); err != nil {
+				return err
+			}
+			measured = true
+			continue
+		}
 		wait, err := j.checkAdmission()
 		j.mu.Unlock()
 		if wait == nil {
@@ -252,8 +264,8 @@ func (j *journal) checkAdmission() (wait <-chan struct{}, err error) {
 	case j.state == broken || j.state == repairing:
 		return nil, fmt.Errorf("%w: %w", engine.ErrDisk, j.err)
 	case j.overdue == 0 && len(j.buffer.bytes) < j.maxBuffered:
-		j.blocked.Store(false)
-		return nil, nil
+		j.blocked.Store(j.fullError() != nil)
+		return nil, j.fullError()
 	}
 	return j.changed(), nil
 }

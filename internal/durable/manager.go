@@ -1,15 +1,19 @@
 package durable
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
+	"github.com/residedb/reside/persist/snapshot"
 )
 
 // Options configure a Manager.
@@ -20,6 +24,12 @@ type Options struct {
 	Policy      Policy              // when the log is synced
 	Config      Config
 	MaxBuffered int // bytes of records that may be buffered for the log; the default is 32 MiB
+
+	// Dir is the store's locked directory, or nil. If InDir is set, both backends store their files there, and the
+	// Manager keeps them within the free space.
+	Dir      vfs.FS
+	InDir    bool
+	Archived bool // the log has an archive
 
 	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
@@ -78,6 +88,8 @@ type Manager struct {
 	snaps   persist.Snapshotter
 	log     persist.Log
 	journal *journal
+	files   dataFiles
+	space   *spaceMonitor          // nil unless both backends are in the directory
 	history atomic.Pointer[string] // changed only with the whole store locked
 	config  atomic.Pointer[Config]
 	found   Found
@@ -124,6 +136,10 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
 	m.journal.policy.Store(uint32(o.Policy))
 	m.journal.onFlush = m.onFlush
 	m.health, m.journal.health = health{log: e.Log(), component: "snapshot"}, health{log: e.Log(), component: "log"}
+	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
+		m.space = newSpaceMonitor(m, dir, o.Archived)
+	}
+	m.files.fs, m.journal.files, m.journal.space = o.Dir, &m.files, m.space
 	m.logUnfinished()
 	began, r := time.Now(), e.Recover()
 	err := m.recover(ctx, r, o.Progress)
@@ -143,16 +159,30 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
 	}
 	m.logRecovery(time.Since(began))
 	e.OnFlushAll(m.onFlushAll)
+	if err := m.journal.failure(); err != nil {
+		m.onFlush(err)
+	}
+	if m.space != nil {
+		_ = m.space.await(ctx) // the check continues if ctx is done
+	}
+	m.limitSegments(ctx)
 	m.checkRules()
 	return m, nil
 }
 
-// startLog begins a log segment at the recovered position and starts the journal.
+// startLog begins a log segment at the recovered position and starts the journal. On a full disk the journal starts
+// as failed, so that the store can serve reads.
 func (m *Manager) startLog() error {
-	if err := m.log.Begin(m.History(), m.status.opened); err != nil {
+	err := m.log.Begin(m.History(), m.status.opened)
+	if err != nil && (!vfs.IsFull(err) || m.snaps == nil) {
 		return err
 	}
 	m.journal.start(m.log, m.History(), m.status.opened)
+	if err != nil {
+		m.journal.mu.Lock()
+		defer m.journal.mu.Unlock()
+		m.journal.fail(err)
+	}
 	return nil
 }
 
@@ -169,6 +199,7 @@ func (m *Manager) Configure(change func(*Config)) {
 	if next.IgnoreSaveErrors || len(next.Rules) == 0 {
 		m.eng.SetDiskError(nil)
 	}
+	m.space.request()
 	m.background(func(context.Context) { m.checkRules() }) // in the background, because the caller may hold the store's locks
 }
 
@@ -185,6 +216,9 @@ func (m *Manager) SetPolicy(p Policy) { m.journal.policy.Store(uint32(p)) }
 func (m *Manager) WaitDurable(ctx context.Context, position int64) error {
 	if !m.LogOn() {
 		return ErrNoBackend
+	}
+	if err := cmp.Or(m.checkFiles(), m.journal.failure()); errors.Is(err, vfs.ErrReplaced) { // records that were durable are gone
+		return fmt.Errorf("%w: %w", ErrDisk, err)
 	}
 	return m.journal.await(ctx, position, waitExplicit)
 }
@@ -210,14 +244,18 @@ func (m *Manager) close() error {
 	m.stop()
 	m.saveSem <- struct{}{} // take the save lock permanently
 	m.work.Wait()
+	replaced := m.checkFiles()
 	if !m.LogOn() {
-		return m.saveAtEnd()
+		return cmp.Or(m.saveAtEnd(), replaced)
 	}
-	if m.journal.failed() && m.snaps != nil {
+	if err := m.journal.failure(); errors.Is(err, vfs.ErrReplaced) {
+		replaced = err
+	}
+	if m.journal.suspendIfOverflowed(); m.journal.failed() && m.snaps != nil {
 		_ = m.save(context.Background(), fullSpeed, repairingLog) // journal.stop reports whether the repair succeeded
 	}
 	log, err := m.journal.stop()
-	return errors.Join(err, log.Close())
+	return errors.Join(cmp.Or(replaced, err), log.Close())
 }
 
 // stop cancels running background work and prevents new work from starting.
@@ -243,7 +281,9 @@ func (m *Manager) stop() {
 
 func (m *Manager) saveAtEnd() error {
 	var err error
-	if m.HasSaveRules() && !m.skipFinalSave.Load() && m.Status().Changes > 0 {
+	lost := false
+	m.withStatus(func(s *status) { lost = s.lost })
+	if m.HasSaveRules() && !m.skipFinalSave.Load() && (lost || m.Status().Changes > 0) {
 		err = m.save(context.Background(), fullSpeed, manual)
 	}
 	if m.log != nil {

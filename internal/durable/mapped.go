@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"errors"
 	"math"
 
@@ -82,7 +83,7 @@ func (j *journal) syncConcurrently() {
 	if err != nil && !errors.Is(err, asynclog.ErrInternal) { // the log reports an error once, possibly to another caller
 		err = j.withLog(persist.Log.Sync)
 	}
-	j.finishSync(history, upTo, err)
+	j.finishSync(history, upTo, cmp.Or(err, j.files.check()))
 }
 
 // finishSync records the result of a background fsync started by syncConcurrently. That fsync covered the records

@@ -74,6 +74,11 @@ func (m *Manager) onFlush(err error) {
 	if err != nil {
 		m.eng.SetDiskError(fmt.Errorf("%w: %w", engine.ErrDisk, err))
 		m.scheduleRepair()
+		m.space.request()
+		return
+	}
+	m.space.onFlush()
+	if m.Policy() == Never && elapsed(&m.files.checked, m.eng.Now(), fileCheckInterval) && m.checkFiles() != nil {
 		return
 	}
 	config := m.config.Load()
@@ -92,6 +97,21 @@ func (m *Manager) onFlush(err error) {
 	})
 	if grown {
 		_ = m.startSave(rewriting) // fails if a snapshot is in progress
+	}
+}
+
+// failLog makes the log fail with err, as if a flush had returned it.
+func (m *Manager) failLog(err error) {
+	j := m.journal
+	j.mu.Lock()
+	fails := j.state == running || j.state == broken
+	if fails {
+		j.fail(err)
+		j.broadcast()
+	}
+	j.mu.Unlock()
+	if fails {
+		m.onFlush(err)
 	}
 }
 

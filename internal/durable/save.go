@@ -7,6 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 
@@ -29,7 +30,11 @@ func (m *Manager) Save(ctx context.Context) error {
 	if m.snaps == nil {
 		return ErrNoBackend
 	}
-	if err := m.tryAcquire(); err != nil {
+	err := m.tryAcquire()
+	if err == ErrSaving && m.space != nil && m.space.rewriting.Load() { // on a small disk, that is most of the time
+		err = m.acquire(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	defer m.release()
@@ -92,6 +97,9 @@ func (m *Manager) withStatus(change func(*status)) {
 // save writes a snapshot to the store's snapshot backend. It starts a new log segment at the snapshot and deletes
 // the earlier ones, which also repairs a failed log. The caller must hold the save lock.
 func (m *Manager) save(ctx context.Context, how pace, why reason) error {
+	defer m.space.onSave()()
+	m.journal.suspendIfOverflowed()
+	_ = m.checkFiles() // this snapshot replaces lost files, or fails too
 	m.withStatus(func(s *status) { s.begin(why, m.eng.Now()) })
 	t := snapshotJob{eng: m.eng, how: how, withReplInfo: true, counts: &m.status.counts, onSnapshot: func(tx *engine.Tx) string {
 		m.onSnapshot(tx, why)
@@ -151,7 +159,12 @@ func (m *Manager) updateDiskError(err error) {
 	switch {
 	case err == nil:
 		m.eng.SetDiskError(nil)
+	case vfs.IsFull(err) && m.space != nil && m.LogOn(): // the log has all writes, and rejects them when it cannot
 	case len(config.Rules) > 0 && !config.IgnoreSaveErrors && !errors.Is(err, context.Canceled):
-		m.eng.SetDiskError(fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err))
+		rejection := fmt.Errorf("%w: %w: %w", engine.ErrDisk, engine.ErrSnapshotFailed, err)
+		if vfs.IsFull(err) && !m.LogOn() {
+			rejection = &engine.FullError{Err: rejection}
+		}
+		m.eng.SetDiskError(rejection)
 	}
 }

@@ -1,6 +1,8 @@
 package durable
 
 import (
+	"cmp"
+	"context"
 	"time"
 )
 
@@ -36,10 +38,32 @@ type Outcome struct {
 }
 
 // Status returns the current state of persistence. O(stripes).
-func (m *Manager) Status() Status { return m.StatusAt(m.eng.Position()) }
+func (m *Manager) Status() Status {
+	if m.ctx.Err() == nil {
+		_ = m.checkFiles() // the result includes the error
+	}
+	return m.describe(m.eng.Position())
+}
 
-// StatusAt returns the current state of persistence, for a caller that already knows the engine's position.
+// StatusAt returns the current state of persistence, for a caller that already knows the engine's position. That
+// caller may hold locks, so the files are checked in the background.
 func (m *Manager) StatusAt(position int64) Status {
+	if m.files.fs != nil && elapsed(&m.files.checked, m.eng.Now(), fileCheckInterval) {
+		m.background(func(context.Context) { _ = m.checkFiles() })
+	}
+	return m.describe(position)
+}
+
+// hasUnsavedRecords reports whether the journal has received a record since the last snapshot.
+func (m *Manager) hasUnsavedRecords() (has bool) {
+	m.journal.mu.Lock()
+	last := m.journal.seq
+	m.journal.mu.Unlock()
+	m.withStatus(func(s *status) { has = last != s.position })
+	return has
+}
+
+func (m *Manager) describe(position int64) Status {
 	s := Status{History: m.History(), Position: position}
 	m.journal.describe(&s)
 	if s.LogOn {
@@ -55,8 +79,8 @@ func (m *Manager) StatusAt(position int64) Status {
 func (j *journal) describe(s *Status) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if s.LogOn = j.state != off; s.LogOn {
-		s.LogErr = j.err
+	if s.LogOn = j.state != off; s.LogOn && !j.meter.overflowed {
+		s.LogErr = cmp.Or(j.err, j.fullError())
 	}
 	s.Waiting = len(j.buffer.bytes)
 	s.Written, s.Durable = j.written.Load(), j.durable.Load()
@@ -71,6 +95,7 @@ type status struct {
 	failed    int64 // time at which the last snapshot failed, in Unix ms; 0 if it succeeded
 	lastClock int64 // last clock reading, in Unix ms
 	base      int64 // size of the last snapshot in bytes
+	lost      bool  // that snapshot's file is gone
 
 	scheduled [numReasons]bool
 
@@ -122,7 +147,7 @@ func (s *status) end(position, now int64, err error) {
 		return
 	}
 	o.Count++
-	s.failed = 0
+	s.failed, s.lost = 0, false
 	s.position, s.lastSave, s.since, s.base = position, now, now, s.counts.bytes.Load()
 }
 
@@ -146,6 +171,9 @@ func (s *status) due(rules []Rule, position, now int64) (is bool, in time.Durati
 		return false, milliseconds(s.failed + retryAfter.Milliseconds() - now)
 	}
 	in = never
+	if s.lost {
+		in = 0
+	}
 	for _, r := range rules {
 		if position-s.position >= r.Changes {
 			in = min(in, r.After-milliseconds(now-s.since))

@@ -115,3 +115,19 @@ func quote(db int, kind Kind, key string, deadline int64) string {
 }
 
 func quoteBytes(s string) string { return strconv.Quote(s) }
+
+// A FullError rejects writes because the disk is full. It does not apply to calls that only delete whole keys, because
+// those let the store recover.
+type FullError struct {
+	Err     error // wraps ErrDisk
+	Logging bool  // the log still works, so the error applies only to calls that may add data
+}
+
+func (e *FullError) Error() string { return e.Err.Error() }
+func (e *FullError) Unwrap() error { return e.Err }
+
+// OnlyGrowth reports whether err, a result of Admit, applies only to calls that may add data.
+func OnlyGrowth(err error) bool {
+	full, ok := err.(*FullError) //nolint:errorlint // Admit does not wrap it, and errors.As would allocate
+	return ok && full.Logging
+}

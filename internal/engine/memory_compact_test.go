@@ -24,7 +24,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 	defer readers.Wait()
 	defer stop.Store(true)
 	readers.Go(func() {
-		for n := 0; optimisticReads && !stop.Load(); n = (n + 1) % keys {
+		for n := 0; OptimisticReads && !stop.Load(); n = (n + 1) % keys {
 			k := KeyOf(padded(n, 10))
 			value, eye, version, seen := e.ReadOptimistic(t.Context(), 0, string(k.B), k.Hash)
 			if got := []byte(value); seen == Present {

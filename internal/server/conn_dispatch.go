@@ -171,6 +171,8 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	switch {
 	case c.lostFork(err):
 		return c.readmit(cmd)
+	case engine.OnlyGrowth(err) && cmd.Needs.Has(runner.Writes) && !cmd.Needs.Has(runner.Grows):
+		return nil // queuing the command needs memory, but no disk space
 	case err == engine.ErrClosed && needs == 0:
 		return nil // the command concerns only the connection, or fails when it runs
 	case err == engine.ErrInconsistent && needs&^runner.AllKeys == 0 && cmd.ID != c.srv.pingID:
@@ -212,7 +214,7 @@ func (c *conn) needs(cmd *command.Named) runner.Needs {
 	case c.multi == nil:
 		return cmd.Needs
 	case flags.Has(command.RunsQueue):
-		return c.multi.flags.Needs()
+		return c.multi.flags.Needs() &^ runner.DeletesKeys
 	case !flags.Has(command.Immediate):
 		return cmd.Needs | runner.Grows
 	}

@@ -104,6 +104,9 @@ func (a *archiver) take() (s segment, ok bool) {
 // put uploads segment s to the archive.
 func (a *archiver) put(s segment) error {
 	f, err := a.log.fs.Open(s.String())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // removed by another program; waiting for it would retain all later segments
+	}
 	if err != nil {
 		return err
 	}

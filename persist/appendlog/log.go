@@ -115,7 +115,7 @@ func (l *Log) Begin(history string, at int64) error {
 	if !isHistory(history) || at < 0 {
 		return fmt.Errorf("%w: cannot begin a log segment at position %d with history ID %q: want a non-negative position and an ID of 32 lower-case hexadecimal digits", ErrInvalid, at, history)
 	}
-	if err := errors.Join(l.list(), l.checkSyncError()); err != nil {
+	if err := errors.Join(l.list(), l.checkSyncError(), l.checkReplaced()); err != nil {
 		return err
 	}
 	if l.known.history == history && at < l.known.at {
@@ -133,6 +133,23 @@ func (l *Log) Begin(history string, at int64) error {
 		return err
 	}
 	l.archive.wake()
+	return nil
+}
+
+// checkReplaced returns an error and abandons the active segment if another program has removed or replaced that
+// segment or the tail buffer.
+func (l *Log) checkReplaced() error {
+	if l.active == nil {
+		return nil
+	}
+	names, _ := vfs.Replaced(l.fs) // the next operation on the directory reports the error
+	for _, name := range names {
+		if name == l.active.head.name().String() || l.tailBuf != nil && name == l.tailBuf.name {
+			err := &fs.PathError{Op: "check", Path: name, Err: vfs.ErrReplaced}
+			l.abandon(err)
+			return err
+		}
+	}
 	return nil
 }
 
@@ -254,7 +271,7 @@ func (l *Log) Append(records []persist.Record) error {
 		return err
 	}
 	l.known.at = l.active.last
-	l.tailBuf.grow()
+	l.tailBuf.grow(l.fs)
 	return nil
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
 
@@ -85,7 +87,10 @@ func (l *Log) fixEnd(chain []link, end readResult, found *persist.Recovery) (err
 		return err
 	case end.torn > 0:
 		found.Torn, found.Lost = end.torn, end.last+1
-		return l.truncate(chain[end.at].fileName, end.offset)
+		// The torn tail may remain in another user's file or on a full disk, because the next segment supersedes it.
+		if err := l.truncate(chain[end.at].fileName, end.offset); !errors.Is(err, fs.ErrPermission) && !vfs.IsFull(err) {
+			return err
+		}
 	}
 	return nil
 }

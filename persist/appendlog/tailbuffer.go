@@ -73,19 +73,27 @@ func blocksOf(memory []byte) (blocks [][]byte) {
 }
 
 // grow doubles the size of the tail buffer, up to maxBlocks, if a record has failed to fit since it last grew. If
-// the file cannot be extended, the buffer keeps its size. grow does nothing if m is nil.
-func (m *tailBuffer) grow() {
+// the file cannot be extended, or would take more than 1/32 of the free space in d, the buffer keeps its size.
+// grow does nothing if m is nil.
+func (m *tailBuffer) grow(d vfs.FS) {
 	if m == nil || !m.overflowed.Load() || m.faulted.Load() {
 		return
 	}
 	blocks := (m.size - tailHeaderSize) / tailBlockSize
-	if blocks == maxBlocks {
+	if blocks == maxBlocks || !hasRoom(d, 64*int64(m.size)) {
+		m.overflowed.Store(false)
 		return
 	}
 	if memory, err := m.extend(blocks * tailBlockSize); err == nil { // on error, continue at the current size
 		m.more = append(m.more, blocksOf(memory)...)
 	}
 	m.overflowed.Store(false)
+}
+
+// hasRoom reports whether d may have the given number of bytes free.
+func hasRoom(d vfs.FS, bytes int64) bool {
+	free, known := vfs.Free(d)
+	return !known || free >= bytes
 }
 
 func (m *tailBuffer) close() {
@@ -190,7 +198,7 @@ func (l *Log) renewTailBuffer(segHeader header) {
 		_ = l.fs.Remove(name) // recovery recognizes and ignores a leftover file
 	}
 	l.tailBufFiles = nil
-	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail {
+	if d, ok := l.fs.(vfs.Mapper); ok && !l.o.NoMappedTail && hasRoom(l.fs, 3*minBlocks*tailBlockSize) {
 		if l.tailBuf, _ = newTailBuffer(d, segHeader); l.tailBuf != nil {
 			l.tailBufFiles = []string{tailBufferName(segHeader.history)}
 		}

@@ -69,11 +69,11 @@ func move(from, to string) error {
 	if IsStore(to) {
 		return fmt.Errorf("%s already contains a store", to)
 	}
-	entries, err := os.ReadDir(from)
-	if err != nil {
-		return err
+	names := Find(from, Snapshots, Segments)
+	if len(names) == 0 {
+		return fmt.Errorf("cannot find the new store's files in %s", from)
 	}
-	for _, name := range matching(entries, Snapshots, Segments) {
+	for _, name := range names {
 		if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -76,7 +77,8 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 		err = c.runInNewTx(ctx, s)
 	} else {
 		err = t.Tx.Run(ctx, 0, func(tx *engine.Tx) error {
-			c.client.WriteErr, c.client.OOM = t.Tx.Check(runner.Writes), t.Tx.Check(runner.Grows) == engine.ErrNoMemory
+			c.client.WriteErr = cmp.Or(t.Tx.Check(runner.Writes), t.Tx.DiskFull())
+			c.client.OOM = t.Tx.Check(runner.Grows) == engine.ErrNoMemory
 			return c.runInTx(tx, s)
 		})
 	}

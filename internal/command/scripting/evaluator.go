@@ -106,7 +106,7 @@ func (e *Evaluator) Admit() error {
 		return errScriptWrites
 	case e.writeErr == engine.ErrReplica:
 		return errScriptReplica
-	case e.writeErr != nil:
+	case e.writeErr != nil && (!engine.OnlyGrowth(e.writeErr) || !e.HasFlag(lua.AllowOOM)):
 		return e.writeErr
 	case e.oom && !e.HasFlag(lua.AllowOOM):
 		return errScriptMemory
@@ -257,6 +257,7 @@ func (e *Evaluator) call(argv [][]byte) (cmd *command.Named, ran bool, err error
 
 // checkCall returns an error if the script may not call a command with flags f.
 func (e *Evaluator) checkCall(f command.Flags) error {
+	grows := !e.wrote && f.Has(command.DenyOOM) // a script that has written must be able to finish
 	switch writes := f.Has(command.Write); {
 	case e.client.remote && f.Has(command.WholeStore):
 		return command.ErrRemoteUnsupported
@@ -264,9 +265,9 @@ func (e *Evaluator) checkCall(f command.Flags) error {
 		return errCalledStale
 	case f.Has(command.Write|command.MayReplicate) && e.ReadOnly():
 		return errCalledWrites
-	case writes && e.writeErr != nil:
+	case writes && e.writeErr != nil && (grows || !engine.OnlyGrowth(e.writeErr)):
 		return e.writeErr
-	case e.oom && !e.wrote && f.Has(command.DenyOOM) && !e.HasFlag(lua.AllowOOM):
+	case e.oom && grows && !e.HasFlag(lua.AllowOOM):
 		return engine.ErrNoMemory
 	case writes && !e.client.state.beginWrite():
 		return errKilled

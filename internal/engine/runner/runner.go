@@ -22,11 +22,12 @@ type Needs uint8
 
 // The requirements of work.
 const (
-	Writes     Needs = 1 << iota // may change data
-	Grows                        // may increase memory use, and is rejected if no memory is available
-	AllKeys                      // needs all stripes, not only those of its keys
-	Undo                         // may fail after a change, and so needs an undo log
-	SharedRead                   // only reads, so other readers may share the key's lock
+	Writes      Needs = 1 << iota // may change data
+	Grows                         // may increase memory use, and is rejected if no memory is available
+	AllKeys                       // needs all stripes, not only those of its keys
+	Undo                          // may fail after a change, and so needs an undo log
+	SharedRead                    // only reads, so other readers may share the key's lock
+	DeletesKeys                   // only deletes whole keys
 )
 
 // Has reports whether n includes any flag in x.
@@ -60,10 +61,19 @@ func Admit(ctx context.Context, e *engine.Engine, n Needs) error {
 			return err
 		}
 	}
-	if n.Has(Writes) {
-		return e.Admit(ctx)
+	if !n.Has(Writes) {
+		return nil
+	}
+	if err := e.Admit(ctx); err != nil && !n.ExemptFrom(err) {
+		return err
 	}
 	return nil
+}
+
+// ExemptFrom reports whether a write with the requirements n may run although the engine has rejected writes with err.
+func (n Needs) ExemptFrom(err error) bool {
+	var full *engine.FullError
+	return errors.As(err, &full) && !n.Has(Grows) && (full.Logging || n.Has(DeletesKeys))
 }
 
 // Check returns an error if ctx is done, the engine is closed, or the caller is already in a transaction. It

@@ -15,6 +15,7 @@ type Session struct {
 	draft       Draft // set instead of lease in a remote transaction
 	readOnly    bool
 	full        bool  // memory was exhausted at the start, so no call may add data
+	diskFull    error // the error for calls that add data, if the disk was full at the start
 	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
 	err         error // the error for all later calls
 }
@@ -59,9 +60,14 @@ func (s *Session) Check(n Needs) error {
 		return engine.ErrReadOnly
 	case s.full && n.Has(Grows):
 		return engine.ErrNoMemory
+	case n.Has(Grows):
+		return s.diskFull
 	}
 	return nil
 }
+
+// DiskFull returns the error for calls that add data if the disk was full when the session began, or nil.
+func (s *Session) DiskFull() error { return s.diskFull }
 
 // Options configures a call to Update.
 type Options struct {
@@ -91,12 +97,12 @@ func (p *Options) Kind() string {
 // fn touches. All changes are rolled back if fn fails or panics, or if ctx is done or the engine is closed before fn
 // returns.
 func Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options, fn Func) error {
-	needs := Writes
-	if p.ReadOnly {
-		needs = 0
+	rejected := Admit(ctx, e, 0)
+	if rejected == nil && !p.ReadOnly {
+		rejected = e.Admit(ctx)
 	}
-	if err := Admit(ctx, e, needs); err != nil {
-		return err
+	if rejected != nil && !engine.OnlyGrowth(rejected) {
+		return rejected
 	}
 	both := new(struct { // one allocation instead of two
 		lease engine.Lease
@@ -106,7 +112,7 @@ func Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options,
 	defer lease.End()
 	full, err := begin(ctx, lease, e, keys, p.ReadOnly)
 	for s := &both.first; err == nil; s = new(Session) {
-		s.lease, s.readOnly, s.full = lease, p.ReadOnly, full
+		s.lease, s.readOnly, s.full, s.diskFull = lease, p.ReadOnly, full, rejected
 		if err = s.try(inner, p.Watch, fn); err != engine.ErrRestart {
 			return s.end(ctx, e, err)
 		}

@@ -1,0 +1,100 @@
+package durable
+
+import (
+	"context"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/persist/snapshot"
+)
+
+// fileCheckInterval is the time between checks of the files while the log is written but not synced.
+const fileCheckInterval = time.Second
+
+// dataFiles detects that another program has removed or replaced files that a store needs for a restart.
+type dataFiles struct {
+	fs      vfs.FS       // nil if the store has no directory
+	checked atomic.Int64 // time of the last periodic check, in Unix ms
+
+	mu       sync.Mutex
+	reported []string // the replaced files that check has seen
+}
+
+// check returns vfs.ErrReplaced if the directory or a necessary file is gone. It reports each file only once, because
+// the next snapshot makes that file unnecessary.
+func (d *dataFiles) check() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	names, err := vfs.Replaced(d.fs)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err == nil && !slices.Contains(d.reported, name) && d.needs(name) {
+			err = &fs.PathError{Op: "check", Path: name, Err: vfs.ErrReplaced}
+		}
+	}
+	d.reported = names
+	return err
+}
+
+// needs reports whether the named file is part of the log or is the newest snapshot.
+func (d *dataFiles) needs(name string) bool {
+	if !isSnapshot(name) {
+		return isSegment(strings.TrimSuffix(name, ".tmp"))
+	}
+	all, _ := d.fs.List()
+	return !slices.ContainsFunc(all, func(other string) bool { return isSnapshot(other) && other > name })
+}
+
+func isSegment(name string) bool { return strings.HasSuffix(name, ".rlog") }
+
+func isSnapshot(name string) bool {
+	is, _ := path.Match(snapshot.Pattern, name)
+	return is
+}
+
+// checkFiles returns an error if the directory or a necessary file is gone, and treats that as a disk failure. A new
+// snapshot then replaces the lost files, provided that the store still has its directory.
+func (m *Manager) checkFiles() error {
+	err := m.files.check()
+	switch {
+	case err == nil:
+	case m.LogOn():
+		m.failLog(err)
+	default:
+		known := m.health.failing.Load()
+		m.health.record(err)
+		m.withStatus(func(s *status) { s.save.Err, s.lost = err, true })
+		if !known && m.Persists() {
+			m.SaveNext()
+		}
+	}
+	return err
+}
+
+// maxSegments is the number of log segments at which Open rewrites the log. Each run of a program adds a segment,
+// however little it writes.
+const maxSegments = 32
+
+// limitSegments rewrites the log if it has too many segments. It waits, because the program may exit at once.
+func (m *Manager) limitSegments(ctx context.Context) {
+	log, ok := m.log.(*appendlog.Log)
+	if !ok || m.files.fs == nil || m.found.Log.Records < maxSegments/2 || !m.LogOn() || m.Config().GrowthPercent == 0 {
+		return
+	}
+	names, _ := m.files.fs.List()
+	unarchived, _ := log.Archived() // a rewrite cannot delete these
+	segments := len(slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) })) - unarchived
+	const fullSegment = 32 << 20 // a large log has many segments anyway
+	if int64(segments) >= maxSegments+log.Size()/fullSegment && m.Status().LogErr == nil {
+		_ = m.SaveWhenIdle(ctx) // Status reports the error
+	}
+}

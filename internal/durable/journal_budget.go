@@ -1,0 +1,97 @@
+package durable
+
+import (
+	"context"
+	"fmt"
+	"syscall"
+
+	"github.com/residedb/reside/internal/vfs"
+)
+
+// recordOverhead is an estimate of the bytes that the log adds to the effects of a record.
+const recordOverhead = 24
+
+// A meter counts the bytes that a journal has logged, and limits them. It is guarded by journal.mu.
+type meter struct {
+	recorded   int64  // added to the buffer
+	swapped    int64  // taken from the buffer
+	flushed    int64  // written to the log
+	limit      budget // for recorded
+	overflowed bool   // see journal.overflow
+}
+
+var errOverflow = fmt.Errorf("reside: cannot append to the log: %w", syscall.ENOSPC)
+
+// charge counts a record of the given size, and reports whether it may be logged. j.mu must be held.
+func (j *journal) charge(size int) bool {
+	n := j.meter.recorded + int64(size) + recordOverhead
+	if j.state == running && (n > j.meter.limit.hard || j.meter.overflowed) {
+		j.overflow()
+		return false
+	}
+	if j.meter.recorded = n; n >= j.meter.limit.soft {
+		j.blocked.Store(true)
+	}
+	return true
+}
+
+// overflow handles a record that would leave no room for a rewrite. Neither that record nor later ones are logged.
+// Their writers wait until a snapshot has made them durable instead. j.mu must be held.
+func (j *journal) overflow() {
+	if !j.meter.overflowed {
+		j.meter.overflowed, j.err = true, errOverflow
+		j.blocked.Store(true)
+		go j.eng.Contained(logTask, func() { j.space.request() })()
+	}
+}
+
+// suspendIfOverflowed syncs the records that precede an overflow, and then suspends the log, so that the next snapshot
+// restarts it. It reports whether there is an overflow.
+func (j *journal) suspendIfOverflowed() bool {
+	if !j.readMeter().overflowed {
+		return false
+	}
+	j.flushIf(func() bool { return true }, true)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.meter.overflowed && j.state == running && !j.hasPending() {
+		j.state, j.overdue = broken, 0
+	}
+	return j.meter.overflowed
+}
+
+// readMeter returns a copy of j.meter.
+func (j *journal) readMeter() meter {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.meter
+}
+
+// setBudget applies b, which was computed when the given number of bytes had been flushed.
+func (j *journal) setBudget(flushed int64, b budget) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.meter.limit = budget{flushed + b.check, flushed + b.soft, flushed + b.hard, b.full}
+	if b.full != nil || j.exhausted() {
+		j.blocked.Store(true)
+	}
+}
+
+// exhausted reports whether new writes must wait for disk space. j.mu must be held.
+func (j *journal) exhausted() bool {
+	return j.meter.overflowed || j.state == running && j.meter.recorded >= j.meter.limit.soft
+}
+
+// fullError returns the error for writes to a working log on a full disk, or nil. j.mu must be held.
+func (j *journal) fullError() error {
+	if j.state != running {
+		return nil
+	}
+	return j.meter.limit.full
+}
+
+// savedInstead reports whether a snapshot has made the record at position durable, after logging it failed with err.
+// If the disk is full, it first waits for an attempt to take one.
+func (j *journal) savedInstead(ctx context.Context, position int64, err error) bool {
+	return j.space != nil && vfs.IsFull(err) && j.space.await(ctx) == nil && j.durable.Load() >= position
+}

@@ -1,0 +1,320 @@
+package durable
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist/snapshot"
+)
+
+// Timing of a spaceMonitor.
+const (
+	spaceInterval  = time.Second      // between checks while the store is written or the disk is full
+	reclaimTimeout = 10 * time.Second // see awaitReclaim
+	reclaimPoll    = 10 * time.Millisecond
+	fullRetryAfter = time.Minute // after a snapshot that did not fit, if little has changed
+)
+
+// A spaceMonitor keeps a store's files within their volume. Each check measures the disk, rewrites the log if
+// necessary, and gives the journal a new budget. Checks run on request, one at a time.
+type spaceMonitor struct {
+	m        *Manager
+	snaps    *snapshot.Directory
+	archived bool // the log has an archive
+	health   health
+
+	checked   atomic.Int64 // time of the last check, in Unix ms
+	polling   atomic.Bool  // a timer will request a check
+	rewriting atomic.Bool  // a check holds the save lock, or waits for it
+
+	mu      sync.Mutex
+	running bool          // a goroutine serves requests
+	next    chan struct{} // closed after the next check; nil if none is requested
+	saving  chan struct{} // closed when the latest snapshot has ended
+
+	// Only checks use these fields.
+	snapshotSize int64
+	sizedAfter   chan struct{} // the value of saving for which snapshotSize is valid
+	last         attempt
+}
+
+// An attempt describes a rewrite that a spaceMonitor started.
+type attempt struct {
+	free, total, memory int64 // in bytes, before the rewrite
+	err                 error
+	ended               time.Time
+	pause               time.Duration // until another attempt is worthwhile under the same conditions
+}
+
+func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, archived bool) *spaceMonitor {
+	s := &spaceMonitor{m: m, snaps: snaps, archived: archived, saving: make(chan struct{})}
+	s.health.log, s.health.component = m.eng.Log(), "log"
+	close(s.saving)
+	return s
+}
+
+// request schedules a check, and returns a channel that is closed when it is done. It does nothing if s is nil.
+func (s *spaceMonitor) request() <-chan struct{} {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next == nil {
+		s.next = make(chan struct{})
+	}
+	s.running = s.running || s.m.background(s.serve)
+	return s.next
+}
+
+// await requests a check and waits for it.
+func (s *spaceMonitor) await(ctx context.Context) error {
+	select {
+	case <-s.request():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.m.ctx.Done():
+		return engine.ErrClosed
+	}
+}
+
+// onFlush requests a check if one is due. It does nothing if s is nil.
+func (s *spaceMonitor) onFlush() {
+	if s == nil {
+		return
+	}
+	if n := s.m.journal.readMeter(); n.recorded >= n.limit.check || elapsed(&s.checked, s.m.eng.Now(), spaceInterval) {
+		s.request()
+	}
+}
+
+// elapsed reports whether now is at least d away from *last, and if so stores it there. Times are in Unix ms.
+func elapsed(last *atomic.Int64, now int64, d time.Duration) bool {
+	was := last.Load()
+	return milliseconds(now-was).Abs() >= d && last.CompareAndSwap(was, now)
+}
+
+// onSave is called when a snapshot begins, and end when it has ended. s may be nil.
+func (s *spaceMonitor) onSave() (end func()) {
+	if s == nil {
+		return func() {}
+	}
+	saving := make(chan struct{})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.saving = saving
+	return func() {
+		close(saving)
+		s.request()
+	}
+}
+
+// serve runs checks until none is requested.
+func (s *spaceMonitor) serve(ctx context.Context) {
+	for ctx.Err() == nil {
+		s.mu.Lock()
+		done := s.next
+		s.next, s.running = nil, done != nil
+		s.mu.Unlock()
+		if done == nil {
+			return
+		}
+		release := sync.OnceFunc(func() { close(done) })
+		if err := s.m.eng.Contain("persistence", func() error { s.check(ctx, release); return nil }); err != nil {
+			s.m.failLog(err)
+		}
+		release()
+	}
+}
+
+// A measurement is the state of the disk and of the journal at one time.
+type measurement struct {
+	diskUsage
+	meter
+}
+
+func (u measurement) pending() int64 { return u.recorded - u.flushed }
+
+// measure returns the current state. It waits for a snapshot in progress, which occupies the reserve. ok is false if
+// the free space is unknown or ctx is done.
+func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
+	latest := func() chan struct{} {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.saving
+	}
+	for saving := latest(); waitClosed(ctx, saving) == nil; saving = latest() {
+		u.meter = s.m.journal.readMeter() // first, so that a concurrent flush counts twice instead of not at all
+		if u.free, ok = vfs.Free(s.m.files.fs); !ok {
+			return u, false
+		}
+		if s.sizedAfter != saving {
+			s.sizedAfter, s.snapshotSize = saving, newestSnapshot(s.snaps).Size
+		}
+		if u.snapshot, u.log = s.snapshotSize, s.m.logSize(); latest() == saving {
+			return u, true
+		}
+	}
+	return u, false
+}
+
+// newestSnapshot returns the newest complete snapshot in dir, or the zero value.
+func newestSnapshot(dir *snapshot.Directory) (newest snapshot.File) {
+	files, _ := dir.List() // the next snapshot reports the error
+	for _, f := range files {
+		if !f.Unfinished {
+			newest = f
+		}
+	}
+	return newest
+}
+
+// check makes room if necessary and updates the journal's budget. It calls release early if writers can continue during
+// a rewrite.
+func (s *spaceMonitor) check(ctx context.Context, release func()) {
+	j := s.m.journal
+	u, ok := s.measure(ctx)
+	if overflowed := j.suspendIfOverflowed(); overflowed || ok && vfs.IsFull(j.failure()) {
+		s.restartLog(ctx, u, overflowed)
+		u, ok = s.measure(ctx)
+	}
+	switch {
+	case ctx.Err() != nil:
+	case !ok || !s.m.LogOn() || s.m.Config().GrowthPercent == 0:
+		s.apply(u, unlimited)
+	case j.failed():
+	case !u.full() && u.writes() > u.pending():
+		s.apply(u, u.budget(u.pending()))
+		if u.needsRewrite() && (s.last.err == nil || s.worthwhile(u)) {
+			release()
+			s.rewrite(ctx, u, rewriting)
+		}
+	default:
+		s.makeRoom(ctx, u)
+	}
+}
+
+// apply gives the journal the budget b.
+func (s *spaceMonitor) apply(u measurement, b budget) {
+	if s.archived { // prefer losing the reserve to a gap in the archive
+		b.hard = max(b.hard, u.free-minFree)
+	}
+	s.m.journal.setBudget(u.flushed, b)
+	if s.health.record(b.full); b.full != nil {
+		s.poll()
+	}
+}
+
+// poll schedules a check, so that the store notices free space without a write.
+func (s *spaceMonitor) poll() {
+	if !s.polling.Swap(true) {
+		s.m.later(spaceInterval, func(context.Context) {
+			s.polling.Store(false)
+			s.request()
+		})
+	}
+}
+
+// makeRoom handles a disk that has no room for more writes. Writers wait while a rewrite may help. Otherwise they are
+// rejected.
+func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
+	j, ok := s.m.journal, true
+	for ok && !u.overflowed && !j.failed() {
+		b := u.budget(u.pending())
+		switch {
+		case b.full != nil && s.shouldRewrite(u):
+			j.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed, full: u.limit.full})
+			j.flushIf(j.hasPending, false)
+			s.rewrite(ctx, u, rewriting)
+		case b.full == nil || !s.awaitReclaim(ctx, u):
+			s.apply(u, b)
+			return
+		}
+		u, ok = s.measure(ctx)
+	}
+}
+
+// shouldRewrite reports whether a rewrite may help a store that has no room for writes.
+func (s *spaceMonitor) shouldRewrite(u measurement) bool {
+	if u.free < minFree || !s.m.hasUnsavedRecords() {
+		return false
+	}
+	// Replacing the log by a snapshot of the present size would make room for writes, or for more removals.
+	logAtFault := !u.full() || u.removals() <= u.pending() && u.removals()+u.log > u.margin()/8
+	return logAtFault && s.last.err == nil || s.worthwhile(u)
+}
+
+// worthwhile reports whether enough has changed since the last rewrite to try again.
+func (s *spaceMonitor) worthwhile(u measurement) bool {
+	last := &s.last
+	return s.m.eng.Memory() < last.memory-last.memory/8 ||
+		last.err != nil && u.free > last.free+last.free/8+minFree ||
+		time.Since(last.ended) >= last.pause
+}
+
+// awaitReclaim sleeps briefly and returns true if the disk may only seem full, because the files that the last rewrite
+// replaced still occupy it. They may be open or wait for the archive, and some file systems free blocks late.
+func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
+	missing := s.last.total - u.total()
+	u.free += missing
+	if u.limit.full != nil || s.last.err != nil || time.Since(s.last.ended) > reclaimTimeout || missing < u.margin()/2 || u.full() {
+		return false
+	}
+	s.m.journal.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed})
+	time.Sleep(reclaimPoll)
+	return ctx.Err() == nil
+}
+
+// rewrite takes a snapshot and records the result in s.last.
+func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
+	began := time.Now()
+	a := attempt{free: u.free, total: u.total(), memory: s.m.eng.Memory()}
+	if began.Sub(s.last.ended) < reclaimTimeout {
+		a.total = max(a.total, s.last.total)
+	}
+	s.rewriting.Store(true)
+	defer s.rewriting.Store(false)
+	if a.err = s.m.acquire(ctx); a.err == nil {
+		a.err = s.m.saveAndRelease(ctx, why)
+	}
+	switch a.ended = time.Now(); {
+	case a.err == nil:
+		a.pause = max(spaceInterval, 10*a.ended.Sub(began))
+	case vfs.IsFull(a.err):
+		a.pause = fullRetryAfter
+	default:
+		a.pause = retryAfter
+	}
+	s.last = a
+}
+
+// restartLog tries to take a snapshot from which the log can restart after it has run out of space. If that fails but
+// a smaller snapshot would fit, it lets callers delete keys.
+func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed bool) {
+	m := s.m
+	if overflowed && s.archived {
+		m.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
+	}
+	if overflowed || u.free >= minFree && (s.last.err == nil || s.worthwhile(u)) {
+		if s.rewrite(ctx, u, repairingLog); s.last.err != nil && ctx.Err() == nil {
+			m.failLog(s.last.err)
+		}
+	}
+	j := m.journal
+	j.mu.Lock()
+	full := j.state == broken && !j.meter.overflowed && vfs.IsFull(j.err)
+	if full && u.free >= minFree { // under j.mu, so that a repair clears the error afterwards
+		m.eng.SetDiskError(&engine.FullError{Err: fmt.Errorf("%w: %w", engine.ErrDisk, j.err)})
+	}
+	j.mu.Unlock()
+	if j.failed() {
+		s.poll()
+	}
+}
