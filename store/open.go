@@ -179,7 +179,8 @@ func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 		})
 	}
 	backends := d.managerOptions()
-	backends.Dir, backends.InDir, backends.Archived = fs, inDir, d.Archive != nil
+	backends.Dir, backends.InDir = fs, inDir
+	backends.Retention = durable.Retention{Snapshots: d.KeepSnapshots, Archive: d.Archive != nil}
 	s, err := open(ctx, e, o, backends, lock)
 	if err != nil {
 		return nil, errors.Join(err, d.Log.Close(), lock.Close())

@@ -310,3 +310,22 @@ func TestVolumeFillsWhileOpen(t *testing.T) {
 		reopenOn(t, s, d)
 	})
 }
+
+// TestKilledRewriteLeavesNoGarbage restarts a store that died before it deleted the files that a rewrite had replaced.
+func TestKilledRewriteLeavesNoGarbage(t *testing.T) {
+	ctx, m := t.Context(), vfs.NewMem()
+	d := vfs.NewFaults(m)
+	s := openOn(t, d, store.Options{})
+	for version := range 2 {
+		require.NoError(t, setNoise(ctx, s, 0, version, 300_000))
+		require.NoError(t, s.Save(ctx))
+		d.Inject(vfs.Fail(syscall.EIO, vfs.OpRemove))
+	}
+	m = m.Kill()
+	m.SetLimit(920_000)
+	s = openOn(t, m, store.Options{})
+	for version := range 10 {
+		require.NoError(t, setNoise(ctx, s, 0, version, 300_000))
+	}
+	reopenOn(t, s, m)
+}

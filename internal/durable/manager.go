@@ -27,9 +27,9 @@ type Options struct {
 
 	// Dir is the store's locked directory, or nil. If InDir is set, both backends store their files there, and the
 	// Manager keeps them within the free space.
-	Dir      vfs.FS
-	InDir    bool
-	Archived bool // the log has an archive
+	Dir       vfs.FS
+	InDir     bool
+	Retention Retention
 
 	// Progress, if not nil, is called periodically while Open loads data.
 	Progress func(Progress)
@@ -122,9 +122,7 @@ type Found struct {
 	Log      persist.Recovery
 }
 
-// Open loads the persisted data into e, and returns a Manager that persists e from then on. The engine must be
-// empty and not yet in use. After an error it must be discarded.
-func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
+func newManager(e *engine.Engine, o Options) *Manager {
 	m := &Manager{
 		eng: e, snaps: o.Snapshots, log: o.Log, journal: newJournal(e, o.MaxBuffered),
 		saveSem: make(chan struct{}, 1), timers: map[engine.Timer]struct{}{},
@@ -137,14 +135,24 @@ func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
 	m.journal.onFlush = m.onFlush
 	m.health, m.journal.health = health{log: e.Log(), component: "snapshot"}, health{log: e.Log(), component: "log"}
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
-		m.space = newSpaceMonitor(m, dir, o.Archived)
+		m.space = newSpaceMonitor(m, dir, o.Retention)
 	}
 	m.files.fs, m.journal.files, m.journal.space = o.Dir, &m.files, m.space
+	return m
+}
+
+// Open loads the persisted data into e, and returns a Manager that persists e from then on. The engine must be
+// empty and not yet in use. After an error it must be discarded.
+func Open(ctx context.Context, e *engine.Engine, o Options) (*Manager, error) {
+	m := newManager(e, o)
 	m.logUnfinished()
 	began, r := time.Now(), e.Recover()
 	err := m.recover(ctx, r, o.Progress)
 	if err == nil && m.log != nil && !o.LogOff {
 		err = m.startLog()
+	}
+	if err == nil && m.space != nil {
+		m.space.sweep(ctx)
 	}
 	err = errors.Join(err, r.End(func(tx *engine.Tx) {
 		if m.LogOn() {

@@ -2,8 +2,7 @@ package durable
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,13 +20,19 @@ const (
 	fullRetryAfter = time.Minute // after a snapshot that did not fit, if little has changed
 )
 
+// Retention describes the older files that a store must keep.
+type Retention struct {
+	Snapshots int  // including the newest
+	Archive   bool // log segments are archived
+}
+
 // A spaceMonitor keeps a store's files within their volume. Each check measures the disk, rewrites the log if
 // necessary, and gives the journal a new budget. Checks run on request, one at a time.
 type spaceMonitor struct {
-	m        *Manager
-	snaps    *snapshot.Directory
-	archived bool // the log has an archive
-	health   health
+	m     *Manager
+	snaps *snapshot.Directory
+	Retention
+	health health
 
 	checked   atomic.Int64 // time of the last check, in Unix ms
 	polling   atomic.Bool  // a timer will request a check
@@ -44,16 +49,8 @@ type spaceMonitor struct {
 	last         attempt
 }
 
-// An attempt describes a rewrite that a spaceMonitor started.
-type attempt struct {
-	free, total, memory int64 // in bytes, before the rewrite
-	err                 error
-	ended               time.Time
-	pause               time.Duration // until another attempt is worthwhile under the same conditions
-}
-
-func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, archived bool) *spaceMonitor {
-	s := &spaceMonitor{m: m, snaps: snaps, archived: archived, saving: make(chan struct{})}
+func newSpaceMonitor(m *Manager, snaps *snapshot.Directory, r Retention) *spaceMonitor {
+	s := &spaceMonitor{m: m, snaps: snaps, Retention: r, saving: make(chan struct{})}
 	s.health.log, s.health.component = m.eng.Log(), "log"
 	close(s.saving)
 	return s
@@ -156,7 +153,10 @@ func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
 			return u, false
 		}
 		if s.sizedAfter != saving {
-			s.sizedAfter, s.snapshotSize = saving, newestSnapshot(s.snaps).Size
+			if files := completeSnapshots(s.snaps); len(files) > 0 {
+				s.snapshotSize = files[len(files)-1].Size
+			}
+			s.sizedAfter = saving
 		}
 		if u.snapshot, u.log = s.snapshotSize, s.m.logSize(); latest() == saving {
 			return u, true
@@ -165,15 +165,10 @@ func (s *spaceMonitor) measure(ctx context.Context) (u measurement, ok bool) {
 	return u, false
 }
 
-// newestSnapshot returns the newest complete snapshot in dir, or the zero value.
-func newestSnapshot(dir *snapshot.Directory) (newest snapshot.File) {
+// completeSnapshots returns the complete snapshots in dir, oldest first.
+func completeSnapshots(dir *snapshot.Directory) []snapshot.File {
 	files, _ := dir.List() // the next snapshot reports the error
-	for _, f := range files {
-		if !f.Unfinished {
-			newest = f
-		}
-	}
-	return newest
+	return slices.DeleteFunc(files, func(f snapshot.File) bool { return f.Unfinished })
 }
 
 // check makes room if necessary and updates the journal's budget. It calls release early if writers can continue during
@@ -203,7 +198,7 @@ func (s *spaceMonitor) check(ctx context.Context, release func()) {
 
 // apply gives the journal the budget b.
 func (s *spaceMonitor) apply(u measurement, b budget) {
-	if s.archived { // prefer losing the reserve to a gap in the archive
+	if s.Archive { // prefer losing the reserve to a gap in the archive
 		b.hard = max(b.hard, u.free-minFree)
 	}
 	s.m.journal.setBudget(u.flushed, b)
@@ -219,102 +214,5 @@ func (s *spaceMonitor) poll() {
 			s.polling.Store(false)
 			s.request()
 		})
-	}
-}
-
-// makeRoom handles a disk that has no room for more writes. Writers wait while a rewrite may help. Otherwise they are
-// rejected.
-func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
-	j, ok := s.m.journal, true
-	for ok && !u.overflowed && !j.failed() {
-		b := u.budget(u.pending())
-		switch {
-		case b.full != nil && s.shouldRewrite(u):
-			j.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed, full: u.limit.full})
-			j.flushIf(j.hasPending, false)
-			s.rewrite(ctx, u, rewriting)
-		case b.full == nil || !s.awaitReclaim(ctx, u):
-			s.apply(u, b)
-			return
-		}
-		u, ok = s.measure(ctx)
-	}
-}
-
-// shouldRewrite reports whether a rewrite may help a store that has no room for writes.
-func (s *spaceMonitor) shouldRewrite(u measurement) bool {
-	if u.free < minFree || !s.m.hasUnsavedRecords() {
-		return false
-	}
-	// Replacing the log by a snapshot of the present size would make room for writes, or for more removals.
-	logAtFault := !u.full() || u.removals() <= u.pending() && u.removals()+u.log > u.margin()/8
-	return logAtFault && s.last.err == nil || s.worthwhile(u)
-}
-
-// worthwhile reports whether enough has changed since the last rewrite to try again.
-func (s *spaceMonitor) worthwhile(u measurement) bool {
-	last := &s.last
-	return s.m.eng.Memory() < last.memory-last.memory/8 ||
-		last.err != nil && u.free > last.free+last.free/8+minFree ||
-		time.Since(last.ended) >= last.pause
-}
-
-// awaitReclaim sleeps briefly and returns true if the disk may only seem full, because the files that the last rewrite
-// replaced still occupy it. They may be open or wait for the archive, and some file systems free blocks late.
-func (s *spaceMonitor) awaitReclaim(ctx context.Context, u measurement) bool {
-	missing := s.last.total - u.total()
-	u.free += missing
-	if u.limit.full != nil || s.last.err != nil || time.Since(s.last.ended) > reclaimTimeout || missing < u.margin()/2 || u.full() {
-		return false
-	}
-	s.m.journal.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed})
-	time.Sleep(reclaimPoll)
-	return ctx.Err() == nil
-}
-
-// rewrite takes a snapshot and records the result in s.last.
-func (s *spaceMonitor) rewrite(ctx context.Context, u measurement, why reason) {
-	began := time.Now()
-	a := attempt{free: u.free, total: u.total(), memory: s.m.eng.Memory()}
-	if began.Sub(s.last.ended) < reclaimTimeout {
-		a.total = max(a.total, s.last.total)
-	}
-	s.rewriting.Store(true)
-	defer s.rewriting.Store(false)
-	if a.err = s.m.acquire(ctx); a.err == nil {
-		a.err = s.m.saveAndRelease(ctx, why)
-	}
-	switch a.ended = time.Now(); {
-	case a.err == nil:
-		a.pause = max(spaceInterval, 10*a.ended.Sub(began))
-	case vfs.IsFull(a.err):
-		a.pause = fullRetryAfter
-	default:
-		a.pause = retryAfter
-	}
-	s.last = a
-}
-
-// restartLog tries to take a snapshot from which the log can restart after it has run out of space. If that fails but
-// a smaller snapshot would fit, it lets callers delete keys.
-func (s *spaceMonitor) restartLog(ctx context.Context, u measurement, overflowed bool) {
-	m := s.m
-	if overflowed && s.archived {
-		m.eng.Log().Emit("archive", slog.LevelError, "disk is full: archived log will have a gap, take a new backup")
-	}
-	if overflowed || u.free >= minFree && (s.last.err == nil || s.worthwhile(u)) {
-		if s.rewrite(ctx, u, repairingLog); s.last.err != nil && ctx.Err() == nil {
-			m.failLog(s.last.err)
-		}
-	}
-	j := m.journal
-	j.mu.Lock()
-	full := j.state == broken && !j.meter.overflowed && vfs.IsFull(j.err)
-	if full && u.free >= minFree { // under j.mu, so that a repair clears the error afterwards
-		m.eng.SetDiskError(&engine.FullError{Err: fmt.Errorf("%w: %w", engine.ErrDisk, j.err)})
-	}
-	j.mu.Unlock()
-	if j.failed() {
-		s.poll()
 	}
 }

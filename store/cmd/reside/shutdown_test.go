@@ -21,11 +21,12 @@ func TestSignalKeepsServingIfSnapshotFails(t *testing.T) {
 	require.NoError(t, os.Rename(sh.path("data"), sh.path("away")))
 	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
 	node := oracle.NodeAt(t, s.addr)
-	node.Until("the snapshot fails", func() bool {
-		return strings.Contains(node.Must("INFO persistence"), "rdb_last_bgsave_status:err")
-	})
+	node.Until("the final snapshot fails", func() bool { return strings.Contains(s.out.String(), "keeps serving") })
 	require.NoError(t, os.Rename(sh.path("away"), sh.path("data")))
-	s.do("SET later 1")
+	node.Until("writes resume", func() bool {
+		v, err := s.Do("SET", "later", "1")
+		return err == nil && v.Text == "OK"
+	})
 	s.stop(syscall.SIGTERM)
 	require.Regexp(t, "level=WARN.*keeps serving.*final snapshot", s.out.String())
 	require.Equal(t, "v\n", sh.ok("get data k"))
