@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
+	"log/slog"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/rpc"
@@ -30,7 +28,18 @@ func (n *Node) openDir(ctx context.Context) (*disk.Dir, disk.Contents, error) {
 	return disk.Open(ctx, dir, disk.Options{})
 }
 
-// watchDir stops the node if its directory is deleted. Writes to the open log would otherwise continue to succeed.
+// closeDir closes the directory. The node's tasks must have ended.
+func (n *Node) closeDir() {
+	if n.core != nil {
+		n.core.StoreCommits()
+	}
+	if err := n.dir.Close(); err != nil {
+		n.closeErr = fmt.Errorf("cluster: cannot close directory %s: %w", n.opts.Dir, err)
+		n.front.Log().Emit("close", slog.LevelError, "cannot close the directory", "error", err.Error())
+	}
+}
+
+// watchDir stops an idle node if its files are removed or replaced. A node that writes finds out at its next sync.
 func (n *Node) watchDir() {
 	for {
 		select {
@@ -38,8 +47,8 @@ func (n *Node) watchDir() {
 		case <-n.Done():
 			return
 		}
-		if _, err := os.Stat(filepath.Join(n.opts.Dir, vfs.NodeManifest)); errors.Is(err, fs.ErrNotExist) {
-			n.core.Fail(asynclog.Errorf("cluster: directory %s was deleted or moved while the node was running", n.opts.Dir))
+		if err := n.dir.Check(); err != nil {
+			n.core.Fail(fmt.Errorf("cluster: cannot use directory %s: %w", n.opts.Dir, err))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/node"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
@@ -21,6 +22,7 @@ type Node struct {
 	opts         Options
 	front        *engine.Engine // see node.Config
 	core         *node.Node
+	dir          *disk.Dir // nil without Options.Dir
 	server       *server.Server
 	network      network
 	store, local *store.Store
@@ -123,7 +125,8 @@ const handoverTimeout = 20 * time.Second
 
 // Close stops the node without failing calls on other nodes. It first hands over the leadership of its shards. A node
 // without a directory also hands over its copies, if other nodes can take them. Close gives up on that after 20 seconds;
-// call Leave first to wait longer. Close may be called more than once.
+// call Leave first to wait longer. It returns an error if files in the directory have been removed or replaced.
+// Close may be called more than once.
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), handoverTimeout)

@@ -75,7 +75,8 @@ func (n *Node) load(ctx context.Context) (err error) {
 		if cfg.Dir, stored, err = n.openDir(ctx); err != nil {
 			return fmt.Errorf("cluster: cannot open directory %s: %w", o.Dir, err)
 		}
-		n.onClose(func() { n.closeErr = cfg.Dir.Close() })
+		n.dir = cfg.Dir
+		n.onClose(n.closeDir)
 	}
 	n.onClose(n.tasks.Wait)
 	n.core, err = node.New(ctx, cfg, stored)
@@ -105,8 +106,8 @@ func (n *Node) connect(ctx context.Context) error {
 	return n.checkNotCloned(ctx)
 }
 
-// start starts Raft and creates the stores.
-func (n *Node) start(context.Context) error {
+// start starts Raft and creates the stores. Local then has the data of the directory.
+func (n *Node) start(ctx context.Context) error {
 	o := &n.opts
 	stopped := make(chan struct{})
 	n.tasks.Go(func() {
@@ -119,7 +120,7 @@ func (n *Node) start(context.Context) error {
 		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, Patience: o.RetryTimeout, Logger: o.Logger,
 	})
 	n.onClose(n.drain)
-	return nil
+	return n.core.AwaitReplay(ctx)
 }
 
 func (n *Node) accept(l net.Listener) {

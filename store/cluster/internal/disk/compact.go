@@ -16,7 +16,7 @@ const rewriteGain = 4
 
 func (d *Dir) segmentFull() bool {
 	s := d.lastSegment()
-	return s.size >= d.segmentSize && s.after < d.position
+	return s.size >= d.segmentLimit() && s.after < d.position
 }
 
 // compact starts a new segment if the open one is full, and deletes obsolete files. The log must have been prepared.
@@ -55,19 +55,20 @@ func (d *Dir) trim() error {
 }
 
 // shardsToRewrite returns the shards whose entries are worth appending again so that old segments can be deleted.
-// Shards with committed entries qualify only if committed is true: while the caller takes checkpoints, their turn is
-// likely to come soon.
+// Shards with committed entries qualify only if committed is true or the log has too many fragments: while the caller
+// takes checkpoints, their turn is likely to come soon.
 func (d *Dir) shardsToRewrite(committed bool) []int {
 	ids := slices.Sorted(maps.Keys(d.shards))
 	var pinning, best []int
 	var cost, gain int64
+	limit, fragmented := d.segmentLimit(), d.Fragments() > MaxFragments
 	for i, next := range d.segments[1:] {
 		for _, id := range ids {
 			s := d.shards[id]
 			if len(s.spans) == 0 || s.spans[0].after < d.segments[i].after || s.spans[0].after >= next.after {
 				continue
 			}
-			if !committed && s.State.Commit > s.Snapshot.Meta.Index {
+			if !committed && !fragmented && s.State.Commit > s.Snapshot.Meta.Index {
 				return best
 			}
 			pinning = append(pinning, id)
@@ -75,7 +76,7 @@ func (d *Dir) shardsToRewrite(committed bool) []int {
 				cost += span.size
 			}
 		}
-		if gain += d.segments[i].size; gain >= max(cost*rewriteGain, d.segmentSize) {
+		if gain += d.segments[i].size; gain >= max(cost*rewriteGain, limit) || fragmented && cost <= limit {
 			best = pinning
 		}
 	}

@@ -1,12 +1,14 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"sync/atomic"
 
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
 )
 
@@ -17,7 +19,10 @@ type Dir struct {
 	lock         io.Closer // nil after Close
 	segmentSize  int64
 	size         atomic.Int64
-	lastSnapshot atomic.Uint64 // highest number of a snapshot file
+	free         atomic.Int64
+	fragments    atomic.Int64
+	replaced     atomic.Pointer[error] // the first error of Check
+	lastSnapshot atomic.Uint64         // highest number of a snapshot file
 
 	identity []byte // nil until it is set
 	shards   map[int]*shardIndex
@@ -56,8 +61,8 @@ func (d *Dir) SetIdentity(b []byte) (err error) {
 }
 
 // Write durably applies the updates in order, and deletes the files that become obsolete. After a crash, Open finds
-// either all of the updates or none. If Write fails, the caller may try again with the same updates, optionally
-// followed by more. Write does not retain the updates.
+// either all of the updates or none. If Write fails, the caller may try again with these or other updates, unless
+// the error is vfs.ErrReplaced. Write does not retain the updates.
 func (d *Dir) Write(updates []Update) error {
 	switch {
 	case d.lock == nil:
@@ -65,11 +70,13 @@ func (d *Dir) Write(updates []Update) error {
 	case d.identity == nil:
 		return fmt.Errorf("cannot write the Raft log before the node's identity: %w", fs.ErrInvalid)
 	}
-	if err := d.write(updates); err != nil {
+	err := d.write(updates)
+	if err = cmp.Or(d.Check(), err); err != nil {
 		return fmt.Errorf("cannot write the Raft log: %w", err)
 	}
 	if d.compactDue || d.segmentFull() {
 		d.compactDue = d.compact() != nil // the updates are durable even if this fails
+		d.updateFree()
 	}
 	return nil
 }
@@ -159,11 +166,21 @@ func (d *Dir) stage(u *Update) error {
 	return nil
 }
 
-// Size returns the size of the log in bytes, without blocking. It includes the open segment, so a checkpoint of all
-// shards may leave up to Options.SegmentSize bytes.
-func (d *Dir) Size() int64 { return d.size.Load() }
+// Check returns vfs.ErrReplaced if the directory or one of its files has been removed, moved or replaced. All later
+// writes then fail too. Check also updates the result of Free.
+func (d *Dir) Check() error {
+	d.updateFree()
+	if err := vfs.Check(d.fs.FS); err != nil {
+		first := err // keeps err from being allocated on success
+		d.replaced.CompareAndSwap(nil, &first)
+	}
+	if first := d.replaced.Load(); first != nil {
+		return *first
+	}
+	return nil
+}
 
-// Close closes the log and unlocks the directory.
+// Close closes the log and unlocks the directory. Its error includes that of Check.
 func (d *Dir) Close() error {
 	if d.lock == nil {
 		return nil
@@ -171,7 +188,7 @@ func (d *Dir) Close() error {
 	if d.appending {
 		_ = d.writeManifest(d.identity) // lets Open tell a truncated log from a torn write; the data is durable anyway
 	}
-	err := errors.Join(d.closeLog(), d.lock.Close())
+	err := errors.Join(d.Check(), d.closeLog(), d.lock.Close())
 	d.lock = nil
 	return err
 }

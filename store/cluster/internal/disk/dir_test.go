@@ -185,3 +185,28 @@ func TestWriteCost(t *testing.T) {
 	require.Equal(t, 2, faults.Calls(), "one write and one sync")
 	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { _ = d.Write(batch) }), 1.0)
 }
+
+func TestRestartsLeaveFewSegments(t *testing.T) {
+	mem := vfs.NewMem()
+	create(t, mem)
+	for i := range uint64(5 * MaxFragments) {
+		mem = mem.Kill()
+		d, c, err := Open(t.Context(), mem, Options{})
+		require.NoError(t, err)
+		require.Len(t, c.Shards[0].Entries, int(i))
+		write(t, d, Update{Entries: entry(i+1, 10), State: pb.HardState{Commit: i}})
+		require.LessOrEqual(t, len(list(t, mem, isSegment)), MaxFragments)
+	}
+}
+
+func TestOtherBatchSupersedesFailedOne(t *testing.T) {
+	mem := vfs.NewMem()
+	faults := vfs.NewFaults(mem)
+	d := create(t, faults)
+	faults.Inject(vfs.FailFrom(2, syscall.EIO)) // the batch is written, but neither synced nor truncated
+	require.Error(t, d.Write([]Update{{Entries: entry(1, 10)}}))
+	faults.Inject(nil)
+	write(t, d, Update{State: sampleState})
+	_, c := open(t, mem.Kill())
+	require.Equal(t, &Shard{Member: 7, Epoch: 2, State: sampleState}, c.Shards[0])
+}

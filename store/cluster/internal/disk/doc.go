@@ -42,7 +42,8 @@
 //
 // Recovery starts from the manifest's shards and applies every batch in the listed segments. Batches that are older
 // than the manifest do no harm, because updates only overwrite. Since the manifest holds everything else, a segment is
-// needed only for its entries. If a few entries keep much of the log from being deleted, they are appended again.
+// needed only for its entries. If a few entries keep much of the log, or many small segments, from being deleted, they
+// are appended again.
 //
 // # I/O errors
 //

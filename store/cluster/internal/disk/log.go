@@ -63,14 +63,6 @@ func (d *Dir) startSegment() error {
 
 func (d *Dir) lastSegment() *segment { return &d.segments[len(d.segments)-1] }
 
-func (d *Dir) updateSize() {
-	var size int64
-	for _, s := range d.segments {
-		size += s.size
-	}
-	d.size.Store(size)
-}
-
 // closeLog closes the open segment, if any.
 func (d *Dir) closeLog() (err error) {
 	if d.log != nil {

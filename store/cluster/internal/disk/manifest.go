@@ -84,6 +84,9 @@ func (d *Dir) readManifest() (manifest, error) {
 // writeManifest durably replaces the manifest. The log must be durable up to d.position. After an error, recovery may
 // find either manifest.
 func (d *Dir) writeManifest(identity []byte) error {
+	if err := d.Check(); err != nil { // the new file would hide the loss of the old one
+		return err
+	}
 	m := manifest{identity: identity, position: d.position, segments: d.segments}
 	for _, id := range slices.Sorted(maps.Keys(d.shards)) {
 		s := d.shards[id]

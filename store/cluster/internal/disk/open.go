@@ -16,7 +16,8 @@ import (
 
 // Options configures a Dir.
 type Options struct {
-	// SegmentSize is the size in bytes at which a new log segment is started. The default is 16 MiB.
+	// SegmentSize is the size in bytes at which a new log segment is started, unless the disk has little room.
+	// The default is 16 MiB.
 	SegmentSize int64
 }
 
@@ -60,6 +61,7 @@ func Open(ctx context.Context, fs vfs.FS, o Options) (*Dir, Contents, error) {
 	if err != nil {
 		return nil, Contents{}, errors.Join(err, d.Close())
 	}
+	d.updateFree()
 	d.cleanUp(files)
 	return d, c, nil
 }

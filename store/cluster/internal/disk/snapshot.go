@@ -30,6 +30,7 @@ func isSnapshot(name string) bool { return snapshotNumber(name) != 0 }
 // SaveSnapshot durably stores the output of write in a new file and returns its name. The caller must either use the
 // name in an Update or pass it to Discard. On error the file is removed.
 func (d *Dir) SaveSnapshot(write func(io.Writer) error) (file string, err error) {
+	defer d.updateFree()
 	file = snapshotName(d.lastSnapshot.Add(1))
 	if err := d.fs.writeFile(file, write); err != nil {
 		d.Discard(file)

@@ -41,7 +41,7 @@ type Config struct {
 	ReplaceAfter func(durable bool) Ticks
 	// RetainBytes is the size of the applied entries that each shard keeps in memory for lagging followers.
 	RetainBytes int64
-	// CheckpointBytes is the least growth of the log on disk that causes new snapshots.
+	// CheckpointBytes is the least growth of the log on disk that causes new snapshots, if the disk has room.
 	CheckpointBytes int64
 
 	// Front is an empty engine that provides the node's clock, log and configuration. New sets its broker.

@@ -23,6 +23,8 @@ type group struct {
 	lead   *leadership // nil unless the member is the leader
 
 	state       pb.HardState // the latest, which may not be on disk yet
+	stored      pb.HardState // the latest on disk
+	storedAt    Ticks
 	last        entryID      // the end of the log, which may not be on disk yet
 	applied     entryID      // the last entry that was submitted to data
 	config      pb.ConfState // the members as of applied
@@ -144,6 +146,7 @@ func (g *group) apply(entries []pb.Entry) {
 	}
 	g.data.apply(entries)
 	g.applied.advance(entries)
+	g.snapshots.unsaved += sizeOf(entries)
 }
 
 // deliver sends the messages that waited for a storage operation.
@@ -197,6 +200,7 @@ func (g *group) tick(t *Topology) {
 	}
 	g.log.compact()
 	g.checkpoint()
+	g.storeIdleCommit()
 }
 
 func (g *group) report() protocol.Copy {

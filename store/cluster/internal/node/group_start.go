@@ -43,6 +43,28 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 	return nil
 }
 
+// AwaitReplay waits until the copies have applied the entries that the node knows to be committed. It needs neither
+// peers nor a writable disk.
+func (n *Node) AwaitReplay(ctx context.Context) error {
+	done := make(chan struct{}, len(n.copies))
+	n.post(func() {
+		n.advanceGroups()
+		for _, r := range n.copies {
+			r.submit(func() error { done <- struct{}{}; return nil })
+		}
+	})
+	for range n.copies {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return fmt.Errorf("cluster: cannot replay the log: %w", ctx.Err())
+		case <-n.ctx.Done():
+			return context.Cause(n.ctx)
+		}
+	}
+	return nil
+}
+
 // firstMember returns the initial state of the node's member of a shard that was founded with the given voters.
 func (n *Node) firstMember(voters []protocol.NodeID) *disk.Shard {
 	s := &disk.Shard{Member: n.id.FirstMember()}
@@ -77,6 +99,7 @@ var raftLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 func (n *Node) newGroup(shard int, s *disk.Shard) *group {
 	g := &group{node: n, shard: shard, member: s.Member, epoch: s.Epoch, data: n.copies[shard], state: s.State, touched: true}
 	g.log = raftLog{MemoryStorage: raft.NewMemoryStorage(), group: g}
+	g.stored = s.State
 	g.campaignAt = n.now + ElectionTimeout/2 + n.jitter()
 	if meta := s.Snapshot.Meta; meta.Index > 0 {
 		g.restore(meta)

@@ -46,6 +46,7 @@ type Node struct {
 	founding    founding
 	peers       peers
 	writer      writer
+	checkpoints checkpoints
 }
 
 // An event is a frame from a peer, or a function to call in the loop.

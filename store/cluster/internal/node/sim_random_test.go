@@ -44,6 +44,9 @@ func TestSimulationIsDeterministic(t *testing.T) {
 
 func randomRun(t *testing.T, seed uint64) (trace uint64) {
 	o := simOptions{durable: seed%2 == 0, nodes: 3 + int(seed%3), shards: 1 + int(seed%5)/2, everywhere: seed%7 == 0}
+	if seed%4 == 2 {
+		o.diskSize = spaceMargin // entries wait for every checkpoint
+	}
 	return simulate(t, seed, o, func(s *sim) {
 		s.loss = 0.03
 		s.each((*machine).start)
@@ -135,7 +138,7 @@ func (f *faults) inject() {
 }
 
 func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
-	switch f.rng.IntN(4) {
+	switch f.rng.IntN(5) {
 	case 0:
 		f.each((*machine).crash)
 		return func() { f.each((*machine).start) }
@@ -145,6 +148,11 @@ func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
 	case 2: // loses power in the middle of an operation
 		disk.Inject(vfs.FailFrom(disk.Calls()+1+f.rng.IntN(20), syscall.EIO))
 		return func() { m.crash(); m.start() }
+	case 3:
+		m.setFull(true)
+		m.crash()
+		m.start()
+		return func() { m.setFull(false); m.start() }
 	}
 	disk.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpWrite, vfs.OpCreate))
 	return func() { disk.Inject(nil); m.start() }

@@ -34,6 +34,8 @@ type simOptions struct {
 	nodes, shards, copies int
 	durable, everywhere   bool
 	replaceAfter          Ticks
+	diskSize              int64 // 0 for no limit
+	checkpointBytes       int64
 }
 
 type sim struct {
@@ -67,6 +69,7 @@ type machine struct {
 	faults  *vfs.Faults
 	skew    time.Duration
 	paused  bool
+	full    bool
 	slow    time.Duration // an additional delay of background tasks
 	gaps    int
 	mayFail bool
@@ -192,20 +195,30 @@ func (m *machine) start() {
 	s, p := m.sim, &process{machine: m}
 	cfg := Config{
 		Addr: m.addr, Size: max(s.nodes/2+1, min(s.nodes, 3)), Shards: s.shards, Copies: s.copies, Everywhere: s.everywhere,
-		ReplaceAfter: func(bool) Ticks { return s.replaceAfter }, RetainBytes: 2000, CheckpointBytes: 4000,
+		ReplaceAfter: func(bool) Ticks { return s.replaceAfter }, RetainBytes: 2000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
 		Front: engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p}), Network: p, Go: p.spawn,
 		Rand: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), OnGap: func() { m.gaps++ },
 	}
 	var stored disk.Contents
 	var err error
+	m.setFull(m.full)
 	if m.faults = vfs.NewFaults(m.mem); s.durable {
-		cfg.Dir, stored, err = disk.Open(s.t.Context(), m.faults, disk.Options{SegmentSize: 2000})
+		cfg.Dir, stored, err = disk.Open(s.t.Context(), m.faults, disk.Options{SegmentSize: cfg.CheckpointBytes / 2})
 		require.NoError(s.t, err)
 	}
 	p.node, err = New(s.t.Context(), cfg, stored)
 	require.NoError(s.t, err)
 	m.Node, m.paused = p.node, false
 	p.schedule(s.upTo(simTick), p.tick)
+}
+
+// setFull fills the rest of the disk, as another program could, or frees that space.
+func (m *machine) setFull(full bool) {
+	if m.full = full; full {
+		m.mem.SetLimit(1)
+	} else {
+		m.mem.SetLimit(m.sim.diskSize)
+	}
 }
 
 // crash cuts the power.
@@ -220,7 +233,7 @@ func (m *machine) crash() {
 // wipe crashes the machine and loses its disk.
 func (m *machine) wipe() {
 	m.crash()
-	m.mem = vfs.NewMem()
+	m.mem, m.full = vfs.NewMem(), false
 }
 
 // close stops the node as the Close method of package cluster does.

@@ -18,13 +18,16 @@ import (
 
 // snapshots is the state of a group's snapshots.
 type snapshots struct {
-	exporting bool
-	saveAt    Ticks // the earliest time of the next attempt to save
-	failedAt  Ticks
-	failure   string // the reason why the last export failed, or empty
-	due       bool   // a checkpoint is wanted
-	saved     uint64 // the index of the snapshot on disk
-	received  *receivedSnapshot
+	exporting   bool
+	saveAt      Ticks // the earliest time of the next attempt to save, after a failure
+	backupUntil Ticks // the same, after a backup was in the way
+	failedAt    Ticks
+	failure     string // the reason why the last export failed, or empty
+	due         bool   // a checkpoint is wanted
+	saved       uint64 // the index of the snapshot on disk
+	unsaved     int64  // bytes of the applied entries after that snapshot
+	retryFree   int64  // the free space at which a failed save is repeated before saveAt
+	received    *receivedSnapshot
 }
 
 // metadata describes a snapshot that is submitted to the copy now.
@@ -36,7 +39,7 @@ func (g *group) metadata() pb.SnapshotMetadata {
 func (g *group) restore(meta pb.SnapshotMetadata) {
 	must(g.log.ApplySnapshot(pb.Snapshot{Metadata: meta}))
 	g.applied, g.config, g.snapshots.saved = entryID{meta.Term, meta.Index}, meta.ConfState, meta.Index
-	g.configEntry = g.applied
+	g.configEntry, g.snapshots.unsaved = g.applied, 0
 }
 
 func (g *group) canExport() bool {
@@ -44,7 +47,14 @@ func (g *group) canExport() bool {
 }
 
 func (g *group) canSave() bool {
-	return g.canExport() && g.node.now >= g.snapshots.saveAt && g.node.writer.fault == ""
+	return g.canExport() && g.node.now >= g.snapshots.backupUntil && !g.saveFails()
+}
+
+// saveFails reports whether an attempt to save a snapshot is expected to fail. A snapshot may still fit on a disk that
+// has no room for the next entries.
+func (g *group) saveFails() bool {
+	n, s := g.node, &g.snapshots
+	return n.writer.fault != "" && !n.writer.full || n.now < s.saveAt && n.cfg.Dir.Free() < s.retryFree
 }
 
 // export takes a snapshot of the copy at g.applied, and passes it to consume in the background. It then calls done in
@@ -80,29 +90,21 @@ func (g *group) export(action string, consume func(*engine.Snapshot) error, done
 // the file.
 func (g *group) saveSnapshot(done func(disk.Snapshot)) {
 	n, saved := g.node, disk.Snapshot{Meta: g.metadata()}
+	g.snapshots.saveAt = 0
 	g.export("save a snapshot", func(snap *engine.Snapshot) (err error) {
 		saved.File, err = n.cfg.Dir.SaveSnapshot(func(w io.Writer) error { return n.WriteSnapshot(w, snap) })
 		return err
 	}, func(err error) {
 		switch {
+		case err == engine.ErrSnapshotInProgress:
+			g.snapshots.backupUntil = n.now + 1
 		case err != nil:
-			g.snapshots.saveAt = n.now + stallTimeout
+			g.snapshots.saveAt, g.snapshots.retryFree = n.now+stallTimeout, n.cfg.Dir.Free()+spaceMargin
 		case g.replaced:
 			n.discardFile(saved.File)
 		default:
 			done(saved)
 		}
-	})
-}
-
-// checkpoint saves a snapshot if one is due, so that the log on disk can be truncated.
-func (g *group) checkpoint() {
-	if !g.snapshots.due || !g.canSave() {
-		return
-	}
-	g.saveSnapshot(func(saved disk.Snapshot) {
-		g.snapshots.due, g.snapshots.saved = false, saved.Meta.Index
-		g.node.persist(write{group: g, update: &disk.Update{Shard: g.shard, Snapshot: &saved, State: g.state}})
 	})
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -9,27 +10,30 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/store/cluster/internal/disk"
 )
 
 // A writer queues the updates of all groups, and writes them in batches with one sync each. A batch that fails stays in
 // the queue and is retried, so a member never acknowledges anything that is not on disk.
 type writer struct {
-	queue   []write
-	bytes   int64 // of the entries in queue
-	busy    bool
-	since   Ticks  // when the last batch began
-	fault   string // see protocol.Report
-	logSize int64  // the smallest size of the log since the last checkpoint began
+	queue []write
+	bytes int64 // of the entries in queue
+	busy  bool
+	since Ticks  // when the last batch began
+	fault string // see protocol.Report
+	full  bool   // the fault is a lack of space
 }
 
 // A write is a change to a group's stored state, and the actions that must wait for it.
 type write struct {
-	group     *group
-	update    *disk.Update // nil if the write only waits for earlier ones
-	then      func()       // may be nil
-	entries   []pb.Entry
-	responses []pb.Message
+	group      *group
+	update     *disk.Update // nil if the write only waits for earlier ones
+	then       func()       // may be nil
+	entries    []pb.Entry
+	responses  []pb.Message
+	checkpoint bool // see queueCheckpoints
 }
 
 // store handles a MsgStorageAppend.
@@ -42,7 +46,8 @@ func (g *group) store(m *pb.Message) {
 		g.resetElectionTimer()
 	}
 	w := write{group: g, entries: m.Entries, responses: m.Responses}
-	// A new commit index alone is not worth a sync. It is stored with the next entry, or by storeCommit.
+	// A new commit index alone is not worth a sync. It is stored with the next entry, by storeCommit or
+	// by storeIdleCommit.
 	if m.Snapshot != nil || g.node.cfg.Dir != nil && raft.MustSync(g.state, old, len(m.Entries)) {
 		w.update = &disk.Update{Shard: g.shard, State: g.state, Entries: m.Entries}
 	}
@@ -61,6 +66,32 @@ func (g *group) storeCommit() {
 		g.unsynced--
 		g.node.changed = true
 	}})
+}
+
+// storeIdleCommit writes a commit index that no entry has followed. A node that restarts without a leader, as on a full
+// disk, would otherwise not apply the last entries.
+func (g *group) storeIdleCommit() {
+	if n := g.node; g.hasUnstoredCommit() && n.now-g.storedAt >= ElectionTimeout {
+		n.persist(write{group: g, update: &disk.Update{Shard: g.shard, State: g.state}})
+	}
+}
+
+func (g *group) hasUnstoredCommit() bool {
+	return g.node.cfg.Dir != nil && g.writes == 0 && g.state.Commit > g.stored.Commit
+}
+
+// StoreCommits writes the commit indexes that are not on disk yet, if the disk allows it. The node must have stopped,
+// and its tasks must have ended.
+func (n *Node) StoreCommits() {
+	var updates []disk.Update
+	for _, g := range n.groups {
+		if g.hasUnstoredCommit() {
+			updates = append(updates, disk.Update{Shard: g.shard, State: g.state})
+		}
+	}
+	if len(updates) > 0 && errors.Is(context.Cause(n.ctx), engine.ErrClosed) { // after a failure, the state is suspect
+		_ = n.cfg.Dir.Write(updates) // the next leader sends them anyway
+	}
 }
 
 // persist finishes w once its update and all earlier ones of its group are durable.
@@ -85,22 +116,27 @@ func (w *write) finish() {
 	w.group.deliver(w.responses)
 }
 
-// startWrite writes the queued updates in the background, unless a batch is in progress or has just failed.
+// startWrite writes queued updates in the background, unless a batch is in progress, has just failed, or must wait.
 func (n *Node) startWrite() {
 	w := &n.writer
-	if w.busy || len(w.queue) == 0 || w.fault != "" && n.now-w.since < ElectionTimeout/2 {
+	if n.cfg.Dir == nil || w.busy || w.fault != "" && n.now-w.since < ElectionTimeout/2 {
 		return
 	}
-	count, updates := len(w.queue), make([]disk.Update, 0, len(w.queue))
-	for _, queued := range w.queue {
+	n.queueCheckpoints()
+	count, bytes := w.nextBatch(n.cfg.Dir.Free() / 8)
+	if count == 0 || !w.queue[0].checkpoint && n.mustAwaitCheckpoint(bytes) {
+		return
+	}
+	updates := make([]disk.Update, 0, count)
+	for _, queued := range w.queue[:count] {
 		if queued.update != nil {
 			updates = append(updates, *queued.update)
 		}
 	}
-	w.busy, w.since = true, n.now
+	w.busy, w.since, n.checkpoints.waited = true, n.now, 0
 	n.spawn(func() error {
 		err := n.cfg.Dir.Write(updates)
-		if errors.Is(err, fs.ErrInvalid) { // a retry cannot help
+		if errors.Is(err, fs.ErrInvalid) || errors.Is(err, vfs.ErrReplaced) { // a retry cannot help
 			return err
 		}
 		n.post(func() { n.endWrite(count, err) })
@@ -108,10 +144,23 @@ func (n *Node) startWrite() {
 	})
 }
 
+// nextBatch returns the number of queued items to write together, and the bytes of their entries. Only a single item
+// may exceed limit. Checkpoints are written alone, so that they need almost no space.
+func (w *writer) nextBatch(limit int64) (count int, bytes int64) {
+	for ; count < len(w.queue); count++ {
+		size := sizeOf(w.queue[count].entries)
+		if count > 0 && (bytes+size > limit || w.queue[count].checkpoint != w.queue[0].checkpoint) {
+			break
+		}
+		bytes += size
+	}
+	return count, bytes
+}
+
 // endWrite handles the result of writing the first count items of the queue.
 func (n *Node) endWrite(count int, err error) {
 	w := &n.writer
-	if w.busy = false; err != nil {
+	if w.busy, w.full = false, vfs.IsFull(err); err != nil {
 		n.setFault(err.Error())
 		return
 	}
@@ -120,7 +169,9 @@ func (n *Node) endWrite(count int, err error) {
 		count++
 	}
 	for _, done := range w.queue[:count] {
-		done.group.writes--
+		if done.group.writes--; done.update != nil {
+			done.group.stored, done.group.storedAt = done.update.State, n.now
+		}
 		w.bytes -= sizeOf(done.entries)
 		done.finish()
 	}
@@ -139,7 +190,7 @@ func (n *Node) setFault(fault string) {
 	n.writer.fault, n.changed = fault, true
 }
 
-// tickDisk detects a stalled disk, and requests a checkpoint of all shards when the log has outgrown their data.
+// tickDisk detects a stalled disk, and requests a checkpoint if one is needed.
 func (n *Node) tickDisk() {
 	w := &n.writer
 	if n.cfg.Dir == nil {
@@ -148,14 +199,11 @@ func (n *Node) tickDisk() {
 	if w.busy && n.now-w.since > stallTimeout {
 		n.setFault("a write has not finished within ten election timeouts")
 	}
-	size, data := n.cfg.Dir.Size(), int64(0)
-	for _, r := range n.copies {
-		data += r.eng.Memory()
-	}
-	if w.logSize = min(w.logSize, size); size-w.logSize > max(n.cfg.CheckpointBytes, data) {
-		w.logSize = size
-		for _, g := range n.groups {
-			g.snapshots.due = g.applied.index > g.snapshots.saved
+	if c := &n.checkpoints; len(w.queue) > 0 && !w.busy && w.fault == "" {
+		if c.waited++; c.waited > stallTimeout {
+			w.full = true
+			n.setFault("the disk is almost full, and writes wait for a snapshot that frees the log")
 		}
 	}
+	n.planCheckpoint()
 }
