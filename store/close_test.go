@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -23,6 +23,7 @@ var closes = flag.Int("closes", 100, "how often TestClosesUnderLoad closes its s
 func TestClosesUnderLoad(t *testing.T) {
 	const writers = 4
 	dir := t.TempDir()
+	r := testenv.Rand(t, 0)
 	var acked [writers]int64
 	for round := range *closes {
 		s, err := store.Open(dir, store.Options{Durability: store.Durability{Sync: store.SyncAlways}})
@@ -39,7 +40,7 @@ func TestClosesUnderLoad(t *testing.T) {
 		for i := range writers {
 			all.Go(func() { acked[i] = countUp(t, s, i, acked[i]) })
 		}
-		<-time.After(rand.N(500 * time.Microsecond))
+		<-time.After(time.Duration(r.IntN(500)) * time.Microsecond)
 		require.NoError(t, s.Close())
 		all.Wait()
 	}

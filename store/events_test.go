@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -35,7 +36,7 @@ func next(t testing.TB, e *store.Events) store.Event {
 	return ev
 }
 
-const testTimeout = 20 * time.Second
+const testTimeout = testenv.HangTimeout
 
 // drainEvents writes the key "end" and returns the events before it, formatted as text.
 func drainEvents(t testing.TB, s *store.Store, e *store.Events) (words []string) {

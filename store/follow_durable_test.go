@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -90,8 +91,8 @@ func TestAFollowersDirectoryIsTakenOver(t *testing.T) {
 		f = openFollower(t, dir, nil, store.Durability{})
 		s := &countingFollower{Follower: f.Follower()}
 		r = follow(t, p, s, replicate.Options{})
-		require.Eventually(t, func() bool { return s.snapshots.Load() == 1 }, time.Minute, time.Millisecond)
-		require.Eventually(t, func() bool { return digest(t, p) == digest(t, f) }, time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return s.snapshots.Load() == 1 }, testenv.HangTimeout, time.Millisecond)
+		require.Eventually(t, func() bool { return digest(t, p) == digest(t, f) }, testenv.HangTimeout, time.Millisecond)
 		r.stop()
 		require.NoError(t, f.Close())
 	}
@@ -136,7 +137,7 @@ func TestFullSyncAfterPrimaryLosesWrites(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 10, p.Position())
 	follow(t, p, g.Follower(), replicate.Options{})
-	require.Eventually(t, func() bool { return g.Position() == 10 }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return g.Position() == 10 }, testenv.HangTimeout, time.Millisecond)
 	write(t, p, 10)
 	r = follow(t, p, f.Follower(), replicate.Options{})
 	requireEqual(t, p, f)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -66,8 +67,8 @@ func requireEqual(t testing.TB, primary, follower *store.Store) {
 		want, got = digest(t, primary), digest(t, follower)
 		return follower.Position() == position && primary.Position() == position
 	}
-	require.Eventually(t, func() bool { return follower.Position() >= primary.Position() }, time.Minute, time.Millisecond)
-	require.Eventually(t, rests, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return follower.Position() >= primary.Position() }, testenv.HangTimeout, time.Millisecond)
+	require.Eventually(t, rests, testenv.HangTimeout, time.Millisecond)
 	require.Equal(t, want, got)
 	if err := follower.Sync(t.Context()); !errors.Is(err, store.ErrNoBackend) {
 		require.NoError(t, err)
@@ -226,7 +227,7 @@ func TestAFollowerServesReadsOnly(t *testing.T) {
 	require.Eventually(t, func() bool {
 		n, err := f.Len(ctx)
 		return err == nil && n == 1
-	}, time.Minute, time.Millisecond, "it expires keys by itself now")
+	}, testenv.HangTimeout, time.Millisecond, "it expires keys by itself now")
 	require.ErrorIs(t, p.Replicate(ctx, f.Follower(), replicate.Options{}), replicate.ErrNotFollower)
 }
 
@@ -260,6 +261,6 @@ func TestPromotionInAChain(t *testing.T) {
 	runWorkload(t, p, c, seed+2, 1, 10) // the old primary diverges
 	again := &countingFollower{Follower: beside.Follower()}
 	follow(t, p, again, replicate.Options{})
-	require.Eventually(t, func() bool { return again.snapshots.Load() == 1 }, time.Minute, time.Millisecond)
-	require.Eventually(t, func() bool { return digest(t, p) == digest(t, beside) }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return again.snapshots.Load() == 1 }, testenv.HangTimeout, time.Millisecond)
+	require.Eventually(t, func() bool { return digest(t, p) == digest(t, beside) }, testenv.HangTimeout, time.Millisecond)
 }

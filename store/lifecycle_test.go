@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
@@ -187,7 +188,7 @@ func requireReturns(t *testing.T, name string, f func()) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(20 * time.Second):
+	case <-time.After(testenv.HangTimeout):
 		t.Errorf("%s does not return", name)
 	}
 }

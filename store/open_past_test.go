@@ -60,7 +60,7 @@ func TestOpenPast(t *testing.T) {
 	require.Eventually(t, func() bool {
 		names, err := os.ReadDir(archived)
 		return err == nil && len(names) >= 3
-	}, 10*time.Second, time.Millisecond)
+	}, testenv.HangTimeout, time.Millisecond)
 	require.NoError(t, s.Close())
 	past := func(backup []byte, p store.Point, dirs ...string) (string, error) {
 		var b io.Reader

@@ -2,8 +2,8 @@ package store_test
 
 import (
 	"context"
-	"crypto/rand"
 	"io"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -118,7 +118,7 @@ func TestPanicOfCallersWriterReachesCaller(t *testing.T) {
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	incompressible := make([]byte, 8<<20)
-	_, _ = rand.Read(incompressible)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(incompressible)
 	require.NoError(t, types.NewString[[]byte](s, "k").Set(t.Context(), incompressible))
 	require.Panics(t, func() { _, _ = s.Backup(t.Context(), new(panickingWriter)) })
 	_, err := s.Backup(t.Context(), io.Discard)

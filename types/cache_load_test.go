@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"runtime"
 	"slices"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -369,7 +369,7 @@ func TestCacheGetMany(t *testing.T) {
 func TestCacheGetManyWithoutBulkLoader(t *testing.T) {
 	withSource(t, 0, func(t *testing.T, c *intCache, src *slowSource) {
 		began := time.Now()
-		got, err := c.GetMany(t.Context(), rand.Perm(40)...)
+		got, err := c.GetMany(t.Context(), testenv.Rand(t, 0).Perm(40)...)
 		require.NoError(t, err)
 		require.Len(t, got, 40)
 		require.Equal(t, 3*time.Second, time.Since(began), "16 at a time")

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -124,8 +125,9 @@ func TestCacheKeepsItsLimits(t *testing.T) {
 	for limit, o := range map[int64]intOptions{1: {MaxEntries: 1}, 3: {MaxEntries: 3}, 1000: {MaxEntries: 1000},
 		100: {MaxWeight: 100, Weigh: weighValue}, 20_000: {MaxWeight: 20_000, Weigh: weighValue}} {
 		c, peak := cacheOn(t, newStore(t), o), int64(0)
+		r := testenv.Rand(t, 0)
 		for range 10_000 {
-			k, v := rand.IntN(2000), rand.IntN(101)
+			k, v := r.IntN(2000), r.IntN(101)
 			require.NoError(t, c.Set(t.Context(), k, v, 0))
 			require.True(t, cacheHas(t, c, k) || limit == 100 && v > 8, "only a heavy entry may be evicted at once")
 			peak = max(peak, c.Stats().Weight)
@@ -184,9 +186,10 @@ func TestCacheUnderLoad(t *testing.T) {
 }
 
 func writeAndRead(t *testing.T, c *intCache, writer int) {
+	r := testenv.Rand(t, writer)
 	last := map[int]int{}
 	for i := 1; i < 8000; i++ {
-		k := rand.IntN(500)*4 + writer
+		k := r.IntN(500)*4 + writer
 		if v, ok, _ := c.Get(t.Context(), k); ok {
 			assert.Equal(t, last[k], v)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/types"
 )
 
@@ -167,6 +168,7 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 		var c *intCache
 		var last atomic.Int64
 		var open sync.Map
+		r := testenv.Rand(t, 0)
 		create := func() int {
 			v := int(last.Add(1))
 			open.Store(v, true)
@@ -180,12 +182,12 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 			MaxWeight: 60, Weigh: func(_, v int) int64 { return int64(1 + v%50/49*100) },
 			TTL: time.Second, Stale: time.Second, LoadTimeout: 8 * time.Millisecond,
 			LoadMany: func(_ context.Context, keys []int) (_ map[int]types.Loaded[int], err error) {
-				time.Sleep(rand.N(10 * time.Millisecond))
+				time.Sleep(time.Duration(r.IntN(10000)) * time.Microsecond)
 				found := map[int]types.Loaded[int]{}
 				for _, k := range append(keys, -1) {
-					found[k] = types.Loaded[int]{V: create(), TTL: rand.N(time.Second) - 100*time.Millisecond}
+					found[k] = types.Loaded[int]{V: create(), TTL: time.Duration(r.IntN(1000))*time.Millisecond - 100*time.Millisecond}
 				}
-				if rand.N(10) == 0 {
+				if r.IntN(10) == 0 {
 					err = errNo
 				}
 				return found, err
@@ -200,8 +202,8 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 		for range 8 {
 			all.Go(func() {
 				for range 2000 {
-					time.Sleep(rand.N(2 * time.Millisecond))
-					randomCacheCall(t.Context(), c, create, release)
+					time.Sleep(time.Duration(r.IntN(2000)) * time.Microsecond)
+					randomCacheCall(t.Context(), r, c, create, release)
 				}
 			})
 		}
@@ -214,9 +216,9 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 }
 
 // randomCacheCall makes one call on c. It releases a new value itself if the cache does not accept it.
-func randomCacheCall(ctx context.Context, c *intCache, create func() int, release func(int)) {
-	k, v, accepted := rand.N(100), create(), false
-	switch op := rand.N(600); {
+func randomCacheCall(ctx context.Context, r *rand.Rand, c *intCache, create func() int, release func(int)) {
+	k, v, accepted := r.IntN(100), create(), false
+	switch op := r.IntN(600); {
 	case op == 0:
 		_ = c.Clear(ctx)
 	case op < 100:
@@ -233,7 +235,7 @@ func randomCacheCall(ctx context.Context, c *intCache, create func() int, releas
 	case op < 400:
 		_, _, _ = c.Refresh(ctx, k)
 	default:
-		_, _ = c.GetMany(ctx, k, rand.N(100))
+		_, _ = c.GetMany(ctx, k, r.IntN(100))
 	}
 	if !accepted {
 		release(v)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/types"
 )
 
@@ -27,9 +28,10 @@ type consumerPool struct {
 
 // consume calls wait until stop is done, and checks that each producer's values arrive in order.
 func (c *consumerPool) consume(stop context.Context, i int, wait func(context.Context) ([]int, error)) {
+	r := testenv.Rand(c.t, i)
 	last := map[int]int{}
 	for stop.Err() == nil {
-		ctx, cancel := context.WithTimeout(stop, time.Duration(rand.IntN(2000))*time.Microsecond)
+		ctx, cancel := context.WithTimeout(stop, time.Duration(r.IntN(2000))*time.Microsecond)
 		c.cancels[i].Store(cancel)
 		vs, err := wait(ctx)
 		switch {
@@ -52,20 +54,21 @@ func (c *consumerPool) consume(stop context.Context, i int, wait func(context.Co
 }
 
 // cancelRandom cancels the wait of a random consumer.
-func (c *consumerPool) cancelRandom() {
-	if cancel, ok := c.cancels[rand.IntN(len(c.cancels))].Load().(context.CancelFunc); ok {
+func (c *consumerPool) cancelRandom(r *rand.Rand) {
+	if cancel, ok := c.cancels[r.IntN(len(c.cancels))].Load().(context.CancelFunc); ok {
 		cancel()
 	}
 }
 
 // produce pushes n numbers, one for each token.
 func (c *consumerPool) produce(l types.List[int], p, n int, tokens chan struct{}) {
+	r := testenv.Rand(c.t, len(c.cancels)+p)
 	for i := range n {
 		<-tokens
 		if _, err := l.PushBack(context.Background(), p*span+i); err != nil {
 			c.t.Error(err)
 		}
-		c.cancelRandom()
+		c.cancelRandom(r)
 	}
 }
 
@@ -143,7 +146,7 @@ func within[T any](t *testing.T, ch <-chan T) T {
 	select {
 	case v := <-ch:
 		return v
-	case <-time.After(20 * time.Second):
+	case <-time.After(testenv.HangTimeout):
 		require.Fail(t, "an element is lost")
 		panic("unreachable")
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/types"
 )
 
@@ -44,10 +44,11 @@ func TestGroupLosesNothing(t *testing.T) {
 	_, err := g.Create(t.Context(), types.EntryID{})
 	require.NoError(t, err)
 	y, left := &tally{given: make([][]string, n)}, make([]int, 10)
-	ctx, all := context.WithTimeout(t.Context(), time.Minute)
+	ctx, all := context.WithTimeout(t.Context(), testenv.HangTimeout)
 	defer all()
 	var consumers sync.WaitGroup
 	for i := range left {
+		r := testenv.Rand(t, i)
 		consumers.Go(func() {
 			for life := 0; ctx.Err() == nil; life++ { // each restart uses a new name
 				name := fmt.Sprintf("%d-%d", i, life)
@@ -59,7 +60,7 @@ func TestGroupLosesNothing(t *testing.T) {
 						break
 					}
 					y.note(m.V, name)
-					if i < 4 && rand.IntN(500) == 0 {
+					if i < 4 && r.IntN(500) == 0 {
 						left[i]++
 						break
 					}
@@ -96,7 +97,7 @@ func TestGroupDeliversOnceWithoutRetry(t *testing.T) {
 	const n, every = 20_000, 500
 	x, g := groupOf(t, newStore(t), 0)
 	y := &tally{given: make([][]string, n)}
-	ctx, all := context.WithTimeout(t.Context(), time.Minute)
+	ctx, all := context.WithTimeout(t.Context(), testenv.HangTimeout)
 	defer all()
 	live := func(name string) {
 		for m, err := range g.Messages(ctx, name) {

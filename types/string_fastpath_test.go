@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 )
@@ -52,7 +53,7 @@ func readWhileLocked(t *testing.T, s *store.Store, life Expiry) {
 	select {
 	case all := <-got:
 		assert.Equal(t, []any{"1", []byte("1"), 1, true, []Maybe[string]{{"1", true}}}, all)
-	case <-time.After(30 * time.Second):
+	case <-time.After(testenv.HangTimeout):
 		t.Fatal("a read waits for the lock")
 	}
 }

@@ -73,7 +73,7 @@ func TestCommandsOnOpenStore(t *testing.T) {
 	require.Eventually(t, func() bool {
 		names, err := os.ReadDir(archived)
 		return err == nil && len(names) > 0
-	}, 10*time.Second, time.Millisecond)
+	}, 3*time.Minute, time.Millisecond)
 	for position, at := range when[10:] {
 		n := position + 11
 		call(t, "past", "-dir", dir, "-archive", archived, "-base", file("ten"), "-position", fmt.Sprint(n), "-o", file("past"))

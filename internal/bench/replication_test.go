@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -119,6 +120,7 @@ func (f costs) measurePair(t *testing.T, primary, replica string, keys int) {
 // measureTypedSet measures the CPU time of a typed Set with and without a replica, including the time to send the
 // stream.
 func (f costs) measureTypedSet(t *testing.T, keys int) {
+	random := testenv.Rand(t, 0)
 	alone, followed := store.New(store.Options{}), store.New(store.Options{})
 	srv := resp.NewServer(followed, resp.Options{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -127,7 +129,7 @@ func (f costs) measureTypedSet(t *testing.T, keys int) {
 	defer func() { _, _, _ = srv.Close(), alone.Close(), followed.Close() }()
 	p, r := oracle.NodeAt(t, l.Addr().String()), oracle.NodeAt(t, startResideProcess(t))
 	names, value := make([]string, keys), strings.Repeat("v", 64)
-	for i, n := range rand.Perm(keys) {
+	for i, n := range random.Perm(keys) {
 		names[i] = benchmarkKey(n)
 	}
 	sets := func(s *store.Store) float64 {
@@ -139,7 +141,7 @@ func (f costs) measureTypedSet(t *testing.T, keys int) {
 	}
 	sets(alone)
 	sets(followed)
-	rand.Shuffle(keys, func(i, j int) { names[i], names[j] = names[j], names[i] })
+	random.Shuffle(keys, func(i, j int) { names[i], names[j] = names[j], names[i] })
 	r.Follow(p.Addr)
 	r.CatchUp(p)
 	without := sets(alone)

@@ -67,7 +67,7 @@ func serve(t *testing.T, cmd *exec.Cmd, port int) {
 			_ = nc.Close()
 		}
 		return err == nil
-	}, 10*time.Second, 10*time.Millisecond)
+	}, testenv.HangTimeout, 10*time.Millisecond)
 }
 
 // startServers starts redis-server, Valkey (if fetched), Reside's server and the bare server, except for the peers

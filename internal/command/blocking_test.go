@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func listKey(format string, args ...any) engine.Key {
@@ -42,7 +43,7 @@ func wait(ctx context.Context, e *engine.Engine, take func(key, v string), keys 
 // awaitBlocked polls until n callers are blocked.
 func awaitBlocked(t testing.TB, e *engine.Engine, n int64) {
 	t.Helper()
-	require.Eventually(t, func() bool { return e.Stats().Waiting == n }, 10*time.Second, 100*time.Microsecond)
+	require.Eventually(t, func() bool { return e.Stats().Waiting == n }, testenv.HangTimeout, 100*time.Microsecond)
 }
 
 // TestWaitersServedInOrder blocks waiters one after another and checks that they are served in FIFO order, whether
@@ -117,7 +118,7 @@ func TestBlockingStress(t *testing.T) {
 		takers.Go(func() { s.consume(ctx, rand.New(rand.NewPCG(i, 1))) })
 	}
 	busy.Wait()
-	require.Eventually(t, func() bool { return s.taken() == total }, 30*time.Second, time.Millisecond, "an element was lost")
+	require.Eventually(t, func() bool { return s.taken() == total }, testenv.HangTimeout, time.Millisecond, "an element was lost")
 	stop()
 	takers.Wait()
 	require.Empty(t, s.wrong)
@@ -245,7 +246,7 @@ func TestBLMoveRing(t *testing.T) {
 	for i := range total {
 		push(t, e, s.keys[r.IntN(ring)], strconv.Itoa(i))
 	}
-	require.Eventually(t, func() bool { return s.taken() == total }, 30*time.Second, time.Millisecond, "an element was lost")
+	require.Eventually(t, func() bool { return s.taken() == total }, testenv.HangTimeout, time.Millisecond, "an element was lost")
 	stop()
 	movers.Wait()
 	takers.Wait()

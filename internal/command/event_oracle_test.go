@@ -39,24 +39,38 @@ func compareScriptEvents(t *testing.T, addr string, paths []string) map[string]b
 		f, err := oracle.Parse(path)
 		require.NoError(t, err)
 		t.Run(filepath.Base(path), func(t *testing.T) {
-			var want, got [][]string
+			var want, got caseEvents
 			t.Run("redis", func(t *testing.T) {
-				oracle.Run(t, f, addr, 3, func(t *testing.T) { want = append(want, real.drain(t)) })
+				oracle.Run(t, f, addr, 3, func(t *testing.T) { want.set(t, real.drain(t)) })
 			})
 			t.Run("reside", func(t *testing.T) {
 				oracle.Run(t, f, ours.addr, 3, func(t *testing.T) {
 					messages := told.drain(t)
-					got = append(got, heard.drain(t))
-					require.Equal(t, got[len(got)-1], messages)
+					require.Equal(t, heard.drain(t), messages)
+					got.set(t, messages)
 				})
 			})
-			require.Len(t, got, len(want))
+			require.Len(t, got.lists, len(want.lists))
 			for i, c := range f.Cases {
-				compareEvents(t, c.Name, want[i], got[i], seen)
+				compareEvents(t, c.Name, want.lists[i], got.lists[i], seen)
 			}
 		})
 	}
 	return seen
+}
+
+// caseEvents holds the events of each case of a script.
+type caseEvents struct {
+	lists [][]string
+	last  *testing.T
+}
+
+// set records the events of the case that t runs. They replace those of an earlier run of the same case.
+func (c *caseEvents) set(t *testing.T, events []string) {
+	if t != c.last {
+		c.lists, c.last = append(c.lists, nil), t
+	}
+	c.lists[len(c.lists)-1] = events
 }
 
 // deviations are cases whose events differ, with the reason.

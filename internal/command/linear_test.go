@@ -12,13 +12,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -79,7 +79,7 @@ func severalKeys(_ int, r *rand.Rand) []string {
 // requireLinearizable fails the test unless some sequential order of history gives the same replies on the model.
 func requireLinearizable(t *testing.T, seed uint64, byKey bool, history []porcupine.Operation) {
 	t.Helper()
-	result := porcupine.CheckOperationsTimeout(model(byKey), history, 20*time.Second)
+	result := porcupine.CheckOperationsTimeout(model(byKey), history, testenv.HangTimeout)
 	require.Equal(t, porcupine.Ok, result, "seed %d", seed)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -114,7 +115,7 @@ func TestLogsThatGrowAreRewritten(t *testing.T) {
 		}
 		s := e.k.Status()
 		return s.Rewrite.Count > 2 && s.LogSize < 20_000
-	}, 20*time.Second, time.Millisecond)
+	}, testenv.HangTimeout, time.Millisecond)
 	e.close(t)
 }
 

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // readHarness is an engine whose values encode their write number, with the progress of the writes to each key.
@@ -195,15 +197,19 @@ func TestOptimisticReadsAreConsistent(t *testing.T) {
 		t.Skip("this build takes the lock")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
-	d := 2 * time.Second
+	d := testenv.Short(2*time.Second, 200*time.Millisecond)
 	if *longFlag {
 		d = time.Minute
 	}
-	wrong, looks := newReadHarness(t, 200).run(t, d, false)
-	require.Empty(t, wrong)
-	require.Greater(t, looks, int64(10_000))
+	testenv.TimeSensitive(t, d, func(attempt testing.TB, d time.Duration) {
+		wrong, looks := newReadHarness(t, 200).run(t, d, false)
+		if wrong != "" {
+			t.Errorf("inconsistent read of %s", wrong)
+		}
+		require.Greater(attempt, looks, int64(10_000))
+	})
 
-	wrong, _ = newReadHarness(t, 200).run(t, time.Minute, true)
+	wrong, _ := newReadHarness(t, 200).run(t, testenv.HangTimeout, true)
 	require.NotEmpty(t, wrong, "the test finds nothing")
 }
 

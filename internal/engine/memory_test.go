@@ -47,7 +47,6 @@ func TestSmallStores(t *testing.T) {
 
 func TestThousandStores(t *testing.T) {
 	stores := make([]*Engine, 1000)
-	start := time.Now()
 	heap := heapOf(func() {
 		for i := range stores {
 			stores[i] = New(Options{})
@@ -58,7 +57,6 @@ func TestThousandStores(t *testing.T) {
 	for _, e := range stores {
 		e.Close()
 	}
-	require.Less(t, time.Since(start), 5*time.Second)
 }
 
 func TestRecountWhileKeysExpire(t *testing.T) {

@@ -117,7 +117,7 @@ func TestObserverMatchesJournal(t *testing.T) {
 		f, log := new(observerRecorder), new(recorder)
 		change(t, e, func(tx *Tx) error { f.first = tx.Follow(f) + 1; return nil })
 		change(t, e, func(tx *Tx) error { attach(tx, log); return nil })
-		require.Eventually(t, func() bool { return len(log.seqs()) > 10 }, time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return len(log.seqs()) > 10 }, testenv.HangTimeout, time.Millisecond)
 		require.NoError(t, e.SwapData(e.NewTemp()))
 		change(t, e, func(tx *Tx) error { tx.Attach(nil); return nil })
 		put(t, e, "k")

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"runtime"
 	"strconv"
 	"sync"
@@ -11,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // move transfers 1 between two keys under l. It discovers the keys one at a time, yields between the steps, and
@@ -61,17 +62,18 @@ func TestLeaseStress(t *testing.T) {
 	k := func(i int) Key { return key("n%d", i) }
 	ctx := context.Background()
 	var all sync.WaitGroup
-	for range 4 {
+	for i := range 4 {
+		r := testenv.Rand(t, i)
 		all.Go(func() {
 			for {
-				within, cancel := context.WithTimeout(ctx, rand.N(2*time.Millisecond))
+				within, cancel := context.WithTimeout(ctx, time.Duration(r.IntN(2000))*time.Microsecond)
 				l, _ := e.Lease(within)
-				err := l.Begin([]Key{k(rand.IntN(keys))}, false)
+				err := l.Begin([]Key{k(r.IntN(keys))}, false)
 				if err == nil {
-					err = move(l, k(rand.IntN(keys)), k(rand.IntN(keys)))
+					err = move(l, k(r.IntN(keys)), k(r.IntN(keys)))
 					if tx, closed := l.Claim(); closed != nil {
 						err = closed
-					} else if err != nil || rand.IntN(4) == 0 {
+					} else if err != nil || r.IntN(4) == 0 {
 						tx.Rollback()
 					} else {
 						tx.Commit()
@@ -86,8 +88,9 @@ func TestLeaseStress(t *testing.T) {
 		})
 	}
 	all.Go(func() {
+		r := testenv.Rand(t, 4)
 		for {
-			tx, err := e.BeginCtx(ctx, []Key{k(rand.IntN(keys)), k(rand.IntN(keys))}, false, false)
+			tx, err := e.BeginCtx(ctx, []Key{k(r.IntN(keys)), k(r.IntN(keys))}, false, false)
 			if err != nil {
 				return
 			}

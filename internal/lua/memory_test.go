@@ -71,7 +71,7 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 		"replies":              `local t = {} while true do t[#t + 1] = redis.call('ping') end`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
 			defer cancel()
 			peak := watchMemory(ctx)
 			_, err := runFor(t, in, source, ctx)

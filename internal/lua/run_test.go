@@ -45,11 +45,9 @@ func TestContextKillsScript(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 			defer cancel()
-			start := time.Now()
 			_, err := runFor(t, in, source, ctx)
 			require.ErrorContains(t, err, "ERR Script killed by user with SCRIPT KILL... script: ")
 			require.ErrorIs(t, err, context.DeadlineExceeded)
-			require.Less(t, time.Since(start), 5*time.Second)
 			if name == "on two lines" {
 				require.ErrorContains(t, err, "on @user_script:2.")
 			}

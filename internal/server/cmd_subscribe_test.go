@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func TestClientListAndInfoShowSubscriptions(t *testing.T) {
@@ -89,15 +90,17 @@ func TestPublisherWithoutReplies(t *testing.T) {
 }
 
 func TestSubscriberHasNoIdleTimeout(t *testing.T) {
-	_, addr := start(t, Options{Timeout: 50 * time.Millisecond})
-	c, silent := dial(t, addr), dial(t, addr)
-	c.ask("SUBSCRIBE a")
-	require.Empty(t, silent.readUntilClosed())
-	silent = dial(t, addr)
-	require.Empty(t, silent.readUntilClosed())
-	require.Equal(t, `["pong" ""]`, c.ask("PING"))
-	c.ask("UNSUBSCRIBE")
-	require.Empty(t, c.readUntilClosed())
+	testenv.TimeSensitive(t, 50*time.Millisecond, func(t testing.TB, timeout time.Duration) {
+		_, addr := start(t, Options{Timeout: timeout})
+		c, silent := dial(t, addr), dial(t, addr)
+		c.ask("SUBSCRIBE a")
+		require.Empty(t, silent.readUntilClosed())
+		silent = dial(t, addr)
+		require.Empty(t, silent.readUntilClosed())
+		require.Equal(t, `["pong" ""]`, c.ask("PING"))
+		c.ask("UNSUBSCRIBE")
+		require.Empty(t, c.readUntilClosed())
+	})
 }
 
 // TestNoMessageAfterUnsubscribe checks that, with concurrent publishers, no message follows the reply that ends a

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -77,12 +76,12 @@ func TestManyIdleConnections(t *testing.T) {
 	testenv.SkipShort(t, "connects 10,000 times")
 	each := int64(7_500)
 	s, addr := start(t, Options{MaxClients: 2 * numIdleClients})
-	startBystander(t, addr)
 	p := dial(t, addr)
-	p.do("PING", "+PONG\r\n")
+	ping := func() { p.do("PING", "+PONG\r\n") }
+	alone := testenv.CPUCost(t, ping)
 	before := heap()
 	leave := startIdleClients(t, addr)
-	require.Equal(t, numIdleClients+2, s.connected())
+	require.Equal(t, numIdleClients+1, s.connected())
 	bytes := (heap() - before) / numIdleClients
 	t.Logf("%d bytes an idle connection", bytes)
 	if !s.clients()[0].sock.CanIdle() { // each connection has a goroutine
@@ -90,17 +89,11 @@ func TestManyIdleConnections(t *testing.T) {
 	}
 	require.Less(t, bytes, each)
 
-	began := time.Now()
-	for range 1000 {
-		p.send("INCR n\r\n")
-		_, err := p.r.ReadString('\n')
-		require.NoError(t, err)
-	}
-	require.Less(t, time.Since(began), 5*time.Second)
+	require.Less(t, testenv.CPUCost(t, ping), 20*alone)
 	p.send("CLIENT LIST\r\n")
 	require.Greater(t, len(p.bulk()), numIdleClients*100)
 	leave()
-	until(t, func() bool { return s.connected() == 2 })
+	until(t, func() bool { return s.connected() == 1 })
 	// The memory is released, except for the goroutine descriptors that the Go runtime retains for reuse.
 	until(t, func() bool { return (heap()-before)/numIdleClients < 1<<10 })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // echoBlockingHook is a hook that blocks ECHO until it receives from release.
@@ -30,19 +31,29 @@ func (h echoBlockingHook) Command(c Call) (v Verdict) {
 
 func TestLoopIsHandedOverBeforeAWait(t *testing.T) {
 	delays := &verdictHook{verdicts: map[string]Verdict{"ECHO late": {Delay: time.Hour}}}
-	for _, waits := range []string{"BLPOP nothing 0", "DEBUG SLEEP 1", "CLIENT PAUSE 100000 WRITE\r\nSET k v", "*2\r\n$4\r\nECHO", "ECHO late"} {
+	for _, waits := range []string{"BLPOP nothing 0", "CLIENT PAUSE 3600000 WRITE\r\nSET k v", "*2\r\n$4\r\nECHO", "ECHO late"} {
 		t.Run(waits, func(t *testing.T) {
-			s, addr := startInOneLoop(t, Options{Hook: delays, Debug: true})
+			s, addr := startInOneLoop(t, Options{Hook: delays})
 			p, other := dial(t, addr), dial(t, addr)
 			other.do("PING", "+PONG\r\n")
 			received := s.stats.received.Load()
 			p.send(waits + "\r\n")
 			until(t, func() bool { return s.stats.received.Load() > received })
-			began := time.Now()
 			other.do("PING", "+PONG\r\n")
-			require.Less(t, time.Since(began), time.Second)
 		})
 	}
+}
+
+// TestLoopIsHandedOverBeforeDebugSleep checks that another client can subscribe during the sleep.
+func TestLoopIsHandedOverBeforeDebugSleep(t *testing.T) {
+	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, sleep time.Duration) {
+		s, addr := startInOneLoop(t, Options{Debug: true})
+		p, other := dial(t, addr), dial(t, addr)
+		p.send(fmt.Sprintf("DEBUG SLEEP %g\r\nPUBLISH awake now\r\n", sleep.Seconds()))
+		until(t, func() bool { return s.stats.received.Load() > 0 })
+		other.ask("SUBSCRIBE awake")
+		p.want("+OK\r\n:1\r\n")
+	})
 }
 
 // TestReaderDoesNotWaitForWriterSync checks that a reader gets its reply while the reply to a writer in the same

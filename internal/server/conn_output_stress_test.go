@@ -11,11 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // stutter blocks the disk's calls for a few milliseconds at random intervals until end is called. The stalls are
 // long enough for another goroutine to take over a blocked event loop.
-func (d *faultyDisk) stutter() (end func()) {
+func (d *faultyDisk) stutter(r *rand.Rand) (end func()) {
 	over, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -23,12 +24,12 @@ func (d *faultyDisk) stutter() (end func()) {
 			select {
 			case <-over:
 				return
-			case <-time.After(rand.N(time.Millisecond)):
+			case <-time.After(time.Duration(r.IntN(1000)) * time.Microsecond):
 			}
 			release := d.hold()
 			select {
 			case <-d.entered:
-				<-time.After(rand.N(10 * time.Millisecond))
+				<-time.After(time.Duration(r.IntN(10000)) * time.Microsecond)
 			case <-over:
 			}
 			release()
@@ -51,13 +52,14 @@ func (d *faultyDisk) stutter() (end func()) {
 // on disk.
 func TestManyWritersOnStallingDisk(t *testing.T) {
 	eachPath(t, durable.Always, 0, func(t *testing.T, s *Server, addr string, d *faultyDisk) {
-		end := d.stutter()
+		end := d.stutter(testenv.Rand(t, 0))
 		var crowd sync.WaitGroup
 		for i := range 24 {
+			r := testenv.Rand(t, 1+i)
 			crowd.Go(func() {
 				c, n := dial(t, addr), 0
 				for round := range 40 {
-					k := rand.IntN(12) + 1
+					k := r.IntN(12) + 1
 					for range k {
 						c.send(fmt.Sprintf("INCR n%d\r\n", i))
 					}

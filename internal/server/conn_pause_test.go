@@ -14,8 +14,7 @@ func TestPauseKeepsKeys(t *testing.T) {
 		info := func(line string) bool { return strings.Contains(admin.ask("INFO"), `\r\n`+line+`\r\n`) }
 		admin.do("MSET a 1 b 2", "+OK\r\n")
 		admin.do("CONFIG SET maxmemory-policy allkeys-random", "+OK\r\n")
-		admin.do("SET k v PX 50", "+OK\r\n")
-		admin.do("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
+		admin.do("MULTI\r\nSET k v PX 50\r\nCLIENT PAUSE 3600000 WRITE\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n")
 		until(t, func() bool { return admin.ask("GET k") == "nil" })
 		admin.do("CONFIG SET maxmemory 1", "+OK\r\n")
 		admin.do("GET a", "$1\r\n1\r\n")

@@ -17,18 +17,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // startBlocked starts a server and a client whose ECHO is blocked in the hook until release is called.
-func startBlocked(t *testing.T, o Options) (s *Server, p *peer, release func()) {
+func startBlocked(t testing.TB, o Options) (s *Server, p *peer, release func()) {
 	t.Helper()
 	h := echoBlockingHook{make(chan struct{}), make(chan struct{})}
 	o.Hook = h
 	s, addr := start(t, o)
 	p = dial(t, addr)
 	p.send("ECHO x\r\n")
-	<-h.entered
-	return s, p, func() { close(h.release) }
+	for {
+		select {
+		case <-h.entered:
+			return s, p, func() { close(h.release) }
+		case <-time.After(time.Second):
+			if o.Timeout > 0 {
+				require.Positive(t, s.connected(), "the client timed out before its command")
+			}
+		}
+	}
 }
 
 func TestConnectionUsesKeepAlive(t *testing.T) {
@@ -139,15 +148,17 @@ func TestClosedConnectionsAreCollected(t *testing.T) {
 // TestIdleTimeoutStartsAfterCommand checks that a command that runs longer than the idle timeout does not
 // disconnect its client.
 func TestIdleTimeoutStartsAfterCommand(t *testing.T) {
-	s, p, release := startBlocked(t, Options{Timeout: 100 * time.Millisecond})
-	line := s.clients()[0].sock
-	until(t, func() bool {
-		_, err := line.TryRead(nil)
-		return err == os.ErrDeadlineExceeded
+	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, timeout time.Duration) {
+		s, p, release := startBlocked(t, Options{Timeout: timeout})
+		line := s.clients()[0].sock
+		until(t, func() bool {
+			_, err := line.TryRead(nil)
+			return err == os.ErrDeadlineExceeded
+		})
+		release()
+		p.do("PING", "$1\r\nx\r\n+PONG\r\n")
+		require.Empty(t, p.readUntilClosed(), "now it is silent")
 	})
-	release()
-	p.do("PING", "$1\r\nx\r\n+PONG\r\n")
-	require.Empty(t, p.readUntilClosed(), "now it is silent")
 }
 
 // TestQueryLimitOfPipelinedTransaction checks that the query limit applies when all commands of a transaction are

@@ -16,6 +16,7 @@ import (
 
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestMain checks for goroutine leaks. If idleClientsEnv is set, it runs the idle clients instead of the tests.
@@ -30,7 +31,7 @@ func TestMain(m *testing.M) {
 }
 
 // testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
-const testTimeout = 2 * time.Minute
+const testTimeout = testenv.HangTimeout
 
 // start serves an empty engine on a free port until the test ends.
 func start(t testing.TB, o Options) (s *Server, addr string) {

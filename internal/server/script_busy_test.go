@@ -3,7 +3,6 @@ package server
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"runtime"
 	"runtime/pprof"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestKilledScriptsAreAtomic checks that a killed script has written nothing, regardless of when it is killed.
@@ -25,9 +25,10 @@ func TestKilledScriptsAreAtomic(t *testing.T) {
 	var over atomic.Bool
 	var killer sync.WaitGroup
 	killer.Go(func() {
+		r := testenv.Rand(t, 0)
 		for !over.Load() {
 			_ = s.killScripts(false) // fails if no script runs or the script has written
-			for range rand.IntN(300) {
+			for range r.IntN(300) {
 				runtime.Gosched()
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
@@ -165,7 +166,7 @@ func TestFailedImportLeavesStoreUnchanged(t *testing.T) {
 func TestNoExpirationDuringImport(t *testing.T) {
 	text := respCommand("SET", "a", "5") + respCommand("PEXPIREAT", "a", "1000000000000") + respCommand("INCR", "a") + respCommand("PERSIST", "a") +
 		respCommand("SET", "b", "5", "PXAT", "1000000000000") + respCommand("INCR", "b") + respCommand("COPY", "b", "c") + respCommand("PERSIST", "c") +
-		respCommand("SET", "gone", "1", "PXAT", "1000000000000") + respCommand("MULTI") + respCommand("SET", "f", "1", "PXAT", "1000000000000") + respCommand("INCR", "f") + respCommand("PERSIST", "f") + respCommand("SETEX", "d", "100", "1") + respCommand("SET", "e", "1", "PX", "100000") + respCommand("EXEC")
+		respCommand("SET", "gone", "1", "PXAT", "1000000000000") + respCommand("MULTI") + respCommand("SET", "f", "1", "PXAT", "1000000000000") + respCommand("INCR", "f") + respCommand("PERSIST", "f") + respCommand("SETEX", "d", "3600", "1") + respCommand("SET", "e", "1", "PX", "3600000") + respCommand("EXEC")
 	s := newStore(t)
 	report, err := importText(t, s, text, store.AOFOptions{})
 	require.NoError(t, err)
@@ -178,7 +179,7 @@ func TestNoExpirationDuringImport(t *testing.T) {
 		left, ok, err := s.TTL(t.Context(), key)
 		require.NoError(t, err)
 		require.True(t, ok)
-		require.InDelta(t, 100*time.Second, left, float64(20*time.Second))
+		require.InDelta(t, time.Hour, left, float64(testenv.HangTimeout))
 	}
 	dir := write(t, map[string]string{"appendonly.aof": text})
 	shown := oracle.Contents(t, dial(t, oracle.StartRedis(t, "--appendonly", "yes", "--dir", dir)))

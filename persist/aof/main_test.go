@@ -7,12 +7,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -39,7 +39,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 // redisStartupError requires redis-server to fail to start in dir and returns its output.
 func redisStartupError(t testing.TB, dir string) string {
 	bin := oracle.LookPath(t, "redis-server")
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, bin, "--appendonly", "yes", "--dir", dir, "--port", "0", "--unixsocket", filepath.Join(dir, "socket")).CombinedOutput()
 	require.Error(t, err, "%s", out)

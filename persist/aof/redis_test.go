@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/store"
 )
@@ -186,19 +187,19 @@ func run(t testing.TB, c *oracle.Client) {
 
 // requireNoKey waits until key has expired and its deletion has been logged.
 func requireNoKey(t testing.TB, c *oracle.Client, key string) {
-	require.Eventually(t, func() bool { return do(t, c, "EXISTS", key).Text == "0" }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return do(t, c, "EXISTS", key).Text == "0" }, testenv.HangTimeout, time.Millisecond)
 }
 
 // rewrite runs BGREWRITEAOF and waits for it to finish.
 func rewrite(t testing.TB, c *oracle.Client) {
 	require.Eventually(t, func() bool {
 		return !strings.Contains(do(t, c, "INFO", "persistence").Text, "aof_rewrite_in_progress:1")
-	}, 20*time.Second, time.Millisecond)
+	}, testenv.HangTimeout, time.Millisecond)
 	do(t, c, "BGREWRITEAOF")
 	require.Eventually(t, func() bool {
 		info := do(t, c, "INFO", "persistence").Text
 		return strings.Contains(info, "aof_rewrite_in_progress:0") && strings.Contains(info, "aof_rewrite_scheduled:0")
-	}, 20*time.Second, time.Millisecond)
+	}, testenv.HangTimeout, time.Millisecond)
 }
 
 // startAOF starts a redis-server that writes each command to its AOF before replying. It avoids appendfsync

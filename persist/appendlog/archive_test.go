@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -196,7 +197,7 @@ func archived(t *testing.T) (*vfs.Mem, *vfs.Mem) {
 	require.Eventually(t, func() bool {
 		waiting, err := l.Archived()
 		return waiting == 0 && err == nil
-	}, time.Minute, time.Millisecond)
+	}, testenv.HangTimeout, time.Millisecond)
 	require.NoError(t, l.Trim(60))
 	require.NoError(t, l.Close())
 	require.Len(t, logs(t, shelf), 4)

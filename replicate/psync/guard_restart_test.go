@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -54,7 +55,7 @@ func TestExpirationIsNoLostWrite(t *testing.T) {
 		}
 		image := copyOf(t, dir)
 		p.Must("DEBUG SET-ACTIVE-EXPIRE 1")
-		require.Eventually(t, func() bool { return p.Must("DBSIZE") == "1" && p.Must("HLEN h") == "1" }, time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return p.Must("DBSIZE") == "1" && p.Must("HLEN h") == "1" }, testenv.HangTimeout, time.Millisecond)
 		p.Must("HDEL h f") // deletes the field if it is only hidden so far
 		r.CatchUp(p.Node)
 		if link.Route(""); restartReplica {

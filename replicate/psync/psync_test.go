@@ -65,7 +65,7 @@ func follow(t *testing.T, addr string, o psync.Options) *liveCopy {
 		select {
 		case err := <-c.ended:
 			require.ErrorIs(t, err, context.Canceled)
-		case <-time.After(10 * time.Second):
+		case <-time.After(testenv.HangTimeout):
 			require.Fail(t, "it goes on without its context")
 		}
 		require.NoError(t, srv.Close())
@@ -118,7 +118,7 @@ func do(t testing.TB, c *oracle.Client, words ...string) oracle.Value {
 // wait waits until the copy has caught up with the server.
 func (c *liveCopy) wait(t *testing.T) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); do(t, c.server, "WAIT", "1", "100").Text != "1"; {
+	for end := time.Now().Add(testenv.HangTimeout); do(t, c.server, "WAIT", "1", "100").Text != "1"; {
 		select {
 		case err := <-c.ended:
 			require.NoError(t, err, "it follows no more")
@@ -128,7 +128,7 @@ func (c *liveCopy) wait(t *testing.T) {
 	}
 }
 
-// requireSame checks that the copy has the same data as the server. It retries briefly, because keys may be about
+// requireSame checks that the copy has the same data as the server. It retries, because keys may be about
 // to expire.
 func (c *liveCopy) requireSame(t *testing.T, what string) {
 	t.Helper()
@@ -141,7 +141,7 @@ func (c *liveCopy) requireSame(t *testing.T, what string) {
 		return server, own
 	}
 	server, own := both()
-	for end := time.Now().Add(5 * time.Second); server != own && time.Now().Before(end); server, own = both() {
+	for end := time.Now().Add(testenv.HangTimeout); server != own && time.Now().Before(end); server, own = both() {
 		<-time.After(10 * time.Millisecond)
 	}
 	require.Equal(t, server, own, what)

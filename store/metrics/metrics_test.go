@@ -14,6 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
 	"github.com/residedb/reside/persist/snapshot"
@@ -107,7 +108,7 @@ func TestDisk(t *testing.T) {
 func TestReplication(t *testing.T) {
 	becomes := func(s metrics.Source, want values) {
 		t.Helper()
-		require.EventuallyWithT(t, func(t *assert.CollectT) { assert.Subset(t, read(s), want) }, time.Minute, time.Millisecond)
+		require.EventuallyWithT(t, func(t *assert.CollectT) { assert.Subset(t, read(s), want) }, testenv.HangTimeout, time.Millisecond)
 	}
 	primary, above := newStore(t, store.Options{})
 	replica, below := newStore(t, store.Options{Follower: true})

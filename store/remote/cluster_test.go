@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -63,9 +63,10 @@ func TestFailover(t *testing.T) {
 	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--cluster-node-timeout", "1000")
 	s := open(t, remote.Options{Wait: 1, Patience: time.Minute}, c.Addrs...)
 	defer load(t, s)()
+	r := testenv.Rand(t, 0)
 	for killed := 0; killed < *kills; {
 		<-time.After(200 * time.Millisecond)
-		i := rand.IntN(len(c.Addrs))
+		i := r.IntN(len(c.Addrs))
 		_, port, ok := strings.Cut(oracle.NodeAt(t, c.Addrs[i]).Info("slave0"), "port=")
 		if !ok {
 			continue
@@ -148,9 +149,10 @@ func copyWhileWritten(t *testing.T, dst, src *store.Store) {
 	defer stop()
 	var writer sync.WaitGroup
 	writer.Go(func() {
+		r := testenv.Rand(t, 0)
 		for writing.Err() == nil {
-			must(types.NewCounter(src, fmt.Sprint("k", rand.IntN(200))).Incr(ctx))
-			must(src.Delete(ctx, fmt.Sprint("k", rand.IntN(200))))
+			must(types.NewCounter(src, fmt.Sprint("k", r.IntN(200))).Incr(ctx))
+			must(src.Delete(ctx, fmt.Sprint("k", r.IntN(200))))
 			<-time.After(time.Millisecond)
 		}
 	})

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
@@ -25,7 +25,7 @@ import (
 )
 
 // behindProxy returns a real server, a proxy that the test controls, and a store that connects through the proxy.
-func behindProxy(t *testing.T, o remote.Options) (*oracle.Node, *oracle.Proxy, *store.Store) {
+func behindProxy(t testing.TB, o remote.Options) (*oracle.Node, *oracle.Proxy, *store.Store) {
 	server := oracle.NodeAt(t, oracle.StartRedis(t))
 	link := oracle.StartProxy(t, server.Addr)
 	return server, link, open(t, o, link.Addr)
@@ -57,27 +57,30 @@ func TestRetriesReadsAndUnsentWrites(t *testing.T) {
 
 func TestUnresponsiveServerTimesOut(t *testing.T) {
 	t.Parallel()
-	_, link, s := behindProxy(t, remote.Options{Timeout: time.Second, Patience: -1})
-	link.Stall(true)
-	_, err := types.NewCounter(s, "n").Incr(t.Context())
-	require.ErrorIs(t, err, remote.ErrUnknown)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	_, _, err = types.NewCounter(s, "n").Get(ctx)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.NotErrorIs(t, err, remote.ErrUnknown)
+	testenv.TimeSensitive(t, time.Second, func(t testing.TB, timeout time.Duration) {
+		_, link, s := behindProxy(t, remote.Options{Timeout: timeout, Patience: -1})
+		link.Stall(true)
+		_, err := types.NewCounter(s, "n").Incr(t.Context())
+		require.ErrorIs(t, err, remote.ErrUnknown)
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		_, _, err = types.NewCounter(s, "n").Get(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NotErrorIs(t, err, remote.ErrUnknown)
+	})
 }
 
 // TestCanceledWaitsLoseNoElement checks blocking pops whose context is canceled just as an element arrives.
 func TestCanceledWaitsLoseNoElement(t *testing.T) {
 	t.Parallel()
+	r := testenv.Rand(t, 0)
 	jobs := types.NewList[int](open(t, remote.Options{}, oracle.StartRedis(t)), "jobs")
 	for i := range 200 {
 		ctx, cancel := context.WithCancel(t.Context())
 		var pusher sync.WaitGroup
 		pusher.Go(func() {
 			<-time.After(time.Millisecond)
-			time.AfterFunc(rand.N(100*time.Microsecond), cancel)
+			time.AfterFunc(time.Duration(r.IntN(100))*time.Microsecond, cancel)
 			must(jobs.PushBack(t.Context(), i))
 		})
 		got, err := jobs.WaitPopFront(ctx)

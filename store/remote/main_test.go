@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/store/resp"
@@ -58,7 +59,7 @@ func value[T any](v T, _ bool, err error) T { return must(v, err) }
 
 func until(t testing.TB, so func() bool) {
 	t.Helper()
-	require.Eventually(t, so, time.Minute, 2*time.Millisecond)
+	require.Eventually(t, so, testenv.HangTimeout, 2*time.Millisecond)
 }
 
 // pause sleeps briefly between the iterations of a background loop, and reports whether the loop should continue.

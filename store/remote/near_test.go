@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -54,7 +55,7 @@ func TestNearCache(t *testing.T) {
 	require.InDelta(t, 75<<10, s.Stats().Memory, 25<<10)
 }
 
-func answers(t *testing.T, s *store.Store, key string) bool {
+func answers(t testing.TB, s *store.Store, key string) bool {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, _, err := types.NewCounter(s, key).Get(ctx)
@@ -65,16 +66,17 @@ func answers(t *testing.T, s *store.Store, key string) bool {
 // even if readers keep requesting other keys.
 func TestNearCacheHonorsMaxStale(t *testing.T) {
 	t.Parallel()
-	const stale = 6 * time.Second
-	server, link, s := behindProxy(t, nearOptions(stale))
-	server.Must("SET near:k 1")
-	value(types.NewCounter(s, "near:k").Get(t.Context()))
-	link.Stall(true)
-	for i, began := 0, time.Now(); s.Stats().Memory > 0; i++ {
-		require.Less(t, time.Since(began), stale)
-		answers(t, s, fmt.Sprint("near:", i))
-	}
-	require.False(t, answers(t, s, "near:k"))
+	testenv.TimeSensitive(t, 6*time.Second, func(t testing.TB, stale time.Duration) {
+		server, link, s := behindProxy(t, nearOptions(stale))
+		server.Must("SET near:k 1")
+		value(types.NewCounter(s, "near:k").Get(t.Context()))
+		link.Stall(true)
+		for i, began := 0, time.Now(); s.Stats().Memory > 0; i++ {
+			require.Less(t, time.Since(began), stale)
+			answers(t, s, fmt.Sprint("near:", i))
+		}
+		require.False(t, answers(t, s, "near:k"))
+	})
 }
 
 // TestNearCacheUnderChanges checks that a writer reads its own writes, and that a value whose invalidation arrived

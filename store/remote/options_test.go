@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -20,27 +21,29 @@ import (
 
 func TestCredentialsAreAskedForEachConnection(t *testing.T) {
 	t.Parallel()
-	server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
-	server.Must("ACL SETUSER app on >one allkeys +@all")
-	var password atomic.Value
-	password.Store("one")
-	errExpired := errors.New("token expired")
-	s := open(t, remote.Options{Patience: time.Second, Credentials: func(context.Context) (string, string, error) {
-		if password.Load() == "" {
-			return "", "", errExpired
+	testenv.TimeSensitive(t, time.Second, func(t testing.TB, patience time.Duration) {
+		server, ctx := oracle.NodeAt(t, oracle.StartRedis(t)), t.Context()
+		server.Must("ACL SETUSER app on >one allkeys +@all")
+		var password atomic.Value
+		password.Store("one")
+		errExpired := errors.New("token expired")
+		s := open(t, remote.Options{Patience: patience, Credentials: func(context.Context) (string, string, error) {
+			if password.Load() == "" {
+				return "", "", errExpired
+			}
+			return "app", password.Load().(string), nil
+		}}, server.Addr)
+		for _, next := range []string{"two", ""} {
+			password.Store(next)
+			server.Must("ACL SETUSER app resetpass >two")
+			require.Equal(t, "1", server.Must("CLIENT KILL USER app"))
+			if _, err := s.Len(ctx); next == "" {
+				require.ErrorIs(t, err, errExpired)
+			} else {
+				require.NoError(t, err)
+			}
 		}
-		return "app", password.Load().(string), nil
-	}}, server.Addr)
-	for _, next := range []string{"two", ""} {
-		password.Store(next)
-		server.Must("ACL SETUSER app resetpass >two")
-		require.Equal(t, "1", server.Must("CLIENT KILL USER app"))
-		if _, err := s.Len(ctx); next == "" {
-			require.ErrorIs(t, err, errExpired)
-		} else {
-			require.NoError(t, err)
-		}
-	}
+	})
 }
 
 // logBuffer collects the lines of a logger.

@@ -7,10 +7,10 @@ import (
 	"iter"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -20,7 +20,7 @@ func TestTopicLeavesDeadPrimaryWithoutReplica(t *testing.T) {
 	d := deploy(t, "redis-7.0")
 	d.config = []string{"cluster-require-full-coverage no"}
 	d.cluster(0)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
 	defer cancel()
 	topic := types.NewTopic[string](open(t, d.options, d.options.Addresses...), tag)
 	next, stop := iter.Pull2(topic.Subscribe(ctx))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -63,7 +64,9 @@ func TestWaitCoversAWriteThatChangesNothing(t *testing.T) {
 			}
 			d.replicas[0].Must("CLIENT PAUSE 600000 WRITE")
 			d.primary.Must("SADD paid order")
-			require.ErrorContains(t, add(2*time.Second), "only 0 of the 1 required replicas")
+			testenv.TimeSensitive(t, 2*time.Second, func(t testing.TB, timeout time.Duration) {
+				require.ErrorContains(t, add(timeout), "only 0 of the 1 required replicas")
+			})
 			d.replicas[0].Must("CLIENT UNPAUSE")
 			require.NoError(t, add(time.Minute))
 			require.Equal(t, "1", d.primary.Must("DBSIZE"))

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -50,7 +51,7 @@ type peer struct {
 }
 
 // testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
-const testTimeout = 2 * time.Minute
+const testTimeout = testenv.HangTimeout
 
 func newPeer(t testing.TB, nc net.Conn) *peer {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -86,15 +87,17 @@ func TestMaxClients(t *testing.T) {
 }
 
 func TestTimeoutEndsIdleClients(t *testing.T) {
-	_, addr := start(t, Options{Timeout: 50 * time.Millisecond})
-	blocked, half, idle := dial(t, addr), dial(t, addr), dial(t, addr)
-	blocked.send("BLPOP k 0\r\n")
-	half.send("*1\r\n$4\r\nPI")
-	idle.do("PING", "+PONG\r\n")
-	require.Empty(t, idle.readUntilClosed())
-	require.Empty(t, half.readUntilClosed(), "half a command does not count")
-	dial(t, addr).do("RPUSH k v", ":1\r\n")
-	blocked.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
+	testenv.TimeSensitive(t, 50*time.Millisecond, func(t testing.TB, timeout time.Duration) {
+		_, addr := start(t, Options{Timeout: timeout})
+		blocked, half, idle := dial(t, addr), dial(t, addr), dial(t, addr)
+		blocked.send("BLPOP k 0\r\n")
+		half.send("*1\r\n$4\r\nPI")
+		idle.do("PING", "+PONG\r\n")
+		require.Empty(t, idle.readUntilClosed())
+		require.Empty(t, half.readUntilClosed(), "half a command does not count")
+		dial(t, addr).do("RPUSH k v", ":1\r\n")
+		blocked.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
+	})
 }
 
 func TestMaxQuery(t *testing.T) {
@@ -136,15 +139,17 @@ func requestLargeReplies(p *peer, times int) {
 }
 
 func TestOutputSoft(t *testing.T) {
-	_, addr := start(t, Options{OutputSoft: 1000, OutputTime: 50 * time.Millisecond})
-	p := dial(t, addr)
-	requestLargeReplies(p, 1000)
-	other := dial(t, addr)
-	until(t, func() bool { return other.info("connected_clients") == "1" })
-	quick := dial(t, addr)
-	for range 20 {
-		quick.do("GET big", "$50000\r\n"+strings.Repeat("x", 50000)+"\r\n")
-	}
+	testenv.TimeSensitive(t, 50*time.Millisecond, func(t testing.TB, timeout time.Duration) {
+		_, addr := start(t, Options{OutputSoft: 1000, OutputTime: timeout})
+		p := dial(t, addr)
+		requestLargeReplies(p, 1000)
+		other := dial(t, addr)
+		until(t, func() bool { return other.info("connected_clients") == "1" })
+		quick := dial(t, addr)
+		for range 20 {
+			quick.do("GET big", "$50000\r\n"+strings.Repeat("x", 50000)+"\r\n")
+		}
+	})
 }
 
 func TestBadOptions(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
@@ -152,7 +153,7 @@ func TestCloseEndsLoops(t *testing.T) {
 		_, err := script.New[int]("while true do end").Run(ctx, s, []string{"k"})
 		done <- err
 	}()
-	require.Eventually(t, func() bool { return ctx.times.Load() > 10 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return ctx.times.Load() > 10 }, testenv.HangTimeout, time.Millisecond)
 	require.NoError(t, s.Close())
 	require.ErrorIs(t, <-done, store.ErrClosed)
 }

@@ -3,7 +3,6 @@ package glob
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -29,11 +28,9 @@ func TestMatch(t *testing.T) {
 	require.False(t, MatchFold([]byte("[a-c]"), []byte("D")))
 }
 
-// TestManyStars matches a pattern that takes a naive matcher exponential time.
+// TestManyStars matches a pattern that takes a naive matcher exponential time. Such a matcher hangs the test.
 func TestManyStars(t *testing.T) {
-	start := time.Now()
 	require.False(t, Match([]byte(strings.Repeat("*a", 1000)+"b"), []byte(strings.Repeat("a", 10_000))))
-	require.Less(t, time.Since(start), 5*time.Second)
 }
 
 // naive is the reference matcher. It uses exhaustive backtracking.

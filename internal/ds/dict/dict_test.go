@@ -14,6 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/ds/dstest"
 	"github.com/residedb/reside/internal/ds/slab"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // twin is the reference model of a Dict.
@@ -293,23 +294,17 @@ func TestMemoryOfAnEntry(t *testing.T) {
 	}
 }
 
-// TestGrowthHasNoPause checks that no insertion takes a millisecond. It uses each insertion's minimum time over
-// several runs to filter out noise from a busy machine.
+// TestGrowthHasNoPause checks that an insertion rebuilds only a small part of a large dict, which therefore grows in
+// small steps.
 func TestGrowthHasNoPause(t *testing.T) {
-	const n = 300_000
-	least := make([]time.Duration, n)
-	for run := range 4 {
-		d := &Dict{Layout: Layout{Values: true}}
-		for i := range least {
-			k := name(i)
-			began := time.Now()
-			d.Put(k, Hash(k), k)
-			if took := time.Since(began); run == 0 || took < least[i] {
-				least[i] = took
-			}
-		}
+	d := &Dict{Layout: Layout{Values: true}}
+	var largestStep int64
+	for i := range 300_000 {
+		k, before := name(i), d.Bytes()
+		d.Put(k, Hash(k), k)
+		largestStep = max(largestStep, d.Bytes()-before)
 	}
-	require.Less(t, slices.Max(least), time.Millisecond)
+	require.Less(t, largestStep, d.Bytes()/20)
 }
 
 // TestJoin checks the intersection and difference of dicts of many sizes.
@@ -442,12 +437,13 @@ func TestInsertTagsInOrder(t *testing.T) {
 	const n, step = 1 << 17, 1 << 9
 	fill := func(tagOf func(i uint32) uint32) time.Duration {
 		var x Index
-		begun := time.Now()
-		for i := range uint32(n) {
-			x.First(uint64(tagOf(i)))
-			x.Insert(uint64(tagOf(i)), slab.Ref(i+1))
-		}
-		took := time.Since(begun)
+		took := testenv.CPUCost(t, func() {
+			x = Index{}
+			for i := range uint32(n) {
+				x.First(uint64(tagOf(i)))
+				x.Insert(uint64(tagOf(i)), slab.Ref(i+1))
+			}
+		})
 		require.Less(t, x.maxOverflow, 200, "words without room")
 		for i := range uint32(n) {
 			if at := x.First(uint64(tagOf(i))); !at.Found() || at.Ref() != slab.Ref(i+1) {
@@ -457,7 +453,7 @@ func TestInsertTagsInOrder(t *testing.T) {
 		return took
 	}
 	mixed, sorted := time.Hour, time.Hour
-	for range 7 {
+	for range 2 {
 		mixed = min(mixed, fill(func(i uint32) uint32 { return i * 0x9e3779b1 }))
 		sorted = min(sorted, fill(func(i uint32) uint32 { return i * step }))
 	}

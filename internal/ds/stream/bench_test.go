@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // long returns a stream of n entries, all delivered to a group and not acknowledged.
@@ -36,25 +38,22 @@ var calls = map[string]func(s *Stream, id ID){
 	},
 }
 
-// TestLongStreamsAreNotSlower detects linear costs by timing each operation on two streams, one 1000 times as long
-// as the other.
+// TestLongStreamsAreNotSlower detects linear costs by the CPU time of each operation on two streams, one 1000 times
+// as long as the other.
 func TestLongStreamsAreNotSlower(t *testing.T) {
 	const short, times = 500, 1000
-	streams := map[int]*Stream{short: long(short), short * times: long(short * times)}
+	streams := map[int]*Stream{short * times: long(short * times)}
+	r := testenv.Rand(t, 0)
 	for name, call := range calls {
-		best := map[int]time.Duration{}
-		for n, s := range streams {
-			for range 20 {
-				began := time.Now()
+		cost := func(n int) time.Duration {
+			return testenv.CPUCost(t, func() {
 				for range 100 {
-					call(s, ID{uint64(rand.IntN(n)+1) * 10, 0})
+					call(streams[n], ID{uint64(r.IntN(n)+1) * 10, 0})
 				}
-				if took := time.Since(began); best[n] == 0 || took < best[n] {
-					best[n] = took
-				}
-			}
+			})
 		}
-		require.Less(t, best[short*times], best[short]*times/20, name)
+		streams[short] = long(short)
+		require.Less(t, cost(short*times), cost(short)*times/20, name)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -54,7 +55,7 @@ func TestAFullDisk(t *testing.T) {
 			for _, f := range fill {
 				_ = os.Remove(f)
 			}
-			require.Eventually(t, func() bool { return numbered(s, -1).Set(t.Context(), "again") == nil }, 30*time.Second, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return numbered(s, -1).Set(t.Context(), "again") == nil }, testenv.HangTimeout, 10*time.Millisecond)
 			digest := digestOf(t, bridge.Engine(s))
 			require.NoError(t, s.Close())
 			s = openStore(t, dir)

@@ -17,10 +17,11 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl/propagate"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // testTimeout is how long a test waits for a replica.
-const testTimeout = 20 * time.Second
+const testTimeout = testenv.HangTimeout
 
 // replica is a real server for which the test acts as the primary.
 type replica struct {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -82,7 +83,7 @@ func (k release) serve(t *testing.T) {
 	require.Eventually(t, func() bool {
 		conn, err = net.Dial("unix", socket)
 		return err == nil
-	}, time.Minute, 5*time.Millisecond)
+	}, testenv.HangTimeout, 5*time.Millisecond)
 	defer func() { _ = conn.Close() }()
 	require.Contains(t, k.run(t, "reside", "compare", "unix:"+socket, "unix:"+socket, "--match", "*elsewhere", "--recheck", "0s"), "0 differ")
 	_, err = io.WriteString(conn, "SELECT 4\r\nGET "+k.keyInDatabase4()+"\r\n")

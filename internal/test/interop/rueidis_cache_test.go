@@ -11,18 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/redistest"
 )
 
 // cachingClient is a rueidis client with its default client-side cache, plus a plain connection to the same server.
 type cachingClient struct {
 	rueidis.Client
-	t           *testing.T
+	t           testing.TB
 	plain       *oracle.Client
 	invalidated chan string // receives invalidated keys; "*" means all keys
 }
 
-func newCachingClient(t *testing.T, addr string) *cachingClient {
+func newCachingClient(t testing.TB, addr string) *cachingClient {
 	c := &cachingClient{t: t, invalidated: make(chan string, 1000)}
 	var err error
 	c.plain, err = oracle.Dial(addr, 2)
@@ -140,18 +141,21 @@ func TestRueidisCache(t *testing.T) {
 // knows its TTL.
 func TestRueidisCacheOfExpiringKeys(t *testing.T) {
 	eachServer(t, "", func(t *testing.T, addr string) {
-		c := newCachingClient(t, addr)
-		c.doPlain("SET", "k", "v", "PX", "200")
-		c.get("k", "v", false)
-		c.get("k", "v", true)
-		c.awaitInvalidation("k")
-		c.get("k", "", false)
-		c.doPlain("SET", "k", "v")
-		c.awaitInvalidation("k")
-		c.get("k", "v", false)
-		c.doPlain("PEXPIRE", "k", "50")
-		c.awaitInvalidation("k")
-		require.Equal(t, 3, c.calls("get"))
+		testenv.TimeSensitive(t, 200*time.Millisecond, func(t testing.TB, ttl time.Duration) {
+			c := newCachingClient(t, addr)
+			c.doPlain("CONFIG", "RESETSTAT")
+			c.doPlain("SET", "k", "v", "PX", strconv.FormatInt(ttl.Milliseconds(), 10))
+			c.get("k", "v", false)
+			c.get("k", "v", true)
+			c.awaitInvalidation("k")
+			c.get("k", "", false)
+			c.doPlain("SET", "k", "v")
+			c.awaitInvalidation("k")
+			c.get("k", "v", false)
+			c.doPlain("PEXPIRE", "k", "50")
+			c.awaitInvalidation("k")
+			require.Equal(t, 3, c.calls("get"))
+		})
 	})
 }
 

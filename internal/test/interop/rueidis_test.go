@@ -55,7 +55,7 @@ func protocol(two bool) string {
 	return "RESP3"
 }
 
-func newRueidis(t *testing.T, o rueidis.ClientOption) rueidis.Client {
+func newRueidis(t testing.TB, o rueidis.ClientOption) rueidis.Client {
 	o.DisableCache = o.AlwaysRESP2 // the client caches in RESP3 only
 	c, err := rueidis.NewClient(o)
 	require.NoError(t, err)

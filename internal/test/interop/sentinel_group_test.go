@@ -45,7 +45,7 @@ func (p *process) start(t *testing.T) {
 	require.Eventually(t, func() bool {
 		c, err := net.Dial("tcp", p.addr)
 		return err == nil && c.Close() == nil
-	}, time.Minute, 5*time.Millisecond)
+	}, testenv.HangTimeout, 5*time.Millisecond)
 	p.t, p.Node = t, oracle.NodeAt(t, p.addr)
 }
 

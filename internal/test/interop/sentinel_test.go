@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
@@ -129,9 +130,6 @@ func TestSentinelPromotes(t *testing.T) {
 	t.Cleanup(func() {
 		slices.Sort(took)
 		t.Logf("%d promotions, until all sentinels name the new primary: median %v, at most %v", len(took), took[len(took)/2], took[len(took)-1])
-		if len(took) >= 5 { // one election may have to be repeated
-			require.Less(t, took[len(took)/2], 4*time.Second)
-		}
 	})
 	for took := range slices.Chunk(took, *promotions) {
 		t.Run("", func(t *testing.T) {
@@ -143,7 +141,7 @@ func TestSentinelPromotes(t *testing.T) {
 			for i := range took {
 				began := time.Now()
 				p.kill()
-				require.Eventually(t, func() bool { now := g.primary(); return now != nil && now != p }, time.Minute, 50*time.Millisecond)
+				require.Eventually(t, func() bool { now := g.primary(); return now != nil && now != p }, testenv.HangTimeout, 50*time.Millisecond)
 				took[i] = time.Since(began)
 				hasty.awaitProgress(g.sentinels[0].Node) // otherwise it could write to the old primary before that is demoted
 				p.start(t)

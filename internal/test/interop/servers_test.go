@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -63,9 +64,9 @@ func runCases[C any](t *testing.T, addr string, client C, cases map[string]func(
 }
 
 // testTimeout bounds a case that hangs. It covers the whole case, so it allows for a busy machine.
-const testTimeout = 2 * time.Minute
+const testTimeout = testenv.HangTimeout
 
-func testContext(t *testing.T) context.Context {
+func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx

@@ -76,16 +76,35 @@ var clockRule = each(func(f *file) (findings []string) {
 	return findings
 })
 
-// unrepeatableSeed matches code that picks a seed which cannot be reproduced.
-var unrepeatableSeed = regexp.MustCompile(`\brand\.(Uint64|Int64)\(\)|(?i:seed|NewPCG).*time\.Now\(\)`)
+// unrepeatableSeed matches code that uses the global random source, or takes a seed from the clock.
+var unrepeatableSeed = regexp.MustCompile(`\brand\.((Int|Uint|Float|Norm|Exp)\w*|N|Perm|Shuffle|Read)\(|(?i:seed|NewPCG).*time\.Now\(\)`)
+
+// drawsPorts is the file that picks random ports, which must differ between concurrent runs.
+const drawsPorts = "internal/test/interop/sentinel_group_test.go"
 
 // seedRule requires tests to take their seeds from package testenv.
 var seedRule = each(func(f *file) (findings []string) {
-	if !f.isTest() || f.dir() == "internal/test/lint" {
+	if !f.isTest() || f.dir() == "internal/test/lint" || f.path == drawsPorts {
 		return nil
 	}
 	for _, at := range unrepeatableSeed.FindAllStringIndex(f.text, -1) {
-		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[0]), "a seed must come from testenv.Seed, so that the run can be repeated"))
+		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[0]), "a seed must come from testenv.Seed or testenv.Rand, so that the run can be repeated"))
+	}
+	return findings
+})
+
+// wallTimeBound matches the usual forms of an upper bound on elapsed time, and of a hang guard of only seconds.
+var wallTimeBound = regexp.MustCompile(`\.Less(OrEqual)?\(t, time\.Since\(\w+\), [\d *]*time\.|` +
+	`(Eventually.*|\n\s*}), [\d *]*time\.Second, [\d *]*time\.Mi|` +
+	`(time\.After|Deadline\(time\.Now\(\)\.Add)\(\d+ ?\* ?time\.Second\)`)
+
+// wallTimeRule forbids tests that fail on a slow machine. It ignores files that use virtual time.
+var wallTimeRule = each(func(f *file) (findings []string) {
+	if !f.isTest() || f.dir() == "internal/test/lint" || strings.Contains(f.text, `"testing/synctest"`) {
+		return nil
+	}
+	for _, at := range wallTimeBound.FindAllStringIndex(f.text, -1) {
+		findings = append(findings, f.at(f.ast.FileStart+token.Pos(at[1]), "a test must not bound wall time: use synctest or testenv.HangTimeout"))
 	}
 	return findings
 })

@@ -3,6 +3,8 @@
 //	imports    packages import only the layers below them; see the table in imports_test.go
 //	runner     transactions begin through package runner
 //	clock      the engine, containers and ops get the time and random numbers from the engine
+//	seeds      tests get their random numbers from package testenv or from a constant seed
+//	time       tests set no upper bound on wall time, other than a hang guard of minutes
 //	docs       exported names and packages have doc comments
 //	size       files have at most 500 lines, and functions at most 100
 //	modules    the root module has few requirements, and all modules are in one workspace

@@ -50,7 +50,7 @@ func layers() []row {
 		{"internal/wire/transport", nil},
 		{"internal/wire/client", []string{"internal/wire", "internal/base/splitargs"}},
 		{"internal/lua", []string{"internal/base/ctxcall", "internal/wire", "internal/lua/shebang"}},
-		{"internal/test/oracle", []string{"internal/cluster", "internal/wire", "internal/base/splitargs"}},
+		{"internal/test/oracle", []string{"internal/cluster", "internal/wire", "internal/base/splitargs", "internal/test/testenv"}},
 		{"persist/...", []string{"internal/effect", "internal/vfs/...", xxhash, msgpack}},
 		{"persist/rdb", []string{"persist/...", "internal/lua/shebang", "internal/effect", "internal/vfs/...", "internal/ds/..."}},
 		{"persist/persisttest", []string{"persist/...", "internal/effect", "internal/ds/..."}},

@@ -103,7 +103,7 @@ func each(look func(f *file) []string) rule {
 func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
-		"words": memberDocsRule, "seeds": seedRule, "aliases": aliasRule,
+		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "aliases": aliasRule,
 		"headers": headerRule, "size": sizeRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
@@ -164,6 +164,10 @@ func brokenRules() []brokenRule {
 		{"a seed that is drawn", seedRule, one("store/x_test.go", "package store\nvar first = rand.Uint64()\n"), "x_test.go:2: a seed"},
 		{"a seed from the clock", seedRule, one("store/x_test.go", "package store\nvar seed = time.Now().UnixNano()\n"), "testenv.Seed"},
 		{"a number from a seed", seedRule, one("store/x_test.go", "package store\nvar n = rand.New(rand.NewPCG(seed, 0)).Uint64()\n"), ""},
+		{"the global source in a test", seedRule, one("store/x_test.go", "package store\nvar n = rand.IntN(3)\n"), "testenv.Rand"},
+		{"a bound on elapsed time", wallTimeRule, one("store/x_test.go", "package store\nfunc f() { require.Less(t, time.Since(start), time.Second) }\n"), "wall time"},
+		{"a short hang guard", wallTimeRule, one("store/x_test.go", "package store\nfunc f() { require.Eventually(t, g, 5*time.Second, time.Millisecond) }\n"), "wall time"},
+		{"a long hang guard", wallTimeRule, one("store/x_test.go", "package store\nfunc f() { require.Eventually(t, g, testenv.HangTimeout, time.Millisecond) }\n"), ""},
 		{"sleep in a test", clockRule, one("store/x_test.go", "package store\nimport \"time\"\nfunc f() { time.Sleep(1) }\n"), "time.Sleep"},
 
 		{"function without a comment", docsRule, one("store/x.go", "package store\nfunc F() {}\n"), "F"},

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // Client is a plain RESP client for tests.
@@ -16,7 +18,7 @@ type Client struct {
 }
 
 // replyTimeout is how long a client waits for a reply.
-const replyTimeout = 20 * time.Second
+const replyTimeout = testenv.HangTimeout
 
 // Dial connects to addr using RESP version proto, which is 2 or 3.
 func Dial(addr string, proto int) (*Client, error) {

@@ -243,7 +243,7 @@ func (c *Cluster) doUntilOK(i int, args ...string) {
 
 func (c *Cluster) waitFor(what string, cond func() bool) {
 	c.t.Helper()
-	for end := time.Now().Add(3 * replyTimeout); !cond(); time.Sleep(25 * time.Millisecond) {
+	for end := time.Now().Add(replyTimeout); !cond(); time.Sleep(25 * time.Millisecond) {
 		if time.Now().After(end) {
 			c.t.Fatalf("oracle: timed out waiting until %s\n%s", what, c.do(0, "CLUSTER", "NODES").Text)
 		}

@@ -13,17 +13,18 @@ import (
 )
 
 // StartRedis starts a real redis-server on a free loopback port, without persistence, and stops it when the test
-// ends. If redis-server is not in PATH, the test is skipped, or fails if the CI environment variable is set.
+// ends. It finds the program with LookPath.
 func StartRedis(t testing.TB, args ...string) (addr string) {
 	t.Helper()
 	return start(t, LookPath(t, "redis-server"), append([]string{"--enable-debug-command", "yes"}, args...))
 }
 
-// OtherVersions returns the names of the additional Redis and Valkey versions that .ci/servers fetches.
+// OtherVersions returns the names of the additional Redis and Valkey versions with which Reside exchanges data.
+// .ci/servers fetches them.
 func OtherVersions() []string { return []string{"redis-6.0", "redis-8.0", "valkey-8.1", "valkey-9.1"} }
 
-// StartOther is like StartRedis for one of OtherVersions. If that server has not been fetched, the test is skipped
-// even in CI, because the packages come from other Debian releases and may be withdrawn.
+// StartOther is like StartRedis for a server that .ci/servers fetches. If that server is missing, the test is skipped
+// even in CI, because its package may be withdrawn.
 func StartOther(t testing.TB, name string, args ...string) (addr string) {
 	t.Helper()
 	if name != "redis-6.0" {
@@ -36,7 +37,7 @@ func StartOther(t testing.TB, name string, args ...string) (addr string) {
 	return start(t, path, args)
 }
 
-// OtherPath returns the path of the executable for one of OtherVersions, or "" if it has not been fetched.
+// OtherPath returns the path of a server that .ci/servers fetches, or "" if it is missing.
 func OtherPath(t testing.TB, name string) (path string) {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -79,20 +80,6 @@ func shutdown(addr string) {
 		_, _ = c.Do("SHUTDOWN", "NOSAVE", "FORCE")
 		c.Close()
 	}
-}
-
-// LookPath returns the path of an external program that a test needs. If the program is not installed, the test is
-// skipped, or fails if the CI environment variable is set.
-func LookPath(t testing.TB, name string) (path string) {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(name + " is not installed, and CI requires it")
-		}
-		t.Skip(name + " is not installed: nothing to compare with")
-	}
-	return path
 }
 
 // FreePort returns a free loopback port for a server that is about to start. It leaves a connection to the port

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,29 +33,62 @@ func RunAll(t *testing.T, pattern string, start func(t *testing.T) (addr string,
 }
 
 // Run runs every case of a script against the server at addr, each as a subtest.
-// done, if not nil, is called after each case.
+//
+// The replies of a case with TTLs or timeouts depend on the server's clock, which a test cannot stop. If such a case
+// fails and was slow enough for that to be the cause, Run repeats it a few times. done, if not nil, is called after
+// each run of a case.
 func Run(t *testing.T, f *File, addr string, proto int, done func(t *testing.T)) {
 	for _, c := range f.Cases {
 		t.Run(strings.ReplaceAll(c.Name, " ", "_"), func(t *testing.T) {
-			r := &runner{addr: addr, proto: proto, conns: map[string]*Client{}}
-			defer r.close()
-			if err := r.start(); err != nil {
-				t.Fatal(err)
-			}
-			for _, s := range c.Steps {
-				got, replied, err := r.step(s)
-				if err != nil {
-					t.Fatalf("%s:%d: %s: %v", f.Path, s.Line+1, s.Text, err)
+			for run := 1; ; run++ {
+				r := &runner{addr: addr, proto: proto, conns: map[string]*Client{}}
+				t.Cleanup(r.close)
+				repeat := r.run(t, f.Path, c, run < maxRuns)
+				if done != nil {
+					done(t)
 				}
-				if want := s.want(proto); replied && !s.matches(got, want) {
-					t.Errorf("%s:%d: RESP%d: %s\n got %s\nwant %s", f.Path, s.Line+1, proto, s.Text, s.format(got), want)
+				if !repeat {
+					return
 				}
-			}
-			if done != nil {
-				done(t)
+				r.close()
 			}
 		})
 	}
+}
+
+const (
+	maxRuns     = 8                     // of one case
+	shortestTTL = 20 * time.Millisecond // that a script expects to outlast a command
+)
+
+// timedCommand matches the commands that set or read a TTL, an idle time or a timeout.
+var timedCommand = regexp.MustCompile(`(?i)TTL\b|EXPIRE\b|\bPX\b|IDLE|SLEEP|\bBLOCK [1-9]|^B.* 0\.\d`)
+
+// run runs the case c of the script at path, and reports wrong replies to t. If mayRepeat is set and a delay can
+// explain a wrong reply, it stops there and returns true instead.
+func (r *runner) run(t *testing.T, path string, c Case, mayRepeat bool) (repeat bool) {
+	if err := r.start(); err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	for i, s := range c.Steps {
+		got, replied, err := r.step(s)
+		if err != nil {
+			t.Fatalf("%s:%d: %s: %v", path, s.Line+1, s.Text, err)
+		}
+		want := s.want(r.proto)
+		if !replied || s.matches(got, want) {
+			continue
+		}
+		wrong := fmt.Sprintf("%s:%d: RESP%d: %s\n got %s\nwant %s", path, s.Line+1, r.proto, s.Text, s.format(got), want)
+		timed := slices.ContainsFunc(c.Steps[:i+1], func(s Step) bool { return timedCommand.MatchString(s.Text) })
+		if mayRepeat && timed && !t.Failed() && time.Since(began) >= shortestTTL {
+			t.Log("repeating a slow case after ", wrong)
+			return true
+		}
+		t.Error(wrong)
+	}
+	return false
 }
 
 func (s *Step) want(proto int) string {

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,24 +27,37 @@ func TestRecord(t *testing.T) {
 	require.NoError(t, Record(*record, StartRedis(t)))
 }
 
-// unsupportedScripts matches the scripts that the installed redis-server cannot pass: those for newer versions and
-// for Reside's extensions.
-var unsupportedScripts = regexp.MustCompile(`_(\d+\.\d+|own)\.script$`)
-
-func TestScriptsOnRedis(t *testing.T) {
+// runScripts runs the scripts whose file names satisfy selected, in both protocols, each on a server from start.
+func runScripts(t *testing.T, start func(t *testing.T) string, selected func(name string) bool) {
 	paths, err := filepath.Glob("../../*/testdata/*.script")
 	require.NoError(t, err)
+	paths = slices.DeleteFunc(paths, func(path string) bool { return !selected(filepath.Base(path)) })
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
-		if unsupportedScripts.MatchString(path) {
-			continue
-		}
-		f, err := Parse(path)
-		require.NoError(t, err)
-		for proto := 2; proto <= 3; proto++ {
-			t.Run(filepath.Base(path)+"/RESP"+string(rune('0'+proto)), func(t *testing.T) { Run(t, f, StartRedis(t), proto, nil) })
-		}
+		RunAll(t, path, func(t *testing.T) (string, func(*testing.T)) { return start(t), nil })
 	}
+}
+
+func other(name string) func(t *testing.T) string {
+	return func(t *testing.T) string { return StartOther(t, name) }
+}
+
+// versionedScripts matches the scripts for versions after 7.0 and for Reside's extensions.
+var versionedScripts = regexp.MustCompile(`_(\d+\.\d+|own)\.script$`)
+
+func TestScriptsOnRedis(t *testing.T) {
+	t.Parallel()
+	runScripts(t, func(t *testing.T) string { return StartRedis(t) }, func(name string) bool {
+		return !versionedScripts.MatchString(name)
+	})
+}
+
+// TestScriptsOnRedis72 checks the replies that Reside must give against the version that it claims to be.
+func TestScriptsOnRedis72(t *testing.T) {
+	t.Parallel()
+	runScripts(t, other("redis-7.2"), func(name string) bool {
+		return !versionedScripts.MatchString(name) || strings.HasSuffix(name, "_7.2.script")
+	})
 }
 
 // newerScripts matches the scripts for versions after 7.0 that Redis 8.0 passes. It omits those where 8.0 differs
@@ -50,39 +65,18 @@ func TestScriptsOnRedis(t *testing.T) {
 var newerScripts = regexp.MustCompile(`(acl|generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)|stream_8\.0`)
 
 func TestNewerScriptsOnRedis8(t *testing.T) {
-	addr := StartOther(t, "redis-8.0")
-	paths, err := filepath.Glob("../../*/testdata/*.script")
-	require.NoError(t, err)
-	run := 0
-	for _, path := range paths {
-		if !newerScripts.MatchString(filepath.Base(path)) {
-			continue
-		}
-		run++
-		f, err := Parse(path)
-		require.NoError(t, err)
-		for proto := 2; proto <= 3; proto++ {
-			t.Run(filepath.Base(path)+"/RESP"+string(rune('0'+proto)), func(t *testing.T) { Run(t, f, addr, proto, nil) })
-		}
+	runScripts(t, other("redis-8.0"), newerScripts.MatchString)
+}
+
+func TestNewestScriptsOnRedis8(t *testing.T) {
+	for _, name := range []string{"redis-8.6", "redis-8.8"} {
+		t.Run(name, func(t *testing.T) { runScripts(t, other(name), regexp.MustCompile(`_8\.4\.`).MatchString) })
 	}
-	require.Equal(t, 14, run)
 }
 
 // TestValkeyScripts runs the scripts for Valkey's commands and options on Valkey.
 func TestValkeyScripts(t *testing.T) {
-	addr := StartOther(t, "valkey-9.1")
-	paths, err := filepath.Glob("../../*/testdata/*_valkey_*.script")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
-	for _, path := range paths {
-		f, err := Parse(path)
-		require.NoError(t, err)
-		for proto := 2; proto <= 3; proto++ {
-			t.Run(filepath.Base(path)+"/RESP"+string(rune('0'+proto)), func(t *testing.T) {
-				Run(t, f, addr, proto, nil)
-			})
-		}
-	}
+	runScripts(t, other("valkey-9.1"), regexp.MustCompile(`_valkey_`).MatchString)
 }
 
 func TestStepMatches(t *testing.T) {

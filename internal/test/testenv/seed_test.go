@@ -15,14 +15,20 @@ func (*heard) Helper()                             {}
 func (h *heard) Logf(format string, args ...any)   { h.log = fmt.Sprintf(format, args...) }
 func (h *heard) Fatalf(format string, args ...any) { h.fatal = fmt.Sprintf(format, args...) }
 
-func TestASeedIsDrawnAndTold(t *testing.T) {
-	for _, value := range []string{"", "0"} {
-		t.Setenv("RESIDE_SEED", value)
-		var h heard
-		first, second := testenv.Seed(&h), testenv.Seed(&h)
-		require.NotEqual(t, first, second)
-		require.Equal(t, heard{log: fmt.Sprint("RESIDE_SEED=", second)}, h)
-	}
+func TestSeedIsFixedByDefault(t *testing.T) {
+	t.Setenv("RESIDE_SEED", "")
+	require.Equal(t, uint64(1), testenv.Seed(t))
+	first := testenv.Rand(t, 0).Uint64()
+	require.Equal(t, first, testenv.Rand(t, 0).Uint64())
+	require.NotEqual(t, first, testenv.Rand(t, 1).Uint64())
+}
+
+func TestSeedZeroDrawsAndLogsNewSeeds(t *testing.T) {
+	t.Setenv("RESIDE_SEED", "0")
+	var h heard
+	first, second := testenv.Seed(&h), testenv.Seed(&h)
+	require.NotEqual(t, first, second)
+	require.Equal(t, heard{log: fmt.Sprint("RESIDE_SEED=", second)}, h)
 }
 
 func TestASeedIsChosen(t *testing.T) {

@@ -7,13 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestMain checks for goroutine leaks.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testTimeout ends a test that hangs. It covers all of a connection's traffic, so it allows for a busy machine.
-const testTimeout = 2 * time.Minute
+const testTimeout = testenv.HangTimeout
 
 // until polls cond until it is true, and fails the test after testTimeout.
 func until(t testing.TB, cond func() bool) {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func (p peer) config(name string) string {
@@ -206,7 +207,7 @@ func TestServeAReplicaOverTLS(t *testing.T) {
 	require.Equal(t, primary.addr, "127.0.0.1:"+primary.config("port"))
 	sh.write("redis.conf", "slaveof 127.0.0.1 "+port+"\n")
 	replica := sh.serve("redis.conf --masterauth s3cret --tls-replication yes --tls-ca-cert-file crt")
-	require.Eventually(t, func() bool { v, _ := replica.Do("GET", "k"); return v.Text == "v" }, time.Minute, 5*time.Millisecond)
+	require.Eventually(t, func() bool { v, _ := replica.Do("GET", "k"); return v.Text == "v" }, testenv.HangTimeout, 5*time.Millisecond)
 	both := "compare rediss://:s3cret@127.0.0.1:" + port + " " + replica.addr
 	sh.requireOutput(0, both+" --cacert crt", "1 keys")
 	sh.requireOutput(exitFailure, both, "certificate")
@@ -221,7 +222,7 @@ func TestSupervised(t *testing.T) {
 	defer func() { _ = systemd.Close() }()
 	sh.env = []string{"NOTIFY_SOCKET=" + sh.path("n")}
 	s := sh.serve("--supervised systemd --daemonize no")
-	require.NoError(t, systemd.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(t, systemd.SetDeadline(time.Now().Add(testenv.HangTimeout)))
 	b := make([]byte, 100)
 	s.stop(syscall.SIGTERM)
 	for _, want := range []string{"READY=1\n", "STOPPING=1\n"} {

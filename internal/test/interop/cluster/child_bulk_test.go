@@ -98,9 +98,10 @@ func (b Burst) run(call func(key string) error) (int64, error) {
 	var calls atomic.Int64
 	var done atomic.Bool
 	time.AfterFunc(burstTime, func() { done.Store(true) })
-	err := forEach(b.Callers, func(int) (err error) {
+	err := forEach(b.Callers, func(caller int) (err error) {
+		r := rand.New(rand.NewPCG(uint64(caller), 0))
 		for ; err == nil && !done.Load(); calls.Add(1) {
-			err = call(keyName(rand.IntN(burstKeys)))
+			err = call(keyName(r.IntN(burstKeys)))
 		}
 		return err
 	})

@@ -16,11 +16,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/history"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/cluster"
 )
 
 // hangTimeout only guards against a hang.
-const hangTimeout = 3 * time.Minute
+const hangTimeout = testenv.HangTimeout
 
 // A process is the test's side of a child process.
 type process struct {

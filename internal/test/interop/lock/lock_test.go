@@ -16,12 +16,13 @@ import (
 
 	"github.com/residedb/reside/internal/test/interop/backend"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/lock"
 )
 
-const hangGuard = 2 * time.Minute
+const hangGuard = testenv.HangTimeout
 
 // noTimers makes a test hang if a waiter misses a notification or a lock is left to expire.
 var noTimers = lock.Options{TTL: time.Hour, PollInterval: time.Hour}

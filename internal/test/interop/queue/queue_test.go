@@ -12,13 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/interop/backend"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/queue"
 )
 
 // hangTimeout only guards against a hang.
-const hangTimeout = 3 * time.Minute
+const hangTimeout = testenv.HangTimeout
 
 var errFailed = errors.New("failed")
 
