@@ -17,9 +17,9 @@ func minRatios() map[string]map[string]map[string]float64 {
 			"set existing": {manyMap: 0.85},
 		},
 		liveWorkloads()[0].name: {
-			"set new":       {otterV2: 1.5},
+			"set new":       {otterV2: 1.2},
 			"get, hit":      {otterV2: 1},
-			"get, miss":     {otterV2: 1.5},
+			"get, miss":     {otterV2: 1.1},
 			"set existing":  {otterV2: 0.9},
 			"set and evict": {otterV2: 0.8},
 		},

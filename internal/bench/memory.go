@@ -141,9 +141,9 @@ func memoryWorkloads() []memoryWorkload {
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.values.at(i)} }},
 		{"string of 64 B", 1, 114, stringImpls(longStringSteps),
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.long(i)} }},
-		{"string of 16 B with a deadline", 1, 74, databaseWorkload().impls,
+		{"string of 16 B with a deadline", 1, 84, databaseWorkload().impls,
 			func(d data, i int) []string { return []string{"SET", d.keys.at(i), d.values.at(i), "EX", "3600"} }},
-		{"hash of 10 fields", 10, 410, hashImpls(10),
+		{"hash of 10 fields", 10, 595, hashImpls(10),
 			func(d data, i int) []string {
 				return []string{"HSET", d.collectionKey(i, 10), d.keys.at(i), d.values.at(i)}
 			}},

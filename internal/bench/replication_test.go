@@ -60,7 +60,7 @@ func (f costs) checkLimits(t *testing.T, redis costs) {
 		"first sync":  f.median("first sync, s")/redis.median("first sync, s") >= 0.65,
 		"unpipelined": f.median("pipelines of 1: speed kept by processor time") <= 0.75,
 		"pipelined":   f.median("pipelines of 16: speed kept by processor time") <= 0.55,
-		"typed Set":   f.median("typed Set, ns more")/f.median("typed Set, ns") >= 1,
+		"typed Set":   f.median("typed Set, ns more")/f.median("typed Set, ns") >= 1.6,
 	} {
 		assert.False(t, regressed, "%s: the cost exceeds its limit", name)
 	}

@@ -69,9 +69,9 @@ func requests() []request {
 		{name: "PUBLISH to 1", command: publish, subscribers: 1},
 		{name: "PUBLISH to 100", command: publish, subscribers: 100, divisor: 10},
 		scripted("script: GET", 0, "return redis.call('GET', KEYS[1])"),
-		scripted("script: a lock is released, or else taken", 0, `if redis.call('GET', KEYS[1]) == 'token' then return redis.call('DEL', KEYS[1]) end
+		scripted(lockScript, 0, `if redis.call('GET', KEYS[1]) == 'token' then return redis.call('DEL', KEYS[1]) end
 return redis.call('SET', KEYS[1], 'token', 'PX', 30000)`),
-		scripted("script: sliding window", 0, `local time = redis.call('TIME')
+		scripted(slidingWindowScript, 0, `local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
 redis.call('ZREMRANGEBYSCORE', KEYS[1], 0, now - 1000000)
 if redis.call('ZCARD', KEYS[1]) >= 100 then return 0 end

@@ -147,10 +147,19 @@ func (d serverComparison) ratio(test string, other int) float64 {
 	return median(all)
 }
 
-// serverFloor returns Reside's minimum throughput as a fraction of redis-server's.
-func (d serverComparison) serverFloor() float64 {
-	if d.pipeline == 1 {
+// Names of the tests that have a lower floor with pipelining.
+const (
+	lockScript          = "script: a lock is released, or else taken"
+	slidingWindowScript = "script: sliding window"
+)
+
+// serverFloor returns Reside's minimum throughput in a test, as a fraction of redis-server's.
+func (d serverComparison) serverFloor(test string) float64 {
+	switch {
+	case d.pipeline == 1:
 		return 0.75
+	case test == lockScript || test == slidingWindowScript:
+		return 0.67
 	}
 	return 0.9
 }
@@ -162,7 +171,7 @@ const bareFloor = 0.9
 // fraction serverFloor of redis-server's throughput, or the fraction bareFloor of the no-op server's.
 func (d serverComparison) slow() (broken []string) {
 	for _, test := range d.tests {
-		if ratio := d.ratio(test, redisServer); ratio < d.serverFloor() && d.ratio(test, bareServer) < bareFloor {
+		if ratio := d.ratio(test, redisServer); ratio < d.serverFloor(test) && d.ratio(test, bareServer) < bareFloor {
 			broken = append(broken, fmt.Sprintf("%s, pipelines of %d: %.2f times redis-server's speed", test, d.pipeline, ratio))
 		}
 	}

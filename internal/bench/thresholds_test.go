@@ -1,0 +1,53 @@
+package bench
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// missedThresholds returns a message for each regression threshold that the results miss.
+func (p page) missedThresholds() []string {
+	missed := slices.Concat(floors(measurementsOf(p[ofHandles])), overMemoryTarget(p[ofMemory]), slowDurables(p[ofDurables]))
+	for _, d := range serverComparisonsOf(p[ofServers]) {
+		missed = append(missed, d.slow()...)
+	}
+	return missed
+}
+
+// worsen makes each of Reside's results worse by a factor.
+func (r results) worsen(factor float64) {
+	for _, s := range r.samples {
+		if !slices.Contains(s.keys, keyed("peer", reside)) {
+			continue
+		}
+		for i, v := range s.values {
+			if v.unit == "%" || strings.HasSuffix(v.unit, "/s") {
+				s.values[i].of /= factor
+			} else {
+				s.values[i].of *= factor
+			}
+		}
+	}
+}
+
+// TestThresholdsFitStoredResults checks that the published results meet every threshold, and that the thresholds which
+// are below the project's goals still detect a regression.
+func TestThresholdsFitStoredResults(t *testing.T) {
+	p, err := readStored(storedDir)
+	require.NoError(t, err)
+	require.Empty(t, p.missedThresholds())
+
+	for name, factor := range map[string]float64{ofMemory: 1.06, ofHandles: 1.35, ofServers: 1.35, ofDurables: 1.5} {
+		p[name].worsen(factor)
+	}
+	missed := strings.Join(p.missedThresholds(), "\n")
+	for _, want := range []string{
+		"with a deadline:", "hash of 10 fields:", "live values: set new", "live values: get, miss",
+		"save:", "save while written to:", "writers keep", lockScript + ", pipelines of 16", slidingWindowScript + ", pipelines of 16",
+	} {
+		require.Contains(t, missed, want)
+	}
+}
