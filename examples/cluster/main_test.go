@@ -39,6 +39,9 @@ func request(method, url string) string {
 }
 
 func TestCountSurvivesKills(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: it kills and restarts processes")
+	}
 	// The nodes need fixed ports, so each test process uses a loopback address of its own.
 	host := fmt.Sprintf("127.77.%d.%d", byte(os.Getpid()>>8), byte(os.Getpid()))
 	cmd := exec.Command(os.Args[0], "-http", "127.0.0.1:0,127.0.0.1:0,127.0.0.1:0",

@@ -46,6 +46,9 @@ func TestRun(t *testing.T) {
 // TestKilled kills the program twice with orders in progress, then runs it to completion twice. No order may be
 // processed by two runs.
 func TestKilled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: it kills and restarts processes")
+	}
 	dir := t.TempDir()
 	program := filepath.Join(dir, "pipeline")
 	built, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, ".").CombinedOutput()

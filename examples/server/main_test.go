@@ -160,11 +160,16 @@ func TestBadFlags(t *testing.T) {
 func runClient(t *testing.T, input, name string, args ...string) string {
 	t.Helper()
 	bin, err := exec.LookPath(name)
+	if err == nil {
+		if version, _ := exec.Command(bin, "--version").Output(); !strings.Contains(string(version), " 7.0.") {
+			err = fmt.Errorf("found %q", version)
+		}
+	}
 	if err != nil {
 		if os.Getenv("CI") != "" {
-			t.Fatal(name + " is not installed, and CI requires it")
+			t.Fatalf("CI requires %s 7.0: %v", name, err)
 		}
-		t.Skip(name + " is not installed")
+		t.Skipf("the test needs %s 7.0: %v", name, err)
 	}
 	cmd := exec.Command(bin, args...)
 	cmd.Stdin = strings.NewReader(input)

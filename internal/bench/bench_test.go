@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var (
@@ -45,6 +47,7 @@ func selectedDepths(t *testing.T) []int {
 
 // TestWorkloads runs every workload once as a smoke test. The operations check their own results.
 func TestWorkloads(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	for _, c := range workloads() {
 		t.Run(c.name, func(t *testing.T) {
 			for _, workers := range []int{1, 4} {
@@ -171,6 +174,7 @@ func benchmark(b *testing.B, on *stepRunner, step int) {
 
 // TestStepRunner checks that each step finds the state it needs, in whatever order the steps are requested.
 func TestStepRunner(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	const n = 200
 	for _, c := range workloads() {
 		for _, e := range c.impls {

@@ -258,6 +258,7 @@ func countLines(t testing.TB, calls int) []int {
 // TestNoCacheLineContention checks that threads that read the same key, or write different keys, contend for no
 // cache line.
 func TestNoCacheLineContention(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	calls := lineCalls()
 	for i, n := range countLines(t, len(calls)) {
 		t.Logf("%-16s %s: %d", calls[i].impl, calls[i].name, n)

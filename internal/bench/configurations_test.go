@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestConfigurations is a smoke test of the comparison of configurations. The operations check their own results.
 func TestConfigurations(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	r := roundTrip(t, measureConfigurations(storeOps(), newData(smokeSize), 1, wallClock()))

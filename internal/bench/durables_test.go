@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // perfTarget is a target for Reside and the result of a peer on the machine where the target was set. On another
@@ -141,6 +142,7 @@ func minServedRatios() map[string]float64 {
 // TestServed is a smoke test of measureServed with few requests. With -table, it prints the server rows of the
 // persistence table instead.
 func TestServed(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	oracle.LookPath(t, "redis-benchmark")
 	if *tableFlag {
 		fmt.Println(durableTable(results{samples: measureServedRows(t)}))
@@ -154,6 +156,7 @@ func TestServed(t *testing.T) {
 
 // TestDurables is a smoke test of the persistence measurements with few keys.
 func TestDurables(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	r := roundTrip(t, measureDurables(t, 10_000, 1).samples)
 	for _, w := range durableWorks() {
 		if !strings.HasPrefix(w.work, "SET") {

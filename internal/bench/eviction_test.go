@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -71,6 +72,7 @@ func traces(n, asked int) []trace {
 // TestCaches compares hit ratios on short traces, where a policy's clock resolution has no effect. Frequency-based
 // policies must beat random eviction.
 func TestCaches(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	const n = 5000
 	for _, tr := range traces(n, 10*n) {
 		all := runCaches(t, tr, n)

@@ -6,11 +6,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestCollections checks that a garbage collection takes less processor time beside a store than beside a Go map
 // with the same keys. The absolute limit depends on the machine, and is checked by TestCollectionTable.
 func TestCollections(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	const n = 200_000
 	r := roundTrip(t, collections(newData(n), reside, oneMap))
 	require.Less(t, collectionOf(r, n, reside), collectionOf(r, n, oneMap))

@@ -4,11 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestLiveHitRatios checks that the hit ratio of types.Cache is at least otter's. Both use random hash seeds, so the
 // comparison has a tolerance, which is wider for short traces.
 func TestLiveHitRatios(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	const requestsPerEntry = 32
 	n, chance := 2000, 0.02
 	if *tableFlag {

@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestMemory is a smoke test of the memory measurements with few elements.
 func TestMemory(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	redis := oracle.StartRedis(t)
 	var r results
 	for _, w := range memoryWorkloads() {

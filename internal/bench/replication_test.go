@@ -32,6 +32,7 @@ func (f costs) median(name string) float64 { return median(f[name]) }
 // TestReplication compares the cost of a replica in Reside and redis-server. Without -table it is only a smoke
 // test. The subtests can be selected with -run, and the pipeline depth with -pipeline.
 func TestReplication(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	keys, turns, of := 2000, 1, map[string]costs{"Reside": {}, "redis-server": {}}
 	if *tableFlag {
 		keys, turns = 1_000_000, *turnsFlag

@@ -125,6 +125,7 @@ func number(t *testing.T, text string) int {
 
 // TestServers is a smoke test that runs every request kind against all servers.
 func TestServers(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	list := startServers(t)
 	d, err := compareServers(serverRun{pipeline: 4, requests: testenv.Long(10_000, 4000)}, list, requests(), 1)
 	require.NoError(t, err)
@@ -182,6 +183,7 @@ func TestSelectRequests(t *testing.T) {
 
 // TestHotKeyRequests checks that a hot key test writes one key, or one member of an emptied collection.
 func TestHotKeyRequests(t *testing.T) {
+	testenv.SkipShort(t, "runs benchmarks")
 	oracle.LookPath(t, "redis-benchmark")
 	addr := oracle.StartRedis(t)
 	redis, node := serverAt(t, addr), oracle.NodeAt(t, addr)

@@ -20,6 +20,7 @@ import (
 // TestEventsMatchRedis runs every script on a real redis-server with all keyspace notifications enabled, and on
 // Reside with both a listener and a subscriber. Each case must produce the same events in the same order.
 func TestEventsMatchRedis(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	requireAllSeen(t, compareScriptEvents(t, oracle.StartRedis(t), oracleScripts(t)))
 }

@@ -142,6 +142,7 @@ const (
 // TestHitsAndFrequenciesMatchRedis checks that each command counts the same keyspace hits, misses and per-key
 // accesses as in Redis.
 func TestHitsAndFrequenciesMatchRedis(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	redis := dial(t, oracle.StartRedis(t), 2)
 	defer redis.Close()

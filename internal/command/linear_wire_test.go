@@ -15,11 +15,13 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/server"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestLinearizableOverTheWire is like TestLinearizable, but each client has a connection. It also covers blocking
 // pops, transactions, WATCH and scripts.
 func TestLinearizableOverTheWire(t *testing.T) {
+	testenv.Slow(t)
 	for _, c := range []struct {
 		name      string
 		lines     func(id int, r *rand.Rand) []string

@@ -32,6 +32,7 @@ var commandsUpTo = map[string]string{
 // TestReplicasAfterCuts sends random write commands to the head of a replication chain and breaks the links at
 // random byte offsets. It checks that all nodes converge and that no disconnect causes a full sync.
 func TestReplicasAfterCuts(t *testing.T) {
+	testenv.Slow(t)
 	chains := []string{"reside reside reside"}
 	for _, other := range []string{"redis-6.0", "redis-7.0", "redis-8.0", "valkey-8.1"} {
 		chains = append(chains, "reside "+other+" reside", other+" reside "+other)

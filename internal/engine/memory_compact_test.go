@@ -15,6 +15,7 @@ import (
 // TestCompactionKeepsKeys writes and deletes keys in waves, so that heaps and object slots are compacted many
 // times. Lock-free reads run throughout, and a snapshot is read during some waves.
 func TestCompactionKeepsKeys(t *testing.T) {
+	testenv.Slow(t)
 	const keys = 2000
 	r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	e := newEngine(t, Options{Stripes: 2, Clock: newFakeClock()})

@@ -28,6 +28,7 @@ func loadTemp(t testing.TB, e *Engine, parts [][][]byte, position int64) *Engine
 
 // TestSwapDataDuringSnapshots calls SwapData repeatedly between transactions and snapshot steps.
 func TestSwapDataDuringSnapshots(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	whole := 0
 	for seed := range uint64(testenv.Long(2, 1)) {

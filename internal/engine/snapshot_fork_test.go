@@ -200,6 +200,7 @@ func huge(tb testing.TB, n int) *Engine {
 
 // TestForkSharesValues checks that the allocations of Fork do not depend on the size of the values.
 func TestForkSharesValues(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	allocated := func(n int) float64 {
 		e := huge(t, n)

@@ -113,6 +113,7 @@ func visitParts(t *testing.T, c *Snapshot, abandon bool) (all content) {
 // TestSnapshotMatchesJournal takes snapshots during concurrent transactions and compares each with an engine that
 // applied the journal up to the snapshot's position.
 func TestSnapshotMatchesJournal(t *testing.T) {
+	testenv.Slow(t)
 	options := Options{Stripes: 8, Databases: 3, Seed: 1}
 	e, log := newEngine(t, options), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })

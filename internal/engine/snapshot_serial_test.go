@@ -15,6 +15,7 @@ import (
 // TestSnapshotMatchesSerialReplay takes hundreds of snapshots (thousands with -long) during multi-key transactions.
 // Each is exported, loaded and compared with a serial replay of the journal up to its position.
 func TestSnapshotMatchesSerialReplay(t *testing.T) {
+	testenv.Slow(t)
 	cuts, seed := testenv.Long(300, 100), testenv.Seed(t)
 	if *longFlag {
 		cuts = 5000

@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/lua"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -129,6 +130,7 @@ func (s *server) evalRedis(source string, keys, args []string) string {
 
 // TestSnippets checks that each line of the Lua files in testdata has the same result as on redis-server.
 func TestSnippets(t *testing.T) {
+	testenv.Slow(t)
 	addr := oracle.StartRedis(t)
 	paths, err := filepath.Glob("testdata/*.lua")
 	require.NoError(t, err)

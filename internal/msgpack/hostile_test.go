@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // everything has fields of all kinds.
@@ -54,6 +56,7 @@ func targets() []any {
 // TestHostileBytes decodes input with oversized lengths or extreme nesting. It checks that allocation is
 // proportional to the input length and that short invalid input fails.
 func TestHostileBytes(t *testing.T) {
+	testenv.Slow(t)
 	const long = 1 << 17
 	for name, b := range map[string]string{
 		"list of 4G":           "\xdd\xff\xff\xff\xff",

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // subscriberGroup is a set of subscribers of one channel that read every message.
@@ -49,6 +50,7 @@ func (a *subscriberGroup) maxLag(sent int) int {
 // TestStalledSubscribersAreIsolated runs 100 subscribers, of which 10 never read and 10 disconnect. It checks that
 // the others receive every message and that the output buffers are bounded.
 func TestStalledSubscribersAreIsolated(t *testing.T) {
+	testenv.Slow(t)
 	const readers, stalled, leaving, messages, limit = 80, 10, 10, 2000, 1 << 20
 	s, addr := start(t, Options{})
 	patiently := func() *peer { // delivering to 100 subscribers is slow

@@ -106,6 +106,7 @@ func TestSubscriberHasNoIdleTimeout(t *testing.T) {
 // TestNoMessageAfterUnsubscribe checks that, with concurrent publishers, no message follows the reply that ends a
 // subscription.
 func TestNoMessageAfterUnsubscribe(t *testing.T) {
+	testenv.Slow(t)
 	for _, proto := range []string{"2", "3"} {
 		t.Run("RESP"+proto, func(t *testing.T) {
 			_, addr := start(t, Options{})

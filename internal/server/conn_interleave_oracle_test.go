@@ -46,6 +46,7 @@ func (r commandGenerator) lines(queuing bool) []string {
 // pauses and tracking. It checks that each client receives the same replies and pushes as from Redis, in the same
 // order.
 func TestInterleavedClientsMatchRedis(t *testing.T) {
+	testenv.Slow(t)
 	seed := testenv.Seed(t)
 	oracle, r := oracle.StartRedis(t), commandGenerator{rand.New(rand.NewPCG(seed, 0))}
 	_, subject := start(t, Options{Debug: true})

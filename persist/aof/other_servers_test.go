@@ -15,6 +15,7 @@ import (
 // TestImportFromOtherServers imports the AOF of other Redis and Valkey versions before and after a rewrite. Redis 6
 // writes a single file.
 func TestImportFromOtherServers(t *testing.T) {
+	testenv.Slow(t)
 	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		for _, preamble := range []string{"yes", "no"} {
 			t.Run(name+", preamble "+preamble, func(t *testing.T) {

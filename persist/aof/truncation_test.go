@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
 	"github.com/residedb/reside/store"
@@ -58,6 +59,7 @@ func loaded(t testing.TB, files map[string]string, last string) (shown string, l
 // Redis leaves the MULTI in the file without running it, while Reside truncates before it. An earlier file may only
 // end between two commands.
 func TestTruncationAtEveryByte(t *testing.T) {
+	testenv.Slow(t)
 	const base, incr = "appendonly.aof.1.base.aof", "appendonly.aof.1.incr.aof"
 	text := small[incr]
 	multi := int64(strings.Index(text, respCommand("MULTI")))

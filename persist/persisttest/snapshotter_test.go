@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -198,6 +199,7 @@ func anotherError(s persist.Snapshotter, ctx context.Context) (persist.SnapshotR
 
 // TestSnapshotterSuiteDetectsFaults runs the suite on implementations that each break one part of the contract.
 func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
+	testenv.Slow(t)
 	var keeps, turns chunkBuffer
 	var most int64
 	var shared []byte

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -112,6 +113,7 @@ func digest(t testing.TB, s *store.Store) string {
 
 // TestLoadFromRedis checks that a store loads files saved by redis-server with various encodings and options.
 func TestLoadFromRedis(t *testing.T) {
+	testenv.Slow(t)
 	for name, args := range map[string][]string{
 		"as it is":         {},
 		"idle times":       {"--maxmemory-policy", "allkeys-lru"},

@@ -19,6 +19,7 @@ import (
 // TestExportToOtherServers checks that other Redis and Valkey versions load an exported file with the same
 // contents, including hash field TTLs where the server supports them.
 func TestExportToOtherServers(t *testing.T) {
+	testenv.Slow(t)
 	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})
@@ -78,6 +79,7 @@ func requireAlike(t testing.TB, own, other *oracle.Client) {
 
 // TestLoadFromOtherServers checks that a store loads files saved by other Redis and Valkey versions.
 func TestLoadFromOtherServers(t *testing.T) {
+	testenv.Slow(t)
 	versions := map[string]int{"redis-6.0": 9, "redis-8.0": 12, "valkey-8.1": 11, "valkey-9.1": 80}
 	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		for _, compress := range testenv.Long([]string{"no", "yes"}, []string{"yes"}) {
@@ -108,6 +110,7 @@ func TestLoadFromOtherServers(t *testing.T) {
 // TestPayloadExchangeWithOtherServers checks that a store and another server can RESTORE each other's DUMP
 // payloads.
 func TestPayloadExchangeWithOtherServers(t *testing.T) {
+	testenv.Slow(t)
 	for _, name := range testenv.Short(oracle.OtherVersions(), []string{"redis-8.0"}) {
 		t.Run(name, func(t *testing.T) {
 			s := store.New(store.Options{})

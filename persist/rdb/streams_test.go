@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/store"
 )
@@ -121,6 +122,7 @@ func copyStreams(t testing.TB, from, to string) (refused []string) {
 // TestStreamsFromOtherServers checks that a stream loaded from a file or a DUMP payload has the same XINFO output
 // as on the server that wrote it. A stream from Redis 6.0 must be upgraded as Redis 7.0 upgrades it.
 func TestStreamsFromOtherServers(t *testing.T) {
+	testenv.Slow(t)
 	for _, name := range append([]string{"redis-server"}, oracle.OtherVersions()...) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

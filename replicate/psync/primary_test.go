@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/replicate/psync"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
@@ -25,6 +26,7 @@ const library = "#!lua name=lib\nredis.register_function('f', function() return 
 // TestStoresFollowEveryCommand checks that replication between stores loses nothing although it uses Redis 6.0
 // commands, not even the stream metadata of later versions.
 func TestStoresFollowEveryCommand(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)

@@ -185,6 +185,7 @@ var skippedScripts = map[string]bool{"redis-6.0 set.script": true, "redis-6.0 st
 // TestCopyOfEveryCommand runs the command scripts on a real server and checks that the copy is equal after each
 // script, for both the initial snapshot and the stream.
 func TestCopyOfEveryCommand(t *testing.T) {
+	testenv.Slow(t)
 	paths, err := filepath.Glob("../../internal/command/testdata/*.script")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/resp"
 )
 
@@ -71,6 +72,7 @@ func TestSnapshotDuringSlotImport(t *testing.T) {
 }
 
 func TestFollowsAClusterThatIsResharded(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, name := range []string{"valkey-8.1", "valkey-9.1"} {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/storetest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
@@ -58,6 +59,7 @@ func succeeded[T any](v T, err error) T {
 }
 
 func TestSameAsLocal(t *testing.T) {
+	testenv.Slow(t)
 	onTrios(t, func(t *testing.T, c trio) {
 		here := store.New(store.Options{})
 		t.Cleanup(func() { _ = here.Close() })

@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/splitargs"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // clusterRunner runs the commands of testdata/cluster.txt on a cluster.
@@ -109,6 +110,7 @@ func (s *clusterRunner) normalize(v oracle.Value, anyOrder bool) oracle.Value {
 }
 
 func TestClusterAsRedis(t *testing.T) {
+	testenv.Slow(t)
 	text, err := os.ReadFile("testdata/cluster.txt")
 	require.NoError(t, err)
 	for proto, coverage := range map[int]string{2: "yes", 3: "no"} {

@@ -59,6 +59,7 @@ func load(t *testing.T, s *store.Store) (stop func()) {
 }
 
 func TestFailover(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--cluster-node-timeout", "1000")
 	s := open(t, remote.Options{Wait: 1, Patience: time.Minute}, c.Addrs...)
@@ -81,6 +82,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestAllNodesAreKilled(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := oracle.StartCluster(t, valkeyOrRedis(t), 3, 1, "--appendonly", "yes", "--appendfsync", "always", "--cluster-node-timeout", "15000")
 	s := open(t, remote.Options{Patience: time.Minute}, c.Addrs...)
@@ -95,6 +97,7 @@ func TestAllNodesAreKilled(t *testing.T) {
 }
 
 func TestOnACluster(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := oracle.StartCluster(t, "", 3, 1)
 	s, ctx := open(t, remote.Options{}, c.Addrs[0]), t.Context()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/storetest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
 	"github.com/residedb/reside/store/remote"
@@ -39,6 +40,9 @@ func TestSameAsLocal(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "reside" {
+				testenv.Slow(t)
+			}
 			t.Parallel()
 			here, far := local(t), start(t)
 			storetest.CompareScenarios(t, here, far)

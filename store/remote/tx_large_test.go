@@ -173,6 +173,7 @@ func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
 }
 
 func TestUpdateReceivesFewBytes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var o remote.Options
 	received := countReads(&o)

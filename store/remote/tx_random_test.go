@@ -6,6 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/storetest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 )
@@ -15,6 +16,7 @@ var transactions = flag.Int("transactions", 600, "number of transactions that Te
 // TestUpdateSameAsLocal runs the same random transactions on a local and on a remote store. Each call must return the
 // same results, and the keys must have the same contents afterwards.
 func TestUpdateSameAsLocal(t *testing.T) {
+	testenv.Slow(t)
 	large := func(t *testing.T, addrs ...string) *store.Store {
 		s := open(t, remote.Options{}, addrs...)
 		remote.TreatKeysAsLarge(s)

@@ -115,6 +115,7 @@ func writeWire(t *testing.T, nc net.Conn, replies *bufio.Reader, r *rand.Rand, s
 // TestWriteStormStaysWithinMaxMemory checks the bounds that store.Options.MaxMemory documents for accounted memory
 // and for the process.
 func TestWriteStormStaysWithinMaxMemory(t *testing.T) {
+	testenv.Slow(t)
 	const limit = 32 << 20
 	type stormCase struct {
 		policy store.Policy

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -21,6 +22,7 @@ var errDisk = syscall.EIO
 // must never be lost, later writes must be rejected without effect, and reads must continue. Once the disk works,
 // the store must recover by itself with all in-memory data.
 func TestFaultAtEveryCall(t *testing.T) {
+	testenv.Slow(t)
 	const forever = 1 << 30
 	for _, failing := range []int{1, 4, forever} {
 		for _, policy := range []durable.Policy{durable.Always, durable.EverySecond} {

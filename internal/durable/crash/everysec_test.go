@@ -9,12 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 )
 
 // TestEverySecondLossWindow cuts the power at and between calls, also during saves and on a disk whose calls take
 // seconds. The lost writes must span at most one second, which on a fast disk is the last second.
 func TestEverySecondLossWindow(t *testing.T) {
+	testenv.Slow(t)
 	for name, slow := range map[string]bool{"quick": false, "slow": true} {
 		t.Run(name, func(t *testing.T) {
 			seeds(t, 8, func(t *testing.T, rng *rand.Rand) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/durable"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -50,6 +51,7 @@ func (w *simulation) step(rng *rand.Rand) {
 // TestPowerCutsUnderLoad cuts the power or kills the process at a random call during concurrent writes, reads and
 // saves, and repeats this on the recovered store.
 func TestPowerCutsUnderLoad(t *testing.T) {
+	testenv.Slow(t)
 	for name, policy := range map[string]durable.Policy{"always": durable.Always, "never": durable.Never} {
 		t.Run(name, func(t *testing.T) {
 			seeds(t, 8, func(t *testing.T, rng *rand.Rand) {

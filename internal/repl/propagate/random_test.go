@@ -14,10 +14,12 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestRandomHistories checks that real replicas match the source after random transactions that use every mutator.
 func TestRandomHistories(t *testing.T) {
+	testenv.Slow(t)
 	replicas := startReplicas(t)
 	count := map[effect.Op]int{}
 	for seed := range uint64(8) {

@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestScripts checks that real replicas match the source after each case of the command, EVAL and FCALL scripts. A
 // replica is skipped if the case needs a newer version.
 func TestScripts(t *testing.T) {
+	testenv.Slow(t)
 	replicas := startReplicas(t)
 	for _, pattern := range []string{"../../command/testdata/*.script", "../../server/testdata/eval*.script", "../../server/testdata/function*.script"} {
 		paths, err := filepath.Glob(pattern)

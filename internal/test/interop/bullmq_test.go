@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // nodeProgram returns a command that runs Node.js with the packages that .ci/node installs. It skips the test if
@@ -30,6 +32,7 @@ func nodeProgram(t *testing.T, args ...string) *exec.Cmd {
 
 // TestBullMQ runs a Node.js test suite that uses BullMQ queues.
 func TestBullMQ(t *testing.T) {
+	testenv.Slow(t)
 	eachServer(t, "", func(t *testing.T, addr string) {
 		_, port, err := net.SplitHostPort(addr)
 		require.NoError(t, err)

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/redistest"
 )
 
@@ -35,6 +36,7 @@ type clusterClient func(t *testing.T, addr string) (call func(words []string) st
 // TestClientsSeeSameRepliesFromFakeCluster compares the replies of a fake and a real cluster before, during and
 // after a slot migration.
 func TestClientsSeeSameRepliesFromFakeCluster(t *testing.T) {
+	testenv.Slow(t)
 	oracle := oracle.StartCluster(t, "", 3, 1)
 	fake := redistest.NewCluster(t, redistest.ClusterOptions{Replicas: 1, Ports: true})
 	for name, client := range map[string]clusterClient{

@@ -125,6 +125,7 @@ func (g *group) loadByHandles(t *testing.T) *writer {
 // TestSentinelPromotes kills primaries under load. Writes acknowledged by WAIT must survive, clients must recover
 // by themselves, and the old primary must rejoin as a replica.
 func TestSentinelPromotes(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	program, took := serverProgram(t), make([]time.Duration, *groups**promotions)
 	t.Cleanup(func() {
@@ -161,6 +162,7 @@ func TestSentinelPromotes(t *testing.T) {
 // TestSentinelGroupRecoversFromFullRestart kills all nodes and sentinels, and checks that the group recovers from
 // the only persistent node.
 func TestSentinelGroupRecoversFromFullRestart(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	program := serverProgram(t)
 	for name, kept := range map[string]int{"the primary": 0, "a replica": 2} {

@@ -46,7 +46,7 @@ func walkTree(t *testing.T, fn func(name string)) {
 			return err
 		case d.IsDir() && (d.Name() == ".git" || d.Name() == ".bin"):
 			return filepath.SkipDir
-		case d.Name() == ".git": // a file in a linked worktree
+		case d.Name() == ".git" || d.Name() == ".bin": // a file or a link in a linked worktree
 			return nil
 		case !d.IsDir():
 			name, err := filepath.Rel(root, p)

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"flag"
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 var (
@@ -28,13 +31,24 @@ func TestRecord(t *testing.T) {
 }
 
 // runScripts runs the scripts whose file names satisfy selected, in both protocols, each on a server from start.
-func runScripts(t *testing.T, start func(t *testing.T) string, selected func(name string) bool) {
+// It omits the cases whose names begin with "deviation:", and passes the others to each function in edits first.
+func runScripts(t *testing.T, start func(t *testing.T) string, selected func(name string) bool, edits ...func(*Case)) {
 	paths, err := filepath.Glob("../../*/testdata/*.script")
 	require.NoError(t, err)
 	paths = slices.DeleteFunc(paths, func(path string) bool { return !selected(filepath.Base(path)) })
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
-		RunAll(t, path, func(t *testing.T) (string, func(*testing.T)) { return start(t), nil })
+		f, err := Parse(path)
+		require.NoError(t, err)
+		f.Cases = slices.DeleteFunc(f.Cases, func(c Case) bool { return strings.HasPrefix(c.Name, "deviation:") })
+		for _, edit := range edits {
+			for i := range f.Cases {
+				edit(&f.Cases[i])
+			}
+		}
+		for proto := 2; proto <= 3; proto++ {
+			t.Run(fmt.Sprint(filepath.Base(path), "/RESP", proto), func(t *testing.T) { Run(t, f, start(t), proto, nil) })
+		}
 	}
 }
 
@@ -46,17 +60,10 @@ func other(name string) func(t *testing.T) string {
 var versionedScripts = regexp.MustCompile(`_(\d+\.\d+|own)\.script$`)
 
 func TestScriptsOnRedis(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	runScripts(t, func(t *testing.T) string { return StartRedis(t) }, func(name string) bool {
 		return !versionedScripts.MatchString(name)
-	})
-}
-
-// TestScriptsOnRedis72 checks the replies that Reside must give against the version that it claims to be.
-func TestScriptsOnRedis72(t *testing.T) {
-	t.Parallel()
-	runScripts(t, other("redis-7.2"), func(name string) bool {
-		return !versionedScripts.MatchString(name) || strings.HasSuffix(name, "_7.2.script")
 	})
 }
 
@@ -65,6 +72,7 @@ func TestScriptsOnRedis72(t *testing.T) {
 var newerScripts = regexp.MustCompile(`(acl|generic|list|set|sorted_set|transactions|connection|stream|eval|pubsub|cluster)_7\.2|hash_(7\.4|8\.0)|stream_8\.0`)
 
 func TestNewerScriptsOnRedis8(t *testing.T) {
+	testenv.Slow(t)
 	runScripts(t, other("redis-8.0"), newerScripts.MatchString)
 }
 

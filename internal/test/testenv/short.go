@@ -1,6 +1,6 @@
 // Package testenv provides tests with their random seed and selects how much work they do. A test has three forms:
 //
-//   - The short form, with go test -short, is for quick checks and for slow builds such as the race detector's.
+//   - The short form, with go test -short, is the README's. It is also for emulators and the race detector.
 //   - The usual form is that of a plain go test.
 //   - The long form, with RESIDE_LONG=1, runs every night. It adds rounds, larger inputs and more server versions.
 //
@@ -14,7 +14,7 @@ import (
 
 // Short returns short if the tests run with -short, and full otherwise.
 func Short[T any](full, short T) T {
-	if testing.Short() {
+	if isShort() {
 		return short
 	}
 	return full
@@ -31,7 +31,7 @@ func Long[T any](long, usual T) T {
 // SkipShort skips the test under -short. The skip message is "not with -short: it " followed by reason.
 func SkipShort(t testing.TB, reason string) {
 	t.Helper()
-	if testing.Short() {
+	if isShort() {
 		t.Skip("not with -short: it " + reason)
 	}
 }
@@ -42,6 +42,15 @@ func Sequential(t testing.TB) {
 	t.Helper()
 	if raceEnabled {
 		SkipShort(t, "makes one call at a time, so the race detector adds little")
+	}
+}
+
+// Slow marks a test that takes seconds of CPU time. It is skipped under -short, except with the race detector, which
+// runs only the short form before a change lands.
+func Slow(t testing.TB) {
+	t.Helper()
+	if !raceEnabled {
+		SkipShort(t, "is slow")
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // terminal opens a pseudo-terminal and returns both ends.
@@ -32,6 +34,7 @@ func terminal(t *testing.T) (screen, tty *os.File) {
 // TestProgress checks the progress bar on a terminal. It slows the commands by delaying the reads of their output.
 // shell.exits checks that no bar is printed without a terminal.
 func TestProgress(t *testing.T) {
+	testenv.Slow(t)
 	sh := newShell(t)
 	s := sh.serve("--dir data --appendonly yes")
 	for i := range 100 {

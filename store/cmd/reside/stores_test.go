@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -171,6 +172,7 @@ func (sh *shell) redisCheckAOF(line string) bool {
 }
 
 func TestCheckAndFixAsRedis(t *testing.T) {
+	testenv.Slow(t)
 	sh := newShell(t)
 	set := commands("SET a 1")
 	whole := "#TS:1700000000\r\n" + set + "#TS:1700000005\r\n" + commands("MULTI", "INCR a", "ODD.COMMAND", "EXEC") + set

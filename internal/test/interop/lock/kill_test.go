@@ -23,6 +23,7 @@ var rounds = flag.Int("rounds", 0, "how often the kill tests inject each kind of
 // TestKills checks that leases never overlap and that tokens increase, while processes contend for a lock, holders are
 // killed or disconnected, and a server that persists every write is killed and restarted.
 func TestKills(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for name, command := range map[string]func(t *testing.T, port, dir string) *exec.Cmd{
 		"directory": func(t *testing.T, port, dir string) *exec.Cmd {

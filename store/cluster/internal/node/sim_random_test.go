@@ -32,6 +32,7 @@ func TestSimulation(t *testing.T) {
 }
 
 func TestSimulationIsDeterministic(t *testing.T) {
+	testenv.Slow(t)
 	first := testenv.Seed(t)
 	traces := map[uint64]bool{}
 	for i := range uint64(testenv.Short(2, 1)) {
