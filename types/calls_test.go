@@ -26,12 +26,13 @@ type methodSuite[H any] struct {
 }
 
 func (f methodSuite[H]) test(t *testing.T) {
-	t.Run("all are here", f.coversAllMethods)
-	t.Run("another type", f.wrongType)
-	t.Run("missing key", f.missingKey)
-	t.Run("must not start", f.canceledOrClosed)
-	t.Run("codec that uses the store", f.withReentrantCodec)
-	t.Run("transactions", f.inTransactions)
+	run := func(name string, test func(*testing.T)) { t.Run(name, func(t *testing.T) { synctest.Test(t, test) }) }
+	run("all are here", f.coversAllMethods)
+	run("another type", f.wrongType)
+	run("missing key", f.missingKey)
+	run("must not start", f.canceledOrClosed)
+	run("codec that uses the store", f.withReentrantCodec)
+	run("transactions", f.inTransactions)
 }
 
 // filled returns a handle for key after populating it with f.fill.
@@ -148,7 +149,7 @@ func waitShort[T any](ctx context.Context, wait func(context.Context) (T, error)
 	if ctx.Err() != nil {
 		return wait(ctx)
 	}
-	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond) // allow for a busy machine
+	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond) // in virtual time
 	defer cancel()
 	if v, err = wait(short); err == context.DeadlineExceeded {
 		err = nil

@@ -50,3 +50,12 @@ func TestSameAsLocal(t *testing.T) {
 		})
 	}
 }
+
+// TestSameAsLocalWithTwoErrors uses a seed that gives Hash.ExpireFields both a negative TTL and a key of another type.
+func TestSameAsLocalWithTwoErrors(t *testing.T) {
+	testenv.Slow(t)
+	t.Setenv("RESIDE_SEED", "9326624815102984964")
+	t.Run("valkey-9.1", func(t *testing.T) {
+		storetest.CompareCalls(t, local(t), open(t, remote.Options{}, oracle.StartOther(t, "valkey-9.1")), 12000, true)
+	})
+}

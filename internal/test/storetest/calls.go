@@ -54,8 +54,9 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 			continue
 		}
 		got, failed := b.run(t.Context())
-		if strings.HasSuffix(t.Name(), "valkey-9.1") && strings.HasSuffix(a.name, ".GetExpire") && errors.Is(failed, store.ErrExpiry) {
-			continue // Valkey 9 validates the TTL of GETEX before it looks at the key
+		if strings.HasSuffix(t.Name(), "valkey-9.1") && errors.Is(failed, store.ErrExpiry) && a.hasInvalidTTL() &&
+			(errors.Is(err, store.ErrWrongType) || strings.HasSuffix(a.name, ".GetExpire")) {
+			continue // Valkey 9 validates a TTL before it looks at the key, and Redis afterwards
 		}
 		if (want != got || kindOf(err) != kindOf(failed)) && !differ[a.name] {
 			differ[a.name] = true
@@ -110,6 +111,15 @@ type call struct {
 	name, key string
 	f         reflect.Value
 	args      []reflect.Value
+}
+
+// hasInvalidTTL reports whether one of the call's arguments is a negative TTL.
+func (c call) hasInvalidTTL() bool {
+	return slices.ContainsFunc(c.args[1:], func(v reflect.Value) bool {
+		d, _ := reflect.TypeAssert[time.Duration](v)
+		e, _ := reflect.TypeAssert[types.Expiry](v)
+		return d < 0 || e == types.After(-1)
+	})
 }
 
 func (c call) runWithoutBlocking(ctx context.Context) (string, error) {
