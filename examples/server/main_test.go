@@ -233,6 +233,9 @@ const requests = 4000
 
 // TestBenchmark runs every default test of redis-benchmark but XADD.
 func TestBenchmark(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: it is slow")
+	}
 	p := start(t)
 	n := requests
 	if os.Getenv("RESIDE_LONG") == "1" {

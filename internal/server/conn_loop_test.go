@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/residedb/reside/internal/durable"
 	"github.com/residedb/reside/internal/test/testenv"
 )

@@ -80,6 +80,7 @@ func fill(t testing.TB, c *oracle.Client) {
 // TestSaveLoadsInRedis checks that a saved dump.rdb passes redis-check-rdb and that redis-server loads the same
 // contents from it.
 func TestSaveLoadsInRedis(t *testing.T) {
+	testenv.Slow(t)
 	check := oracle.LookPath(t, "redis-check-rdb")
 	for name, o := range map[string]rdb.Options{"plain": {}, "compressed": {Compress: true}, "version 10": {Version: 10}} {
 		t.Run(name, func(t *testing.T) {

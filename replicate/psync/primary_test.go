@@ -284,8 +284,8 @@ func heap() int {
 func TestBacklogEndsWithoutReplicas(t *testing.T) {
 	t.Parallel()
 	p, r := inMemory(t), inMemory(t)
-	p.Must("CONFIG SET repl-backlog-ttl 1")
 	link := behindProxy(t, p.Node, r.Node)
+	p.Must("CONFIG SET repl-backlog-ttl 1")
 	link.Route("")
 	p.Await("repl_backlog_active", "0")
 	p.Must("SET unseen 1")

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
@@ -81,11 +82,13 @@ func TestOpenAndCloseLeaveNoGoroutine(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	o := singleNode()
 	o.Size, o.Peers = 3, cluster.List()
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	_, err := cluster.Open(ctx, o)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "needs 3 nodes")
+	testenv.TimeSensitive(t, 100*time.Millisecond, func(t testing.TB, timeout time.Duration) {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		_, err := cluster.Open(ctx, o)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "needs 3 nodes")
+	})
 
 	c := testcluster.Start(t, 3, nil)
 	writeKeys(t, c.Nodes[0].Store(), 10)

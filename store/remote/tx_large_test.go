@@ -149,6 +149,7 @@ func (c readCounter) Read(b []byte) (int, error) {
 
 // TestUpdateTouchesElementsOfLargeKeys forbids the download of any key, and compares with a local store.
 func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const n = 1500
 	here, far := local(t), open(t, remote.Options{MaxTxKeySize: 4096}, oracle.StartRedis(t))
@@ -235,6 +236,7 @@ func TestUpdateNamesKeyThatIsTooLarge(t *testing.T) {
 
 // TestMessagesInUpdateSameAsLocal runs random consumer loops in transactions. Idle times are either zero or an hour.
 func TestMessagesInUpdateSameAsLocal(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	hereClock, farClock := redistest.NewClock(time.Time{}), redistest.NewClock(time.Time{})
 	here := store.New(store.Options{Clock: hereClock})

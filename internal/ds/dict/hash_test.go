@@ -8,11 +8,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestTagsAreSpread hashes typical and adversarial key patterns. It checks that tags collide no more often than by
 // chance and that their top byte is uniform.
 func TestTagsAreSpread(t *testing.T) {
+	testenv.Slow(t)
 	const n = 200_000
 	r := rand.New(rand.NewPCG(1, 2))
 	for name, key := range map[string]func(i int) string{

@@ -206,6 +206,7 @@ func serveWithReplica(t *testing.T, primary *store.Store, log *oracle.LogBuffer)
 // TestSoak runs real clients with values of mixed sizes against a persistent store that evicts and has a replica.
 // ".ci/run -full soak" runs it for ten minutes.
 func TestSoak(t *testing.T) {
+	testenv.Slow(t)
 	d := *soakTime
 	if d == 0 {
 		d = testenv.Short(3*time.Second, time.Second)

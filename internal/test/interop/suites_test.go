@@ -3,6 +3,7 @@ package interop
 import (
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,7 +20,7 @@ import (
 )
 
 // TestSuitesOfLibraries runs the test suites of third-party libraries against Reside, changing only the server
-// address.
+// address and the shortest TTLs.
 func TestSuitesOfLibraries(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command, which builds in the usual way")
 	server := func(t *testing.T) string { return startReside(t, "") }
@@ -35,7 +36,13 @@ func TestSuitesOfLibraries(t *testing.T) {
 			t.Parallel()
 			source := readSource(t, moduleDir(t, suite.module), suite.file)
 			require.Equal(t, 1, strings.Count(source, suite.address))
-			runSuite(t, map[string]string{"suite_test.go": strings.Replace(source, suite.address, suite.start(t), 1)})
+			testenv.TimeSensitive(t, 500*time.Millisecond, func(attempt testing.TB, ttl time.Duration) {
+				source := strings.Replace(source, suite.address, suite.start(t), 1)
+				if strings.HasSuffix(suite.module, "/redislock") { // its locks last from 5 to 50 ms
+					source = strings.ReplaceAll(source, "time.Millisecond", fmt.Sprintf("time.Duration(%d)", ttl/50))
+				}
+				runSuite(attempt, map[string]string{"suite_test.go": source})
+			})
 		})
 	}
 }
@@ -62,7 +69,7 @@ func TestSuiteOfRedsync(t *testing.T) {
 	runSuite(t, files)
 }
 
-func readSource(t *testing.T, dir, name string) string {
+func readSource(t testing.TB, dir, name string) string {
 	b, err := os.ReadFile(filepath.Join(dir, name))
 	require.NoError(t, err)
 	return string(b)
@@ -77,7 +84,7 @@ func moduleDir(t *testing.T, module string) string {
 
 // runSuite runs the tests in files in a temporary module with the same requirements as this one. It skips
 // ConcurrentAccess, which takes half a minute.
-func runSuite(t *testing.T, files map[string]string) {
+func runSuite(t testing.TB, files map[string]string) {
 	dir := t.TempDir()
 	files["go.mod"], files["go.sum"] = readSource(t, ".", "go.mod"), readSource(t, ".", "go.sum")
 	for name, source := range files {
@@ -90,7 +97,7 @@ func runSuite(t *testing.T, files map[string]string) {
 }
 
 // runGo runs the go command in dir with the workspace disabled, and returns its output.
-func runGo(t *testing.T, dir string, args ...string) string {
+func runGo(t testing.TB, dir string, args ...string) string {
 	c := exec.CommandContext(t.Context(), "go", args...)
 	c.Dir, c.Env = dir, append(os.Environ(), "GOWORK=off", "REDIS_URI=") // limiter's tests would otherwise connect to REDIS_URI
 	out, err := c.CombinedOutput()
@@ -99,7 +106,7 @@ func runGo(t *testing.T, dir string, args ...string) string {
 }
 
 // requirePasses checks that the go test output out shows at least one passing test.
-func requirePasses(t *testing.T, out string) {
+func requirePasses(t testing.TB, out string) {
 	passed := strings.Count(out, "\n--- PASS")
 	require.Positive(t, passed)
 	t.Log(passed, "tests")

@@ -75,6 +75,7 @@ func connectInMemory(t *testing.T, s *store.Store, r *rand.Rand) net.Conn {
 // TestPipelines checks that a pipeline split at random offsets has the same replies and effects as its commands
 // sent one by one.
 func TestPipelines(t *testing.T) {
+	testenv.Slow(t)
 	r := newRand(t)
 	w := newWorkload(r)
 	for range testenv.Long(10, 1) {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
 	"github.com/residedb/reside/types"
@@ -73,6 +74,7 @@ func TestUsageErrors(t *testing.T) {
 }
 
 func TestAdministration(t *testing.T) {
+	testenv.Slow(t)
 	t.Setenv(secretEnv, testcluster.Secret)
 	c := testcluster.Start(t, 3, nil)
 	node, dir := c.Nodes[c.Leader(0)], t.TempDir()
