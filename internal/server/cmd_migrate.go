@@ -1,12 +1,12 @@
 package server
 
 import (
-	"errors"
 	"net"
 	"strconv"
 	"strings"
 	"syscall"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -110,7 +110,7 @@ func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
 	in := s.dialConfig()
 	in.Timeout = millis(orElse(a.timeout > 0, a.timeout, 1000))
 	to, err := in.Connect(s.ctx, net.JoinHostPort(string(a.host), string(a.port)))
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	if neterr.Is(err, syscall.ECONNREFUSED) {
 		return "", errWriting // Redis learns of the refusal only when it writes
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -191,7 +192,7 @@ func TestHookRefusesConnections(t *testing.T) {
 		require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 		_, err = nc.Read(make([]byte, 1))
 	}
-	require.ErrorIs(t, err, syscall.ECONNRESET)
+	require.True(t, neterr.Is(err, syscall.ECONNRESET), err)
 }
 
 func TestHookReceivesClientAndCommand(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/server"
 )
@@ -153,7 +154,7 @@ func (c *Cluster) Dial(ctx context.Context, _, address string) (net.Conn, error)
 func (c *Cluster) DialCtx(ctx context.Context, address string, d *net.Dialer, config *tls.Config) (net.Conn, error) {
 	i := slices.Index(c.addrs, address)
 	if i < 0 || c.group.Map().Node(i).Failed {
-		return nil, &net.OpError{Op: "dial", Net: memory, Addr: addr(address), Err: syscall.ECONNREFUSED}
+		return nil, &net.OpError{Op: "dial", Net: memory, Addr: addr(address), Err: neterr.Simulate(syscall.ECONNREFUSED)}
 	}
 	return c.nodes[i].DialCtx(ctx, address, d, config)
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire/bufconn"
 	"github.com/residedb/reside/store/resp"
@@ -38,7 +39,7 @@ func (s *Server) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	from := &sender{addr: addr(fmt.Sprintf("client:%d", s.dialed.Add(1)))}
 	o := bufconn.Options{Window: window, Server: addr("redistest:6379"), Client: from}
 	if s.closed.Load() || s.faults.refuses() {
-		return nil, &net.OpError{Op: "dial", Net: memory, Addr: o.Server, Err: syscall.ECONNREFUSED}
+		return nil, &net.OpError{Op: "dial", Net: memory, Addr: o.Server, Err: neterr.Simulate(syscall.ECONNREFUSED)}
 	}
 	client, server := bufconn.New(o)
 	s.runLabeled(func() { s.resp.ServeConn(server) })

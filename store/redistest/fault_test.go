@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -197,7 +198,7 @@ func TestFaultRefusesConnections(t *testing.T) {
 	if err == nil { // Dial may succeed before the fake rejects the connection
 		_, err = newPeer(t, nc, err).Read(make([]byte, 1))
 	}
-	require.ErrorIs(t, err, syscall.ECONNRESET)
+	require.True(t, neterr.Is(err, syscall.ECONNRESET), err)
 	require.Equal(t, 2, rule.Fired())
 	before.do("PING", "+PONG\r\n")
 	dial(t, s).do("PING", "+PONG\r\n")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/types"
@@ -48,7 +49,7 @@ func TestAddrIsARealPort(t *testing.T) {
 	dial(t, s).do("GET k", "$1\r\nv\r\n")
 	s.Close()
 	_, err = net.Dial("tcp", addr)
-	require.ErrorIs(t, err, syscall.ECONNREFUSED)
+	require.True(t, neterr.Is(err, syscall.ECONNREFUSED), err)
 }
 
 func TestNoPortUntilAskedFor(t *testing.T) {

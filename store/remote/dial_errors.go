@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/command"
 )
 
@@ -29,7 +30,7 @@ func (c *conn) dialFailure(err error, timedOut bool) *failure {
 	}
 	var untrusted *tls.CertificateVerificationError
 	var plain tls.RecordHeaderError
-	closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	closed := errors.Is(err, io.EOF) || neterr.Is(err, syscall.ECONNRESET, syscall.EPIPE)
 	switch inHandshake := c.raw != nil && c.lifetime == nil; {
 	case errors.As(err, &untrusted):
 		return &failure{outcome: notSent, err: c.cannotConnect(err, "set RootCAs or ServerName in Options.TLS")}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"github.com/residedb/reside/internal/base/neterr"
 )
 
 // SocketPerm is the file mode of a UNIX socket created by Listen. Only the user that the process runs as can
@@ -65,5 +67,5 @@ func isStale(path string) bool {
 	if err == nil {
 		_ = c.Close()
 	}
-	return errors.Is(err, syscall.ECONNREFUSED)
+	return neterr.Is(err, syscall.ECONNREFUSED)
 }

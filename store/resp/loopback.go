@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/wire/transport"
 )
 
@@ -20,7 +21,7 @@ func listenLocal(port string) (net.Listener, error) {
 	port = cmp.Or(port, "0")
 	for n := 1; ; n++ {
 		l, err := listenOnAll(port)
-		if port != "0" || n == tries || !errors.Is(err, syscall.EADDRINUSE) {
+		if port != "0" || n == tries || !neterr.Is(err, syscall.EADDRINUSE) {
 			return l, err
 		}
 	}
@@ -61,14 +62,9 @@ func closeAll(listeners []net.Listener) (err error) {
 }
 
 // isAddrUnavailable reports whether err means that the machine does not have the address, usually because IPv6 is
-// disabled. The numeric codes are the Windows equivalents.
+// disabled.
 func isAddrUnavailable(err error) bool {
-	for _, e := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EPROTONOSUPPORT, 10049, 10047, 10043} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	return neterr.Is(err, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EPROTONOSUPPORT)
 }
 
 // A multiListener is a net.Listener that accepts connections on several addresses.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
@@ -244,7 +245,7 @@ func TestLocalPortInUse(t *testing.T) {
 		taken, err := net.Listen("tcp", net.JoinHostPort(h, "0"))
 		require.NoError(t, err)
 		_, err = Listen(fmt.Sprintf(":%d", taken.Addr().(*net.TCPAddr).Port))
-		require.ErrorIs(t, err, syscall.EADDRINUSE)
+		require.True(t, neterr.Is(err, syscall.EADDRINUSE), err)
 		require.NoError(t, taken.Close())
 	}
 }

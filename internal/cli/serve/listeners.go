@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/server"
 )
 
@@ -58,7 +59,7 @@ func (ls *listeners) update(endpoints []Endpoint) error {
 		}
 	}
 	added, err := ls.listen(endpoints, kept)
-	if errors.Is(err, syscall.EADDRINUSE) && overlap(obsolete, endpoints) {
+	if neterr.Is(err, syscall.EADDRINUSE) && overlap(obsolete, endpoints) {
 		remove(obsolete)
 		if added, err = ls.listen(endpoints, kept); err != nil {
 			ls.open = kept
@@ -90,7 +91,7 @@ func (ls *listeners) listen(endpoints []Endpoint, kept []*listener) (added []*li
 		switch l, err := d.listen(); {
 		case err == nil:
 			added = append(added, &listener{Listener: l, endpoint: d})
-		case d.optional && !errors.Is(err, syscall.EADDRINUSE):
+		case d.optional && !neterr.Is(err, syscall.EADDRINUSE):
 			fmt.Fprintln(ls.out, "An optional address is left out:", err)
 		default:
 			remove(added)

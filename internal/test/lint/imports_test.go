@@ -25,6 +25,8 @@ func layers() []row {
 	return []row{
 		{"internal/base/invariants", nil}, // any package may import it
 		{"internal/base/asynclog", nil},   // any package may import it
+		{"internal/base/neterr", nil},     // any package may import it
+		{"internal/base/fpmath", nil},     // any package may import it
 		{"internal/test/lint", nil},
 		{"internal/test/compat", nil},  // tests only
 		{"internal/test/traffic", nil}, // tests only
@@ -181,5 +183,6 @@ func tableName(quoted string) (pkg string, ok bool) {
 }
 
 func (r row) allows(pkg string) bool {
-	return pkg == "internal/base/invariants" || pkg == "internal/base/asynclog" || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
+	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath"}
+	return slices.Contains(universal, pkg) || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
 }

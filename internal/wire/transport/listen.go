@@ -5,6 +5,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/residedb/reside/internal/base/neterr"
 )
 
 // Accept calls handle for each connection that l accepts. It retries temporary errors with exponential backoff. It
@@ -36,7 +38,7 @@ const (
 func isTemporary(err error) bool {
 	var system syscall.Errno
 	if errors.As(err, &system) {
-		return system != syscall.EBADF && system != syscall.ENOTSOCK && system != syscall.EINVAL
+		return !neterr.Is(system, syscall.EBADF, syscall.ENOTSOCK, syscall.EINVAL)
 	}
 	var other interface{ Temporary() bool }
 	return errors.As(err, &other) && other.Temporary()
