@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/residedb/reside/internal/command/arg"
@@ -95,7 +96,7 @@ func lcs(tx *engine.Tx, a LCSArgs) (r LCSResult, err error) {
 	r.Len = t.len
 	if !a.Len {
 		r.Text = make([]byte, 0, r.Len)
-		t.trace(&r, int(a.MinLen))
+		t.trace(&r, int(min(max(a.MinLen, 0), math.MaxInt)))
 	}
 	return r, nil
 }

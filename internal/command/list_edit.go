@@ -112,7 +112,7 @@ func lrem(tx *engine.Tx, a LRemArgs) (int64, error) {
 	if l == nil {
 		return 0, err
 	}
-	n, err := tx.ListRemove(a.Key, int(max(a.Count, math.MinInt64+1)), a.Element)
+	n, err := tx.ListRemove(a.Key, int(min(max(a.Count, -math.MaxInt), math.MaxInt)), a.Element)
 	return int64(n), err
 }
 

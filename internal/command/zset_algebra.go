@@ -138,7 +138,7 @@ func newSource(e *engine.Entry) (source, error) {
 
 // weighted returns score times the source's weight. Infinity times zero is zero.
 func (s *source) weighted(score float64) float64 {
-	if f := score * s.weight; !math.IsNaN(f) {
+	if f := float64(score * s.weight); !math.IsNaN(f) {
 		return f
 	}
 	return 0
@@ -201,7 +201,7 @@ func zinterN(a *ZAlgebraArgs, list []source, n int64) *zset.ZSet {
 			if !ok {
 				return true
 			}
-			total = a.aggregate(total, score*list[i+1].weight) // a NaN product makes a sum 0, and is ignored by MIN and MAX
+			total = a.aggregate(total, float64(score*list[i+1].weight)) // a NaN product makes a sum 0, and is ignored by MIN and MAX
 		}
 		common.Put(m, total, unpacked)
 		return n == 0 || int64(common.Len()) < n

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"slices"
 
 	"github.com/residedb/reside/internal/ds/list"
@@ -304,7 +305,7 @@ func applyListInsert(tx *Tx, k Key, ef *effect.Effect) error {
 }
 
 func applyListRemove(tx *Tx, k Key, ef *effect.Effect) error {
-	_, err := tx.ListRemove(k, int(ef.Ints[0]), ef.Blobs[0])
+	_, err := tx.ListRemove(k, int(min(max(ef.Ints[0], -math.MaxInt), math.MaxInt)), ef.Blobs[0])
 	return err
 }
 

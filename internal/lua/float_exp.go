@@ -3,6 +3,8 @@ package lua
 import (
 	"math"
 	"math/bits"
+
+	"github.com/residedb/reside/internal/base/fpmath"
 )
 
 var (
@@ -16,11 +18,11 @@ var (
 func wideLog(x float64) wide {
 	m, k := math.Frexp(x)
 	if m < math.Sqrt2/2 {
-		m, k = 2*m, k-1
+		m, k = float64(2*m), k-1
 	}
 	s := wide{hi: m - 1}.div(exactSum(m, 1)) // log(m) = 2 atanh(s)
 	half := s.mul(atanhSeries.at(s.mul(s)))
-	return ln2.times(float64(k)).add(wide{2 * half.hi, 2 * half.lo})
+	return ln2.times(float64(k)).add(wide{float64(2 * half.hi), float64(2 * half.lo)})
 }
 
 // roundedExp returns e^x for the double-double number x, rounded to a float64.
@@ -96,7 +98,7 @@ func pow(x, y float64) float64 {
 	case y != y:
 		return y
 	case x == 0 || math.IsInf(x, 0) || math.IsInf(y, 0):
-		return math.Pow(x, y)
+		return limitPow(x, y)
 	case x > 0:
 		return positivePow(x, y)
 	case y != math.Trunc(y):
@@ -105,6 +107,20 @@ func pow(x, y float64) float64 {
 		return -positivePow(-x, y)
 	}
 	return positivePow(-x, y)
+}
+
+// limitPow returns x^y if x is zero or either number is infinite. y must not be zero.
+func limitPow(x, y float64) (r float64) {
+	switch a := math.Abs(x); {
+	case a == 1:
+		return 1
+	case (a > 1) == (y > 0):
+		r = math.Inf(1)
+	}
+	if math.Abs(math.Mod(y, 2)) == 1 {
+		return math.Copysign(r, x)
+	}
+	return r
 }
 
 // positivePow returns x^y for finite numbers and x > 0.
@@ -161,9 +177,9 @@ func sinh(x float64) float64 {
 	case a >= hyperbolicLarge:
 		return math.Copysign(halfExp(a), x)
 	}
-	t := math.Expm1(a)
+	t := fpmath.Expm1(a)
 	if a < 1 {
-		return math.Copysign((2*t-t*t/(t+1))/2, x)
+		return math.Copysign((float64(2*t)-t*t/(t+1))/2, x)
 	}
 	return math.Copysign((t+t/(t+1))/2, x)
 }
@@ -175,11 +191,11 @@ func cosh(x float64) float64 {
 	case a >= hyperbolicLarge:
 		return halfExp(a)
 	case a < math.Ln2/2:
-		t := math.Expm1(a)
+		t := fpmath.Expm1(a)
 		return 1 + t*t/(2*(1+t))
 	default:
 		e := exponential(a)
-		return e/2 + 0.5/e
+		return float64(e/2) + 0.5/e
 	}
 }
 
@@ -190,9 +206,9 @@ func tanh(x float64) float64 {
 	case a >= hyperbolicLarge:
 		return math.Copysign(1, x)
 	case a >= 1:
-		return math.Copysign(1-2/(math.Expm1(2*a)+2), x)
+		return math.Copysign(1-2/(fpmath.Expm1(2*a)+2), x)
 	default:
-		t := math.Expm1(-2 * a)
+		t := fpmath.Expm1(-2 * a)
 		return math.Copysign(t/(t+2), x)
 	}
 }

@@ -3,6 +3,8 @@ package lua
 import (
 	"math"
 	"math/bits"
+
+	"github.com/residedb/reside/internal/base/fpmath"
 )
 
 var (
@@ -50,7 +52,7 @@ func reduceAngle(x float64) (r wide, quadrant int) {
 	}
 	scale := 0x1p-62
 	for _, w := range p {
-		r = r.add(orderedSum(float64(w>>32)*0x1p32*scale, float64(uint32(w))*scale))
+		r = r.add(orderedSum(float64(float64(w>>32)*0x1p32*scale), float64(float64(uint32(w))*scale)))
 		scale *= 0x1p-64
 	}
 	return r.mul(unit), quadrant
@@ -102,13 +104,13 @@ func tan(x float64) float64 {
 }
 
 // angle returns atan2(y, x), the angle of the point (x, y). The caller must ensure that y >= 0 and that the point
-// is at a distance of about 1 from the origin. angle refines the result of math.Atan2 by one step of Newton's
+// is at a distance of about 1 from the origin. angle refines the result of fpmath.Atan2 by one step of Newton's
 // method.
 func angle(y, x wide) float64 {
-	a := math.Atan2(y.hi, x.hi)
+	a := fpmath.Atan2(y.hi, x.hi)
 	r, quadrant := reduceAngle(a)
 	s, c := wideSin(r, quadrant), wideSin(r, quadrant+1)
-	return a + y.mul(c).add(x.mul(s).neg()).hi/(x.hi*c.hi+y.hi*s.hi)
+	return a + y.mul(c).add(x.mul(s).neg()).hi/(float64(x.hi*c.hi)+float64(y.hi*s.hi))
 }
 
 func atan2(y, x float64) float64 {
@@ -119,7 +121,7 @@ func atan2(y, x float64) float64 {
 	case x != x:
 		return x
 	case y == 0 || x == 0 || math.IsInf(y, 0) || math.IsInf(x, 0):
-		return math.Atan2(y, x)
+		return fpmath.Atan2(y, x)
 	case x > 0 && a/x < 0x1p-60:
 		return y / x
 	}

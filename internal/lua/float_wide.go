@@ -43,17 +43,18 @@ func (a wide) add(b wide) wide {
 
 func (a wide) mul(b wide) wide {
 	p := exactProduct(a.hi, b.hi)
-	return orderedSum(p.hi, p.lo+(a.hi*b.lo+a.lo*b.hi))
+	return orderedSum(p.hi, p.lo+(float64(a.hi*b.lo)+float64(a.lo*b.hi)))
 }
 
 func (a wide) times(b float64) wide {
 	p := exactProduct(a.hi, b)
-	return orderedSum(p.hi, p.lo+a.lo*b)
+	return orderedSum(p.hi, p.lo+float64(a.lo*b))
 }
 
 func (a wide) div(b wide) wide {
 	q := a.hi / b.hi
-	return orderedSum(q, (math.FMA(-q, b.hi, a.hi)+a.lo-q*b.lo)/b.hi)
+	remainder := math.FMA(-q, b.hi, a.hi)
+	return orderedSum(q, (remainder+a.lo-float64(q*b.lo))/b.hi)
 }
 
 func (a wide) sqrt() wide {
@@ -88,12 +89,12 @@ func newSeries(precise, n int, divisor func(i int) float64) series {
 func (s series) at(x wide) wide {
 	var hi, lo float64
 	for i := len(s.tail) - 1; i >= 0; i-- {
-		hi = hi*x.hi + s.tail[i]
+		hi = float64(hi*x.hi) + s.tail[i]
 	}
 	for i := len(s.head) - 1; i >= 0; i-- {
 		p := exactProduct(hi, x.hi)
 		sum := orderedSum(s.head[i].hi, p.hi)
-		hi, lo = sum.hi, lo*x.hi+(hi*x.lo+p.lo+sum.lo+s.head[i].lo)
+		hi, lo = sum.hi, float64(lo*x.hi)+(float64(hi*x.lo)+p.lo+sum.lo+s.head[i].lo)
 	}
 	return orderedSum(hi, lo)
 }
@@ -108,3 +109,20 @@ func factorial(n int) float64 {
 
 // invalid returns the NaN of an invalid operation on amd64, which prints as "-nan".
 func invalid() float64 { return math.Copysign(math.NaN(), -1) }
+
+// fixNaN returns r, the result of an arithmetic operation on a and b. If r is a NaN, whose sign depends on the
+// processor, it returns the NaN that amd64 gives: the first operand that is a NaN, or else a negative one.
+func fixNaN(r, a, b float64) float64 {
+	switch {
+	case r == r:
+		return r
+	case a != a:
+		return a
+	case b != b:
+		return b
+	}
+	return math.Float64frombits(0xfff8 << 48)
+}
+
+func plus(a, b float64) float64  { return fixNaN(a+b, a, b) }
+func minus(a, b float64) float64 { return fixNaN(a-b, a, b) }

@@ -29,7 +29,7 @@ func (g *gen) arithLocal(e *exp) eval {
 		return func(f *frame) value {
 			x, y := f.r[a], f.r[b]
 			if x.isNumber() && y.isNumber() {
-				return number(x.float() - y.float())
+				return number(minus(x.float(), y.float()))
 			}
 			return f.arith(expSub, x, y, sa, sb)
 		}
@@ -37,7 +37,7 @@ func (g *gen) arithLocal(e *exp) eval {
 	return func(f *frame) value {
 		x, y := f.r[a], f.r[b]
 		if x.isNumber() && y.isNumber() {
-			return number(x.float() + y.float())
+			return number(plus(x.float(), y.float()))
 		}
 		return f.arith(expAdd, x, y, sa, sb)
 	}
@@ -51,7 +51,7 @@ func addNumber(op expOp, a int, y float64, sa, sb *site) eval {
 	return func(f *frame) value {
 		x := f.r[a]
 		if x.isNumber() {
-			return number(x.float() + by)
+			return number(plus(x.float(), by))
 		}
 		return f.arith(op, x, number(y), sa, sb)
 	}

@@ -103,7 +103,7 @@ func (f *frame) step(c *cursor, state, vars []value, pos *site) (ok bool) {
 	if fn := state[0]; state[1].n == kindTable && (fn == f.in.next || fn == f.in.inext) {
 		t := state[1].table()
 		if fn == f.in.inext && state[2].isNumber() {
-			i := int(state[2].float()) + 1
+			i := int(int32(toInt(state[2].float()))) + 1
 			vars[0], vars[1] = number(float64(i)), t.getInt(i)
 			return !vars[1].isNil()
 		}

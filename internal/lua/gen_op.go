@@ -28,7 +28,7 @@ func (g *gen) arith(e *exp) eval {
 			x := a(f)
 			y := b(f)
 			if x.isNumber() && y.isNumber() {
-				return number(x.float() + y.float())
+				return number(plus(x.float(), y.float()))
 			}
 			return f.arith(expAdd, x, y, sa, sb)
 		}
@@ -37,7 +37,7 @@ func (g *gen) arith(e *exp) eval {
 			x := a(f)
 			y := b(f)
 			if x.isNumber() && y.isNumber() {
-				return number(x.float() - y.float())
+				return number(minus(x.float(), y.float()))
 			}
 			return f.arith(expSub, x, y, sa, sb)
 		}
@@ -67,7 +67,7 @@ func (g *gen) arithConst(e *exp, a eval, sa, sb *site) eval {
 		return func(f *frame) value {
 			x := a(f)
 			if x.isNumber() {
-				return number(x.float() + by)
+				return number(plus(x.float(), by))
 			}
 			return f.arith(op, x, number(y), sa, sb)
 		}

@@ -104,13 +104,13 @@ func (in *Interp) store(t *table, k, v value) {
 func compute(op expOp, a, b float64) float64 {
 	switch op {
 	case expAdd:
-		return a + b
+		return plus(a, b)
 	case expSub:
-		return a - b
+		return minus(a, b)
 	case expMul:
-		return a * b
+		return fixNaN(a*b, a, b)
 	case expDiv:
-		return a / b
+		return fixNaN(a/b, a, b)
 	case expMod:
 		return modulo(a, b)
 	case expPow:
@@ -121,7 +121,7 @@ func compute(op expOp, a, b float64) float64 {
 
 // modulo returns Lua's a % b, which is a - floor(a/b)*b. The explicit float64 conversion keeps the Go compiler from
 // fusing the multiplication and subtraction, so that the product is rounded as in C Lua.
-func modulo(a, b float64) float64 { return a - float64(math.Floor(a/b)*b) }
+func modulo(a, b float64) float64 { return fixNaN(a-float64(math.Floor(a/b)*b), a, b) }
 
 // arith is the slow path of arithmetic: it converts strings to numbers or calls a metamethod. sa and sb describe
 // the operands for error messages.

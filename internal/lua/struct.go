@@ -177,7 +177,7 @@ func structUnpack(in *Interp, args []value) []value {
 				if len(ret) == 0 || !ret[len(ret)-1].isNumber() {
 					in.fail("format 'c0' needs a previous size")
 				}
-				size = int(toUint(ret[len(ret)-1].float()))
+				size = int(min(toUint(ret[len(ret)-1].float()), math.MaxInt))
 				ret = ret[:len(ret)-1]
 				need(size)
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -106,6 +107,9 @@ func okReply(w *wire.Writer) { w.SimpleString("OK") }
 // server.
 func debugSleep(c *conn, _ *engine.Tx, args [][]byte) (replyFunc, error) {
 	seconds, _ := strconv.ParseFloat(string(args[0]), 64)
+	if !(0 < seconds && seconds < math.MaxInt64/1e9) {
+		seconds = 0 // converting it would give different results on different processors
+	}
 	timer := time.NewTimer(time.Duration(seconds * float64(time.Second)))
 	c.sock.HandOver()
 	<-timer.C

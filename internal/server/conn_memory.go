@@ -60,7 +60,7 @@ func setClientMemory(d *draft, v string) error {
 func (s *Server) clientMemoryLimit() int64 {
 	limit := s.settings.Load().clientMemory
 	if limit < 0 {
-		limit = int64(float64(s.eng.Config().MaxMemory) * float64(-limit) / 100)
+		limit = int64(min(float64(s.eng.Config().MaxMemory)*float64(-limit)/100, 1<<62))
 	}
 	if limit == 0 {
 		return 0

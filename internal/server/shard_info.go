@@ -138,8 +138,8 @@ func (s shardStatistics) Keyspace(db int) (sum engine.Keyspace) {
 		k := e.Keyspace(db)
 		sum.Keys += k.Keys
 		sum.Volatile += k.Volatile
-		ttl += float64(k.AvgTTL) * float64(k.Volatile)
+		ttl += float64(float64(k.AvgTTL) * float64(k.Volatile))
 	}
-	sum.AvgTTL = int64(ttl / float64(max(sum.Volatile, 1)))
+	sum.AvgTTL = int64(min(ttl/float64(max(sum.Volatile, 1)), 1<<63-1024))
 	return sum
 }

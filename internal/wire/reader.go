@@ -199,7 +199,7 @@ func (r *Reader) bulkLimit() int64 {
 	if r.Limits.Bulk == 0 {
 		return DefaultBulk
 	}
-	return r.Limits.Bulk
+	return min(r.Limits.Bulk, math.MaxInt/2) // buffer sizes must fit an int
 }
 
 // header reads a line such as "*3" or "$5" and returns its number. It returns a protocol error with the text

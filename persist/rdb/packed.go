@@ -172,7 +172,7 @@ func zipValue(b []byte, t *intFormatter) (v []byte, size int, why string) {
 	default:
 		return zipInt(b, t)
 	}
-	if n > len(b)-head {
+	if n < 0 || n > len(b)-head { // negative if it overflows a 32-bit int
 		return nil, 0, cut
 	}
 	return b[head : head+n], head + n, ""

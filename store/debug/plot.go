@@ -124,7 +124,10 @@ func (s series) draw(points []point, window time.Duration, top float64) line {
 // decimalTop returns a round number that is at least x, and whose half is round too.
 func decimalTop(x float64) float64 {
 	x = max(x, 2)
-	unit := math.Pow(10, math.Floor(math.Log10(x)))
+	unit := 1.0
+	for x/unit >= 10 {
+		unit *= 10
+	}
 	if x <= 4*unit {
 		return math.Ceil(x/unit) * unit
 	}

@@ -1,6 +1,7 @@
 package dump
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -82,7 +83,7 @@ func (o *Options) Summary(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(sum.ByType, func(a, b group) int { return int(b.Bytes - a.Bytes) })
+	slices.SortFunc(sum.ByType, func(a, b group) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	return o.Print(sum)
 }
 
@@ -110,7 +111,7 @@ func (o *Options) count(ctx context.Context, sum *summary, db int, in *store.Sto
 
 // addBiggest inserts b into the list of the biggest keys, which holds at most limit entries.
 func (sum *summary) addBiggest(b bigKey, limit int) {
-	i, _ := slices.BinarySearchFunc(sum.Biggest, b, func(a, b bigKey) int { return int(b.Bytes - a.Bytes) })
+	i, _ := slices.BinarySearchFunc(sum.Biggest, b, func(a, b bigKey) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	if i >= limit {
 		return
 	}

@@ -1,6 +1,10 @@
 package geohash
 
-import "math"
+import (
+	"math"
+
+	"github.com/residedb/reside/internal/base/fpmath"
+)
 
 // Area is a search area around a center point: a circle, or a box bounded by two circles of latitude.
 type Area struct {
@@ -32,7 +36,7 @@ func Box(center Point, width, height, unit float64) Area {
 }
 
 // withMargin returns degrees plus a small margin for rounding errors.
-func withMargin(degrees float64) float64 { return degrees*(1+1e-9) + 1e-9 }
+func withMargin(degrees float64) float64 { return float64(degrees*(1+1e-9)) + 1e-9 }
 
 // narrow sets a.lat and a.lon, the greatest differences in latitude and longitude that a point may have from the
 // area's center, so that they enclose a circle of radius meters.
@@ -40,7 +44,7 @@ func (a *Area) narrow(radius float64) {
 	a.lat = withMargin(degrees(radius / earthRadius))
 	a.lon = 360
 	if top := math.Abs(a.center.Lat) + a.lat; top < 90 {
-		a.lon = withMargin(degrees(math.Asin(math.Sin(radius/earthRadius) / math.Cos(radians(a.center.Lat)))))
+		a.lon = withMargin(degrees(fpmath.Asin(sin(radius/earthRadius) / cos(radians(a.center.Lat)))))
 	}
 }
 
@@ -58,8 +62,8 @@ func (a *Area) Narrow(radius float64) {
 // are angle radians apart. The points must be no closer to a pole than latitude lat.
 func lonSpan(angle, lat float64) float64 {
 	if lat < 90 && angle < math.Pi {
-		if half := math.Sin(angle/2) / math.Cos(radians(lat)); half < 1 {
-			return withMargin(2 * degrees(math.Asin(half)))
+		if half := sin(angle/2) / cos(radians(lat)); half < 1 {
+			return withMargin(2 * degrees(fpmath.Asin(half)))
 		}
 	}
 	return 360
@@ -91,7 +95,7 @@ func (a *Area) bounds() (sw, ne Point) {
 	if a.center.Lat < 0 {
 		edge = a.center.Lat - up
 	}
-	aside := degrees(a.width / earthRadius / math.Cos(radians(edge)))
+	aside := degrees(a.width / earthRadius / cos(radians(min(math.Abs(edge), 135)))) // larger areas do not use the bounds
 	return Point{a.center.Lon - aside, a.center.Lat - up}, Point{a.center.Lon + aside, a.center.Lat + up}
 }
 

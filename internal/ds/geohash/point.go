@@ -62,7 +62,7 @@ func Text(score float64) (text [11]byte) {
 }
 
 // radians converts degrees to radians.
-func radians(degrees float64) float64 { return degrees * (math.Pi / 180) }
+func radians(degrees float64) float64 { return float64(degrees * (math.Pi / 180)) }
 
 // degrees converts radians to degrees.
 func degrees(radians float64) float64 { return radians / (math.Pi / 180) }

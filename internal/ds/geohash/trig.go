@@ -1,6 +1,10 @@
 package geohash
 
-import "math"
+import (
+	"math"
+
+	"github.com/residedb/reside/internal/base/fpmath"
+)
 
 // This file implements trigonometric functions that round as accurately as the C library, using double-double
 // arithmetic. Redis stores their results with all digits, and math.Sin and related functions are often off by one
@@ -25,7 +29,7 @@ func add(a, b float64) pair {
 
 // mul returns the exact product of a and b.
 func mul(a, b float64) pair {
-	p := a * b
+	p := float64(a * b)
 	return pair{p, math.FMA(a, b, -p)}
 }
 
@@ -34,21 +38,22 @@ func mul(a, b float64) pair {
 func sine(x pair) pair {
 	square := mul(x.hi, x.hi)
 	s := square.hi
-	rest := s * s * (1./120 - s*(1./5040-s*(1./362880-s*(1./39916800-s*(1./6227020800-s*(1./1307674368000-s/355687428096000))))))
+	last := 1./1307674368000 - s/355687428096000
+	rest := float64(s * s * fpmath.Polynomial(-s, 1./120, 1./5040, 1./362880, 1./39916800, 1./6227020800, last))
 	third := mul(s, -sixthHi)
-	third.lo -= s*sixthLo + square.lo*sixthHi
+	third.lo -= float64(s*sixthLo) + float64(square.lo*sixthHi)
 	sum := add(third.hi, rest) // sin(x)/x - 1
 	part := mul(x.hi, sum.hi)
 	y := add(x.hi, part.hi)
-	return add(y.hi, y.lo+part.lo+x.hi*(sum.lo+third.lo)+x.lo*(1-s/2))
+	return add(y.hi, y.lo+part.lo+float64(x.hi*(sum.lo+third.lo))+float64(x.lo*(1-float64(s/2))))
 }
 
 // cosine returns the cosine of x, for x up to π/4, as 1 - 2·sin²(x/2).
 func cosine(x pair) float64 {
 	half := sine(pair{x.hi / 2, x.lo / 2})
 	square := mul(half.hi, half.hi)
-	y := add(1, -2*square.hi)
-	return y.hi + (y.lo - 2*(square.lo+2*half.hi*half.lo))
+	y := add(1, float64(-2*square.hi))
+	return y.hi + (y.lo - float64(2*(square.lo+float64(2*half.hi*half.lo))))
 }
 
 // subtractFrom returns (hi + lo) - x. x must be within a factor of two of hi, which makes hi - x exact.
@@ -67,7 +72,7 @@ func sin(x float64) float64 {
 	return sine(subtractFrom(piHi, piLo, x)).hi
 }
 
-// cos returns the cosine of x, for x in [-π/2, π/2].
+// cos returns the cosine of x, for x in [-3π/4, 3π/4].
 func cos(x float64) float64 {
 	if x = math.Abs(x); x <= math.Pi/4 {
 		return cosine(pair{x, 0})
@@ -84,7 +89,7 @@ func asin(y float64) float64 {
 	// Use asin(y) = π/2 - asin(√(1-y²)).
 	sum := add(1, y)
 	square := mul(1-y, sum.hi)
-	square.lo += (1 - y) * sum.lo
+	square.lo += float64((1 - y) * sum.lo)
 	root := math.Sqrt(square.hi)
 	if root == 0 {
 		return math.Pi / 2
@@ -94,10 +99,10 @@ func asin(y float64) float64 {
 	return left.hi + (left.lo + (piLo/2 - a.lo))
 }
 
-// refineAsin returns the arcsine of y, which must not be close to 1, as the result of math.Asin plus one Newton
+// refineAsin returns the arcsine of y, which must not be close to 1, as the result of fpmath.Asin plus one Newton
 // correction.
 func refineAsin(y pair) pair {
-	guess := math.Asin(y.hi)
+	guess := fpmath.Asin(y.hi)
 	s := sine(pair{guess, 0})
-	return pair{guess, ((y.hi - s.hi) - s.lo + y.lo) / math.Sqrt(1-y.hi*y.hi)}
+	return pair{guess, ((y.hi - s.hi) - s.lo + y.lo) / math.Sqrt(1-float64(y.hi*y.hi))}
 }
