@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -76,7 +77,7 @@ func TestOpenRejectsLockedDirectory(t *testing.T) {
 	s := open(t, dir, store.Durability{})
 	_, err := store.Open(dir, store.Options{})
 	require.ErrorIs(t, err, persist.ErrLocked)
-	require.ErrorContains(t, err, dir)
+	require.ErrorContains(t, err, strconv.Quote(dir))
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, dir, store.Durability{}).Close())
 }

@@ -131,7 +131,7 @@ func TestHashRemove(t *testing.T) {
 
 func TestHashAdd(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	h := newHash(t, s, "h", pair{"word", "x"}, pair{"most", fmt.Sprint(math.MaxInt64)}, pair{"f", "1.5"})
+	h := newHash(t, s, "h", pair{"word", "x"}, pair{"most", fmt.Sprint(int64(math.MaxInt64))}, pair{"f", "1.5"})
 	for _, want := range []int64{3, 6} {
 		n, err := h.Add(ctx, "n", 3)
 		require.NoError(t, err)

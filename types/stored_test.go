@@ -126,6 +126,22 @@ func (x *storedExt) UnmarshalMsgpack(b []byte) error { x.n = b[0]; return nil }
 
 var _ encoding.TextMarshaler = storedText("")
 
+// intsForm is like form for a short []int. It leaves out the last numbers if they overflow a 32-bit int.
+func intsForm(name string, numbers []int64, stored string) storedForm {
+	var ints []int
+	for _, n := range numbers {
+		switch {
+		case int64(int(n)) == n:
+			ints = append(ints, int(n))
+		case int64(uint32(n)) == n:
+			stored = string([]byte{stored[0] - 1}) + stored[1:len(stored)-5]
+		default:
+			stored = string([]byte{stored[0] - 1}) + stored[1:len(stored)-9]
+		}
+	}
+	return form(name, ints, stored)
+}
+
 func storedForms() []storedForm {
 	at := func(sec, nsec int64) time.Time { return time.Unix(sec, nsec).UTC() }
 	one, two := 1, ""
@@ -143,8 +159,8 @@ func storedForms() []storedForm {
 		form("address", netip.MustParseAddr("10.0.0.1"), "\x0a\x00\x00\x01"),
 
 		form("numbers", storedNumbers{-1, -2, -3, -4, -5, 1, 2, 3, 4, 5, 1.5, 2.5, true, time.Second}, "\x8e\xa1I\xff\xa2I8\xd0\xfe\xa3I16\xd1\xff\xfd\xa3I32\xd2\xff\xff\xff\xfc\xa3I64\xd3\xff\xff\xff\xff\xff\xff\xff\xfb\xa1U\x01\xa2U8\xcc\x02\xa3U16\xcd\x00\x03\xa3U32\xce\x00\x00\x00\x04\xa3U64\xcf\x00\x00\x00\x00\x00\x00\x00\x05\xa3F32\xca?\xc0\x00\x00\xa3F64\xcb@\x04\x00\x00\x00\x00\x00\x00\xa1B\xc3\xa1D\xd3\x00\x00\x00\x00;\x9a\xca\x00"),
-		form("small numbers", []int{0, 127, 128, 255, 256, 65535, 65536, math.MaxUint32, math.MaxUint32 + 1, math.MaxInt64}, "\x9a\x00\x7f\xcc\x80\xcc\xff\xcd\x01\x00\xcd\xff\xff\xce\x00\x01\x00\x00\xce\xff\xff\xff\xff\xcf\x00\x00\x00\x01\x00\x00\x00\x00\xcf\x7f\xff\xff\xff\xff\xff\xff\xff"),
-		form("negative numbers", []int{-1, -32, -33, -128, -129, -32768, -32769, math.MinInt32, math.MinInt32 - 1, math.MinInt64}, "\x9a\xff\xe0\xd0\xdf\xd0\x80\xd1\xff\x7f\xd1\x80\x00\xd2\xff\xff\x7f\xff\xd2\x80\x00\x00\x00\xd3\xff\xff\xff\xff\x7f\xff\xff\xff\xd3\x80\x00\x00\x00\x00\x00\x00\x00"),
+		intsForm("small numbers", []int64{0, 127, 128, 255, 256, 65535, 65536, math.MaxUint32, math.MaxUint32 + 1, math.MaxInt64}, "\x9a\x00\x7f\xcc\x80\xcc\xff\xcd\x01\x00\xcd\xff\xff\xce\x00\x01\x00\x00\xce\xff\xff\xff\xff\xcf\x00\x00\x00\x01\x00\x00\x00\x00\xcf\x7f\xff\xff\xff\xff\xff\xff\xff"),
+		intsForm("negative numbers", []int64{-1, -32, -33, -128, -129, -32768, -32769, math.MinInt32, math.MinInt32 - 1, math.MinInt64}, "\x9a\xff\xe0\xd0\xdf\xd0\x80\xd1\xff\x7f\xd1\x80\x00\xd2\xff\xff\x7f\xff\xd2\x80\x00\x00\x00\xd3\xff\xff\xff\xff\x7f\xff\xff\xff\xd3\x80\x00\x00\x00\x00\x00\x00\x00"),
 		form("floats", []float64{0, math.Copysign(0, -1), math.Inf(1), math.MaxFloat64}, "\x94\xcb\x00\x00\x00\x00\x00\x00\x00\x00\xcb\x80\x00\x00\x00\x00\x00\x00\x00\xcb\x7f\xf0\x00\x00\x00\x00\x00\x00\xcb\x7f\xef\xff\xff\xff\xff\xff\xff"),
 		form("names", storedNames{Plain: "a", Short: "b", Before: "c", JSON: "d"}, "\x84\xa5Plain\xa1a\xa1s\xa1b\xa3now\xa1c\xa4JSON\xa1d"),
 		form("names, all", storedNames{Maybe: "e"}, "\x85\xa5Plain\xa0\xa1s\xa0\xa5Maybe\xa1e\xa3now\xa0\xa4JSON\xa0"),

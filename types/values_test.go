@@ -2,6 +2,7 @@ package types_test
 
 import (
 	"fmt"
+	"math"
 	"math/big"
 	"net/netip"
 	"net/url"
@@ -106,7 +107,7 @@ func TestTimesAreInUTC(t *testing.T) {
 // TestNumbersInAny checks that integers of any size decode into an interface as int64.
 func TestNumbersInAny(t *testing.T) {
 	h, ctx := types.NewHash[string, any](newStore(t), "h"), t.Context()
-	for _, n := range []int{5, 500, 50_000, 5_000_000_000, -5, -500} {
+	for _, n := range []int{5, 500, 50_000, min(5_000_000_000, math.MaxInt), -5, -500} {
 		_, err := h.Set(ctx, "n", n)
 		require.NoError(t, err)
 		v, _, err := h.Get(ctx, "n")

@@ -140,7 +140,10 @@ func TestBadTLSFlags(t *testing.T) {
 }
 
 func TestUnixSocketFlags(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "reside.sock")
+	dir, dirErr := os.MkdirTemp("", "") //nolint:usetesting // on macOS, t.TempDir is too long for a socket
+	require.NoError(t, dirErr)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	path := filepath.Join(dir, "reside.sock")
 	p := start(t, "-unixsocket", path, "-unixsocketperm", "770")
 	line, err := p.more.ReadString('\n')
 	require.NoError(t, err)

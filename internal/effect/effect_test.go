@@ -67,7 +67,7 @@ func TestMalformed(t *testing.T) {
 		"unknown flag":          {byte(Delete), 2, 0, 0, 0, 0},
 		"a billion blobs":       {byte(Delete), 0, 0, 0, 0, 0x80, 0x94, 0xeb, 0xdc, 0x03},
 		"a blob beyond the end": {byte(Delete), 0, 0, 200, 1, 'k'},
-		"absurd database":       Append(nil, false, Delete, math.MaxInt64, nil, nil, nil),
+		"absurd database":       Append(nil, false, Delete, -1, nil, nil, nil),
 		"number without end":    {byte(Delete), 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
 	} {
 		effects, err := read(b)

@@ -241,8 +241,12 @@ func TestClosed(t *testing.T) {
 		_, err = f.Write(b)
 		require.ErrorIs(t, err, fs.ErrClosed)
 		_, err = f.Size()
-		require.ErrorIs(t, err, fs.ErrClosed)
-		require.ErrorIs(t, f.Truncate(0), fs.ErrClosed)
+		for _, err := range []error{err, f.Truncate(0)} {
+			require.Error(t, err)
+			if runtime.GOOS != "windows" { // where os.File.Stat reports an invalid handle
+				require.ErrorIs(t, err, fs.ErrClosed)
+			}
+		}
 		require.ErrorIs(t, f.Sync(), fs.ErrClosed)
 		require.ErrorIs(t, f.Close(), fs.ErrClosed)
 	})

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -56,7 +57,11 @@ func TestMappedFile(t *testing.T) {
 // TestGuardedSurvivesTruncatedMapping checks that Guarded recovers from memory faults but not from other panics.
 func TestGuardedSurvivesTruncatedMapping(t *testing.T) {
 	memory, path := mapFile(t, 1<<20)
-	require.NoError(t, os.Truncate(path, 0))
+	err := os.Truncate(path, 0)
+	if err != nil && runtime.GOOS == "windows" {
+		t.Skip("Windows does not truncate a mapped file")
+	}
+	require.NoError(t, err)
 	require.False(t, vfs.Guarded(func() { copy(memory[100_000:], make([]byte, 50_000)) }))
 	require.False(t, vfs.Guarded(func() { memory[0] = 1 }))
 	require.Panics(t, func() { vfs.Guarded(func() { panic("a mistake") }) })

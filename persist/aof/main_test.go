@@ -41,7 +41,7 @@ func redisStartupError(t testing.TB, dir string) string {
 	bin := oracle.LookPath(t, "redis-server")
 	ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, "--appendonly", "yes", "--dir", dir, "--port", "0", "--unixsocket", filepath.Join(dir, "socket")).CombinedOutput()
+	out, err := exec.CommandContext(ctx, bin, "--appendonly", "yes", "--dir", dir, "--port", "0", "--unixsocket", filepath.Join(testenv.SocketDir(t), "socket")).CombinedOutput()
 	require.Error(t, err, "%s", out)
 	require.NoError(t, ctx.Err(), "it has started: %s", out)
 	return string(out)

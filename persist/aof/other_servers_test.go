@@ -35,7 +35,7 @@ func TestImportFromOtherServers(t *testing.T) {
 					at, ok, err := s.ExpireTime(t.Context(), "set")
 					require.NoError(t, err)
 					require.True(t, ok)
-					require.EqualValues(t, 4000000000123, at.UnixMilli())
+					require.Equal(t, int64(4000000000123), at.UnixMilli())
 				}
 				runSome(t, c)
 				check()

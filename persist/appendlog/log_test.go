@@ -47,7 +47,7 @@ func TestAnEmptyDirectory(t *testing.T) {
 // TestExtremeRecordValues covers the limits of positions and clocks, and empty and very long effects.
 func TestExtremeRecordValues(t *testing.T) {
 	m := vfs.NewMem()
-	const most = 1<<63 - 1
+	const most int64 = 1<<63 - 1
 	want := []persist.Record{
 		{Position: most - 4, Clock: 1<<63 - 1, Effects: []byte{}},
 		{Position: most - 3, Clock: -1 << 63, Effects: []byte("x")},

@@ -190,7 +190,7 @@ func TestFarFutureFieldTTLIsClamped(t *testing.T) {
 	s, err := openFile(t, b)
 	require.NoError(t, err)
 	own := dial(t, serve(t, s))
-	require.Equal(t, strconv.Itoa(1<<46-1), do(t, own, "HPEXPIRETIME", "h", "FIELDS", "1", "f").Elems[0].Text)
+	require.Equal(t, strconv.FormatInt(1<<46-1, 10), do(t, own, "HPEXPIRETIME", "h", "FIELDS", "1", "f").Elems[0].Text)
 	to := t.TempDir()
 	f, err := os.Create(filepath.Join(to, rdb.FileName))
 	require.NoError(t, err)

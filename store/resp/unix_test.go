@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -40,7 +41,7 @@ func dialUnix(t *testing.T, path string) *peer {
 }
 
 func TestUnixSocket(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "reside.sock")
+	path := filepath.Join(testenv.SocketDir(t), "reside.sock")
 	cert, _ := certificate(t, serverAuth)
 	srv := startUnix(t, path, Options{TLS: tlsConfig(cert)})
 	p := dialUnix(t, path)
@@ -72,7 +73,7 @@ func TestUnixSocket(t *testing.T) {
 }
 
 func TestUnixSocketPermissions(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(testenv.SocketDir(t), "s")
 	for _, perm := range []fs.FileMode{SocketPerm, 0o770, 0o777} {
 		if runtime.GOOS == "linux" {
 			l, err := (&net.ListenConfig{Control: withPerm(0o700)}).Listen(within(t, testTimeout), "unix", path)
@@ -99,7 +100,7 @@ func permissions(t *testing.T, path string) fs.FileMode {
 // TestStaleSocket checks that Listen replaces the socket file of a killed process, but not that of a running
 // server.
 func TestStaleSocket(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(testenv.SocketDir(t), "s")
 	l, err := ListenUnix(path, SocketPerm)
 	require.NoError(t, err)
 	l.(*net.UnixListener).SetUnlinkOnClose(false)
@@ -116,7 +117,7 @@ func TestStaleSocket(t *testing.T) {
 }
 
 func TestSocketReplacesNoOtherFile(t *testing.T) {
-	dir := t.TempDir()
+	dir := testenv.SocketDir(t)
 	path := filepath.Join(dir, "precious")
 	require.NoError(t, os.WriteFile(path, []byte("text"), 0o600))
 	_, err := Listen("unix:" + path)

@@ -150,14 +150,14 @@ func TestTokensIncreaseWhateverTheClockDoes(t *testing.T) {
 		require.NoError(t, lease.Release(t.Context()))
 		return lease.Token()
 	}
-	const first = 4_000_000_000_999_999
+	const first int64 = 4_000_000_000_999_999
 	require.EqualValues(t, first, next())
 	require.EqualValues(t, first+1, next(), "the clock stands still")
 	clock.Set(time.Unix(1e9, 0))
 	require.EqualValues(t, first+2, next(), "the clock went back")
 	clock.Set(time.Unix(4e9+2, 0))
 	require.NoError(t, s.Flush(t.Context()))
-	require.EqualValues(t, 4_000_000_002_000_000, next(), "the counter was lost")
+	require.EqualValues(t, int64(4_000_000_002_000_000), next(), "the counter was lost")
 }
 
 func TestUncontendedLockStartsNoGoroutine(t *testing.T) {

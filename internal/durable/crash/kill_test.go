@@ -82,7 +82,7 @@ func (v *victims) round(name string) {
 		_ = cmd.Process.Kill() // it may have exited already
 	}
 	got := <-acks
-	require.ErrorContains(v.t, cmd.Wait(), "killed", name)
+	require.True(v.t, testenv.Killed(cmd.Wait()), name)
 	v.acked += len(got)
 	if v.acks = append(v.acks, got...); v.rng.IntN(3) > 0 { // otherwise the next process recovers it
 		v.verify(name)

@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(victimDir) != "" {
 		if err := runVictim(); err != nil {
 			fmt.Fprintln(os.Stderr, "a process that was to be killed ends:", err)
-			os.Exit(1)
+			os.Exit(2) // see testenv.Killed
 		}
 		return
 	}

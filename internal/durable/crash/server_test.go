@@ -95,7 +95,7 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 	<-time.After(time.Duration(rng.IntN(60)) * time.Millisecond)
 	require.NoError(t, cmd.Process.Kill())
 	all.Wait()
-	require.ErrorContains(t, cmd.Wait(), "killed")
+	require.True(t, testenv.Killed(cmd.Wait()))
 }
 
 // use runs client c, which increments its own counter in pipelines and reads the counter of another client.

@@ -64,9 +64,7 @@ func (k release) reside(t *testing.T) {
 
 // serve runs "reside serve" on the release's data directory, and compares the server with itself.
 func (k release) serve(t *testing.T) {
-	tmp, err := os.MkdirTemp("", "serve") //nolint:usetesting // the path of a socket has to be short
-	require.NoError(t, err)
-	defer func() { _ = os.RemoveAll(tmp) }()
+	tmp := testenv.SocketDir(t)
 	socket, config := filepath.Join(tmp, "socket"), filepath.Join(tmp, "redis.conf")
 	require.NoError(t, os.WriteFile(config, []byte("port 0\nappendonly yes\nmaxmemory 1gb\n"), 0o600))
 	args := []string{
@@ -80,6 +78,7 @@ func (k release) serve(t *testing.T) {
 	server := exec.CommandContext(t.Context(), filepath.Join(k.bin, "reside"), args...)
 	require.NoError(t, server.Start())
 	var conn net.Conn
+	var err error
 	require.Eventually(t, func() bool {
 		conn, err = net.Dial("unix", socket)
 		return err == nil

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/resp"
 )
@@ -87,6 +88,6 @@ func TestGoRedisOverTLSWithCertificate(t *testing.T) {
 }
 
 func TestGoRedisOverUnixSocket(t *testing.T) {
-	at := serveAt(t, "unix:"+filepath.Join(t.TempDir(), "s"), resp.Options{})
+	at := serveAt(t, "unix:"+filepath.Join(testenv.SocketDir(t), "s"), resp.Options{})
 	checkBasicCommands(t, &redis.Options{Network: "unix", Addr: at.String()})
 }

@@ -47,7 +47,7 @@ func connectPortable(t *testing.T, s *store.Store, r *rand.Rand) net.Conn {
 }
 
 func connectUnix(t *testing.T, s *store.Store, _ *rand.Rand) net.Conn {
-	return dial(t, "unix", serve(t, resp.NewServer(s, resp.Options{}), listen(t, "unix", filepath.Join(t.TempDir(), "s"))))
+	return dial(t, "unix", serve(t, resp.NewServer(s, resp.Options{}), listen(t, "unix", filepath.Join(testenv.SocketDir(t), "s"))))
 }
 
 func connectTLS(t *testing.T, s *store.Store, r *rand.Rand) net.Conn {

@@ -53,7 +53,7 @@ type shell struct {
 
 func newShell(t *testing.T) *shell {
 	t.Parallel()
-	return &shell{T: t, dir: t.TempDir()}
+	return &shell{T: t, dir: testenv.SocketDir(t)}
 }
 
 func words(line string) []string {
