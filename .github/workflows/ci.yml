@@ -21,7 +21,7 @@ jobs:
         # Together these are .ci/run, and at night .ci/run -full.
         parts: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["format vet lint", "test", "promises", "install", "race", "checked", "portable oldest systems", "browser", "fuzz", "soak", "chaos"]'
+          && '["format vet lint", "test", "promises", "install", "race", "checked", "portable oldest systems", "platforms", "browser", "fuzz", "soak", "chaos"]'
           || '["format vet lint", "test", "promises", "install", "race"]') }}
     steps:
       - uses: actions/checkout@v4
@@ -37,6 +37,29 @@ jobs:
             ~/.cache/go-build
             ~/go/pkg/mod
             .bin
-          key: ${{ matrix.parts }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers') }}
+          key: ${{ matrix.parts }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers', '.ci/platforms') }}
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter
       - run: .ci/run ${{ github.event_name == 'schedule' && '-full' || '' }} ${{ matrix.parts }}
+
+  native:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: macos-latest, packages: work }
+          - { os: ubuntu-24.04-arm, packages: work }
+          - { os: windows-latest, packages: ./... } # tests of other modules send Unix signals
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.work
+          cache-dependency-path: "**/go.sum"
+      # Without CI, the tests that need a real Redis are skipped.
+      - run: env -u CI go test -short -timeout 30m ${{ matrix.packages }}
+        shell: bash

@@ -27,20 +27,21 @@ func allocatedBy(fn func()) uint64 {
 func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	long := binary.BigEndian.AppendUint64([]byte{0x81}, 500<<20)
 	for name, body := range map[string]string{
-		"a string":      "\x00\x01k" + string(long),
-		"a list":        "\x01\x01k" + string(long),
-		"a set":         "\x02\x01k" + string(long) + "\x01a",
-		"a hash":        "\x04\x01k" + string(long) + "\x01a\x01b",
-		"a zset":        "\x05\x01k" + string(long),
-		"nodes":         "\x0e\x01k" + string(long),
-		"a packed one":  "\x00\x01k\xc3" + string(long) + string(long) + "abc",
-		"an unpacked":   "\x00\x01k\xc3\x03" + string(long) + "abc",
-		"a key":         "\x00" + string(long),
-		"an aux":        "\xfa" + string(long),
-		"an intset":     "\x0b\x01k\x08\x08\x00\x00\x00\xff\xff\xff\xff",
-		"a ziplist":     "\x0a\x01k\x0b\xff\xff\xff\x7f\x0a\x00\x00\x00\xff\xff\xff",
-		"a listpack":    "\x10\x01k\x07\xff\xff\xff\x7f\xff\xff\xff",
-		"a list of big": "\x01\x01k\x02" + string(long),
+		"a string":        "\x00\x01k" + string(long),
+		"a list":          "\x01\x01k" + string(long),
+		"a set":           "\x02\x01k" + string(long) + "\x01a",
+		"a hash":          "\x04\x01k" + string(long) + "\x01a\x01b",
+		"a zset":          "\x05\x01k" + string(long),
+		"nodes":           "\x0e\x01k" + string(long),
+		"a packed one":    "\x00\x01k\xc3" + string(long) + string(long) + "abc",
+		"an unpacked":     "\x00\x01k\xc3\x03" + string(long) + "abc",
+		"a key":           "\x00" + string(long),
+		"an aux":          "\xfa" + string(long),
+		"an intset":       "\x0b\x01k\x08\x08\x00\x00\x00\xff\xff\xff\xff",
+		"a ziplist":       "\x0a\x01k\x0b\xff\xff\xff\x7f\x0a\x00\x00\x00\xff\xff\xff",
+		"a ziplist entry": "\x0a\x01k\x11\x11\x00\x00\x00\x0a\x00\x00\x00\x01\x00\x00\x80\xff\xff\xff\xf0\xff",
+		"a listpack":      "\x10\x01k\x07\xff\xff\xff\x7f\xff\xff\xff",
+		"a list of big":   "\x01\x01k\x02" + string(long),
 	} {
 		b := []byte("REDIS0009" + body)
 		n := allocatedBy(func() {

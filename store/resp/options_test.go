@@ -179,7 +179,8 @@ func TestBadAddresses(t *testing.T) {
 	l, err := Listen(":0")
 	require.NoError(t, err)
 	defer func() { _ = l.Close() }()
-	require.ErrorContains(t, srv.ListenAndServe(l.Addr().String()), "address already in use")
+	err = srv.ListenAndServe(l.Addr().String())
+	require.True(t, neterr.Is(err, syscall.EADDRINUSE), err)
 }
 
 func TestBadOptionsRejectConnections(t *testing.T) {

@@ -18,11 +18,11 @@ func TestFloatsAreTheSameOnEveryProcessor(t *testing.T) {
 		add  func(*workload)
 		want string
 	}{
-		"geo":         {(*workload).addGeo, "geo?"},
-		"weights":     {(*workload).addWeights, "weights?"},
-		"hyperloglog": {(*workload).addHyperLogLog, "hyperloglog?"},
-		"lua math":    {(*workload).addLuaMath, "lua math?"},
-		"lua limits":  {(*workload).addLuaLimits, "lua limits?"},
+		"geo":         {(*workload).addGeo, "2ad2790e"},
+		"weights":     {(*workload).addWeights, "34f8c4e8"},
+		"hyperloglog": {(*workload).addHyperLogLog, "3773fa82"},
+		"lua math":    {(*workload).addLuaMath, "7b81c3da"},
+		"lua limits":  {(*workload).addLuaLimits, "913a6fc0"},
 	} {
 		w := &workload{r: rand.New(rand.NewPCG(1, 0))}
 		c.add(w)
