@@ -8,10 +8,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/base/neterr"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
@@ -73,6 +75,9 @@ func TestUnixSocket(t *testing.T) {
 }
 
 func TestUnixSocketPermissions(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no permission bits")
+	}
 	path := filepath.Join(testenv.SocketDir(t), "s")
 	for _, perm := range []fs.FileMode{SocketPerm, 0o770, 0o777} {
 		if runtime.GOOS == "linux" {
@@ -111,7 +116,7 @@ func TestStaleSocket(t *testing.T) {
 	p := dialUnix(t, path)
 	p.do("SET k v", "+OK\r\n")
 	_, err = Listen("unix:" + path)
-	require.ErrorContains(t, err, "address already in use")
+	require.True(t, neterr.Is(err, syscall.EADDRINUSE), err)
 	p.do("GET k", "$1\r\nv\r\n")
 	dialUnix(t, path).do("GET k", "$1\r\nv\r\n")
 }
@@ -121,13 +126,13 @@ func TestSocketReplacesNoOtherFile(t *testing.T) {
 	path := filepath.Join(dir, "precious")
 	require.NoError(t, os.WriteFile(path, []byte("text"), 0o600))
 	_, err := Listen("unix:" + path)
-	require.ErrorContains(t, err, "address already in use")
+	require.True(t, neterr.Is(err, syscall.EADDRINUSE), err)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal([]byte("text"), text))
 
 	_, err = Listen("unix:" + filepath.Join(dir, "missing", "s"))
-	require.ErrorContains(t, err, "no such file or directory")
+	require.ErrorContains(t, err, "missing")
 	_, err = Listen("unix:" + filepath.Join(dir, strings.Repeat("x", 200)))
 	require.Error(t, err, "a path longer than the system takes")
 }

@@ -46,7 +46,7 @@ func OtherPath(t testing.TB, name string) (path string) {
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		path = filepath.Join(dir, ".bin", "servers", name)
-		if _, err := os.Stat(path); err == nil {
+		if _, err := exec.LookPath(path); err == nil { // fails on Windows, which cannot run it
 			return path
 		}
 	}
