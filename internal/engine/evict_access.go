@@ -186,7 +186,7 @@ func (c *Config) increment(n uint8, chance float64) uint8 {
 		return n
 	}
 	base := max(float64(n)-lfuInit, 0)
-	if chance < 1/(base*float64(c.LFULogFactor)+1) {
+	if chance < 1/(float64(base*float64(c.LFULogFactor))+1) {
 		n++
 	}
 	return n

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 
@@ -126,6 +127,9 @@ func TestFullTailBufferGrows(t *testing.T) {
 // TestTruncatedTailBufferRejectsRecords checks that external truncation of the file disables the tail buffer
 // without causing an error.
 func TestTruncatedTailBufferRejectsRecords(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows does not truncate a mapped file")
+	}
 	k := newTailFixture(t, Options{})
 	require.Equal(t, 1, k.keep(1, 0))
 	require.NoError(t, os.Truncate(filepath.Join(k.dir, tailBufferName(history)), 0))

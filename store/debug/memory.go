@@ -89,7 +89,7 @@ func (h *Handler) memory(ctx context.Context) (*memoryView, error) {
 		for i := range sample {
 			k := &sample[i]
 			weight := k.weight / max(read, 1.0/64) // a lease may have interrupted every stripe
-			u := usage{weight, weight * float64(k.bytes)}
+			u := usage{weight, float64(weight * float64(k.bytes))}
 			v.Exact = v.Exact && u.keys == 1
 			kinds[k.kind.String()], databases[name] = kinds[k.kind.String()].plus(u), databases[name].plus(u)
 			if v.ShowKeys {

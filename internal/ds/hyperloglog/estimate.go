@@ -40,7 +40,7 @@ func (h *histogram) of(rank int) float64 {
 // processors.
 func (h *histogram) estimate() uint64 {
 	const m, alpha = float64(Count), 0.5 / math.Ln2
-	z := float64(m * tau((m-h.of(hashBits+1))/m))
+	z := float64(m * tau(float64((m-h.of(hashBits+1))/m)))
 	for rank := hashBits; rank >= 1; rank-- {
 		z = (z + h.of(rank)) * 0.5
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -46,7 +47,7 @@ func OtherPath(t testing.TB, name string) (path string) {
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		path = filepath.Join(dir, ".bin", "servers", name)
-		if _, err := exec.LookPath(path); err == nil { // fails on Windows, which cannot run it
+		if _, err := os.Stat(path); err == nil && runtime.GOOS == "linux" {
 			return path
 		}
 	}

@@ -170,7 +170,7 @@ func (d *generator) named(name string, keys bool) any {
 	case "Codec":
 		return oneOf[any](d, types.JSON[string]{}, types.Text[string]{})
 	case "Point":
-		return types.Point{Lon: 13 + d.Float64(), Lat: 52 + d.Float64()}
+		return types.Point{Lon: 13 + float64(d.Float64()), Lat: 52 + float64(d.Float64())}
 	case "Area":
 		a := oneOf(d, types.Circle(50000), types.Box(60000, 90000))
 		return oneOf(d, a.Nearest(0), a.Nearest(2), a.Farthest(1))
