@@ -59,7 +59,9 @@ func TestNotifyKeyspaceEventsMatchesRedis(t *testing.T) {
 			answers[t.Name()] = append(answers[t.Name()], letters+" "+set+" "+c.ask("CONFIG GET notify-keyspace-events"))
 		}
 	})
-	require.Len(t, answers, 2)
+	if answers[t.Name()+"/redis"] == nil {
+		t.Skip("redis-server is not installed: nothing to compare with")
+	}
 	require.Equal(t, answers[t.Name()+"/redis"], answers[t.Name()+"/reside"])
 }
 

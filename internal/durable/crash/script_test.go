@@ -29,7 +29,9 @@ func TestKilledScripts(t *testing.T) {
 	for i := range *kills {
 		name := fmt.Sprintf("kill %d", i)
 		var told [clientsOfAVictim]int64
-		serveAndKill(t, dir, store.SyncAlways, rng, func(address string, c int, _ *rand.Rand) { told[c] = count(t, address, c) })
+		serveAndKill(t, dir, store.SyncAlways, rng, func(address string, c int, _ *rand.Rand, acked func()) {
+			told[c] = count(t, address, c, acked)
+		})
 		s, err := store.Open(dir, store.Options{})
 		require.NoError(t, err, name)
 		ran = 0
@@ -47,7 +49,7 @@ func TestKilledScripts(t *testing.T) {
 }
 
 // count runs the script until the server is killed, and returns the last reply.
-func count(t *testing.T, address string, client int) (last int64) {
+func count(t *testing.T, address string, client int, acked func()) (last int64) {
 	c, err := oracle.Dial(address, 2)
 	if err != nil {
 		return 0 // the server is already dead
@@ -62,6 +64,7 @@ func count(t *testing.T, address string, client int) (last int64) {
 			t.Errorf("a reply is %s", v)
 			return last
 		}
+		acked()
 	}
 }
 

@@ -51,7 +51,9 @@ func TestKilledServers(t *testing.T) {
 			for i := range *kills {
 				name := fmt.Sprintf("kill %d", i)
 				var r clientState
-				serveAndKill(t, dir, policy, rng, func(address string, c int, rng *rand.Rand) { r.use(t, address, c, rng) })
+				serveAndKill(t, dir, policy, rng, func(address string, c int, rng *rand.Rand, acked func()) {
+					r.use(t, address, c, rng, acked)
+				})
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err, name)
 				for c := range clientsOfAVictim {
@@ -77,8 +79,8 @@ type clientState struct {
 }
 
 // serveAndKill starts a server process, calls use concurrently for each client, and kills the server at a random
-// time.
-func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, use func(address string, c int, rng *rand.Rand)) {
+// time after the first call of acked.
+func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, use func(address string, c int, rng *rand.Rand, acked func())) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimDir+"="+dir, fmt.Sprintf("%s=%d", victimPolicy, policy), victimWork+"=serve")
 	cmd.Stderr = os.Stderr
@@ -88,10 +90,16 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 	address, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
 	var all sync.WaitGroup
+	loaded := make(chan struct{})
+	acked := sync.OnceFunc(func() { close(loaded) })
 	for c := range clientsOfAVictim {
 		seed := rng.Uint64()
-		all.Go(func() { use(strings.TrimSpace(address), c, rand.New(rand.NewPCG(seed, 0))) })
+		all.Go(func() {
+			defer acked() // a client that fails must not block the test
+			use(strings.TrimSpace(address), c, rand.New(rand.NewPCG(seed, 0)), acked)
+		})
 	}
+	<-loaded
 	<-time.After(time.Duration(rng.IntN(60)) * time.Millisecond)
 	require.NoError(t, cmd.Process.Kill())
 	all.Wait()
@@ -99,7 +107,7 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 }
 
 // use runs client c, which increments its own counter in pipelines and reads the counter of another client.
-func (r *clientState) use(t *testing.T, address string, c int, rng *rand.Rand) {
+func (r *clientState) use(t *testing.T, address string, c int, rng *rand.Rand, acked func()) {
 	conn, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", address)
 	if err != nil {
 		return // the server is already dead
@@ -126,6 +134,7 @@ func (r *clientState) use(t *testing.T, address string, c int, rng *rand.Rand) {
 				raise(&r.acked[other], shown)
 			} else {
 				raise(&r.acked[c], shown)
+				acked()
 			}
 		}
 	}
