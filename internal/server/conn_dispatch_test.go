@@ -38,7 +38,8 @@ func TestPipelineMatchesSequentialReplies(t *testing.T) {
 		return string(all)
 	}
 	var bytes []string
-	for _, b := range []byte(strings.Join(lines, "")) {
+	// Stop at QUIT. Bytes that arrive after it reset the connection, which can discard unread replies.
+	for _, b := range []byte(strings.Join(lines[:len(lines)-1], "")) {
 		bytes = append(bytes, string(rune(b)))
 	}
 	want := ask(bytes...)
