@@ -1,5 +1,4 @@
-// Adapted from Go's package math, Copyright 2009 The Go Authors; see the LICENSE file in this directory.
-// The approximation is from the Cephes Math Library, Copyright 1984, 1987, 1989, 1992, 2000 by Stephen L. Moshier.
+// Adapted from Go's package math. See the LICENSE file in this directory.
 
 package fpmath
 

@@ -1,9 +1,4 @@
-// Adapted from Go's package math, Copyright 2010 The Go Authors; see the LICENSE file in this directory.
-// The method is from FreeBSD's s_expm1.c, which has this notice:
-//
-// Copyright (C) 1993 by Sun Microsystems, Inc. All rights reserved.
-// Developed at SunPro, a Sun Microsystems, Inc. business. Permission to use, copy, modify, and distribute this
-// software is freely granted, provided that this notice is preserved.
+// Adapted from Go's package math. See the LICENSE file in this directory.
 
 package fpmath
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"testing"
 
@@ -81,6 +82,9 @@ func TestAcceptStopsRetryingWhenDone(t *testing.T) {
 // TestCloseListenerReleasesAddress checks that an address can be reused immediately, even while child processes
 // briefly hold copies of the descriptors.
 func TestCloseListenerReleasesAddress(t *testing.T) {
+	if runtime.GOOS != "linux" && runtime.GOOS != "windows" {
+		t.Skip("this system cannot shut down a listening socket")
+	}
 	const programs = 20
 	started := make(chan error, programs)
 	go func() {
