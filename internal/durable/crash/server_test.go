@@ -79,7 +79,7 @@ type clientState struct {
 }
 
 // serveAndKill starts a server process, calls use concurrently for each client, and kills the server at a random
-// time after the first call of acked.
+// time after every client has called acked. Wine may never close a connection that a killed process was accepting.
 func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, use func(address string, c int, rng *rand.Rand, acked func())) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimDir+"="+dir, fmt.Sprintf("%s=%d", victimPolicy, policy), victimWork+"=serve")
@@ -89,17 +89,16 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 	require.NoError(t, cmd.Start())
 	address, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
-	var all sync.WaitGroup
-	loaded := make(chan struct{})
-	acked := sync.OnceFunc(func() { close(loaded) })
+	var all, loaded sync.WaitGroup
+	loaded.Add(clientsOfAVictim)
 	for c := range clientsOfAVictim {
-		seed := rng.Uint64()
+		seed, acked := rng.Uint64(), sync.OnceFunc(loaded.Done)
 		all.Go(func() {
 			defer acked() // a client that fails must not block the test
 			use(strings.TrimSpace(address), c, rand.New(rand.NewPCG(seed, 0)), acked)
 		})
 	}
-	<-loaded
+	loaded.Wait()
 	<-time.After(time.Duration(rng.IntN(60)) * time.Millisecond)
 	require.NoError(t, cmd.Process.Kill())
 	all.Wait()
