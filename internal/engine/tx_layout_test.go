@@ -12,6 +12,9 @@ func TestOneTransactionTouchesFewCacheLines(t *testing.T) {
 	const line = 64
 	var s stripe
 	require.LessOrEqual(t, unsafe.Offsetof(s.stats)+unsafe.Offsetof(s.stats.expired), uintptr(line), "a fast path writes one line")
+	if pointerSize < 8 {
+		return // the remaining fields are arranged for 64-bit pointers
+	}
 	require.Zero(t, unsafe.Offsetof(s.tx)%line)
 	require.LessOrEqual(t, unsafe.Offsetof(s.tx.now), uintptr(line), "what a write writes")
 	require.Zero(t, unsafe.Sizeof(s)%line, "stripes share no line")

@@ -27,9 +27,10 @@ const (
 	keySaved = -1 // in Tx.undoKeys
 
 	// Estimates, in bytes.
-	undoRecordSize = 64 // a slot in the log and a small closure
-	inverseSize    = 64 // the closure of an inverse operation
-	undoKeySize    = 64 // an entry of Tx.undoKeys
+	undoRecordSize = 8 * pointerSize // a slot in the log and a small closure
+	inverseSize    = 8 * pointerSize // the closure of an inverse operation
+	undoKeySize    = 8 * pointerSize // an entry of Tx.undoKeys
+	pointerSize    = int(unsafe.Sizeof(uintptr(0)))
 	sliceSize      = int(unsafe.Sizeof([]byte(nil)))
 )
 

@@ -49,8 +49,8 @@ type Pending struct {
 const (
 	groupSize    = (int64(unsafe.Sizeof(Group{})) + 15) &^ 15
 	consumerSize = (int64(unsafe.Sizeof(Consumer{})) + 15) &^ 15
-	namesSize    = 256 // a map of up to 8 names
-	nameSlotSize = 40  // a name in a larger map, on average
+	namesSize    = 32 * pointerSize // a map of up to 8 names
+	nameSlotSize = 5 * pointerSize  // a name in a larger map, on average
 )
 
 func nameSize(name string) int64 { return int64(len(name)+7) &^ 7 }
@@ -64,7 +64,7 @@ func (c *Consumer) bytes() int64 { return consumerSize + nameSize(c.Name) + c.ru
 func (g *Group) Bytes() int64 {
 	n := groupSize + nameSize(g.Name) + g.pending.bytes + g.consumerBytes
 	if slots := int64(len(g.consumers)); slots > 0 { // a map does not shrink
-		n += max(namesSize, slots*nameSlotSize) + 8*int64(cap(g.consumers)) + 4*int64(cap(g.free))
+		n += max(namesSize, slots*nameSlotSize) + pointerSize*int64(cap(g.consumers)) + 4*int64(cap(g.free))
 	}
 	return n
 }

@@ -14,8 +14,10 @@ const (
 	degree = 16
 
 	// Heap bytes, for accounting.
-	treeSize  = 144 // a tree with an empty root
-	slotSize  = 52  // an item of 24 bytes in a tree that was filled in order, whose nodes are half full
+	pointerSize = int64(unsafe.Sizeof(uintptr(0)))
+
+	treeSize  = 18 * pointerSize   // a tree with an empty root
+	slotSize  = 36 + 2*pointerSize // an ID and a pointer in a tree that was filled in order, whose nodes are half full
 	blockSize = int64(unsafe.Sizeof(block{}))
 )
 
