@@ -23,7 +23,7 @@ var (
 // TestDiffer sends the same random commands to Reside and to a real redis-server. It compares every reply and,
 // after each round, all stored data. Pass the printed seed to -differ.seed to reproduce a run.
 func TestDiffer(t *testing.T) {
-	testenv.Sequential(t)
+	testenv.SkipShort(t, "is slow")
 	seed := testenv.SeedOr(t, *differSeed)
 	redis, s := oracle.StartRedis(t), newSubject(t)
 	d := &differ{t: t, rows: differDefs(), lines: commandGen{Rand: rand.New(rand.NewPCG(seed, 0))}}

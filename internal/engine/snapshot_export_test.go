@@ -102,7 +102,7 @@ func TestExportLoadRoundTrip(t *testing.T) {
 // TestExportChunksLargeCollections checks that a collection's first effect declares its length, that chunks stay
 // near the target size, and that each chunk names its keys.
 func TestExportChunksLargeCollections(t *testing.T) {
-	testenv.Sequential(t)
+	testenv.SkipShort(t, "is slow")
 	n := 50_000
 	if *longFlag {
 		n = 1_000_000

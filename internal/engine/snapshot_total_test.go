@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // bank holds accounts on many stripes, stored as packed strings, long strings and hash fields. Each hash alternates
@@ -130,6 +132,7 @@ func (a *audit) Element(parts ...[]byte) error {
 // TestSnapshotPreservesTotal transfers amounts between accounts while snapshots are visited, sequentially or in
 // parallel. It checks that no snapshot contains half of a transaction.
 func TestSnapshotPreservesTotal(t *testing.T) {
+	testenv.Slow(t)
 	const cuts, movers = 200, 2
 	e := newEngine(t, Options{Stripes: 4})
 	e.Configure(func(c *Config) { c.Limits.Hash.Packed = 4 })

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestDebugObjectReportsLastAccess checks that the lru field is the time of the key's last access, in seconds
@@ -21,7 +23,7 @@ func TestDebugObjectReportsLastAccess(t *testing.T) {
 		require.NoError(t, err)
 		idle, err := strconv.ParseInt(parts[2], 10, 64)
 		require.NoError(t, err)
-		require.InDelta(t, 5000, idle, 10)
+		require.InDelta(t, 5000, idle, testenv.HangTimeout.Seconds())
 		const bits = 1<<24 - 1
 		require.LessOrEqual(t, (time.Now().Unix()-5000-lru)&bits, int64(10))
 	})

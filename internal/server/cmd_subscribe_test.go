@@ -51,6 +51,7 @@ func TestClientListAndInfoShowSubscriptions(t *testing.T) {
 // TestNotifyKeyspaceEventsMatchesRedis checks that CONFIG parses and normalizes the flags of notify-keyspace-events
 // as Redis does.
 func TestNotifyKeyspaceEventsMatchesRedis(t *testing.T) {
+	oracle.LookPath(t, "redis-server")
 	answers := map[string][]string{}
 	eachServer(t, func(t *testing.T, addr string) {
 		c := dial(t, addr)

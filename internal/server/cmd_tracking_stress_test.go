@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 const stressKeys = 60
@@ -172,6 +173,7 @@ func inProcess(t *testing.T, e *engine.Engine, k int) func(value string) bool {
 // TestCachesAreNeverStale checks client-side caches while other clients write, keys expire and are evicted, and the
 // tracking table overflows.
 func TestCachesAreNeverStale(t *testing.T) {
+	testenv.Slow(t)
 	s, addr := start(t, Options{})
 	s.eng.Configure(func(c *engine.Config) { c.MaxMemory, c.Policy = 256<<10, engine.AllKeysRandom })
 	admin := dial(t, addr)

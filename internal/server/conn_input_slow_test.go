@@ -29,6 +29,7 @@ func dribble(t testing.TB, clients []*peer, text string, between func(sent int))
 // TestSlowSenders checks that 300 clients that send a command byte by byte use bounded memory and do not block
 // other clients.
 func TestSlowSenders(t *testing.T) {
+	testenv.Slow(t)
 	_, addr := start(t, Options{})
 	startBystander(t, addr)
 	clients := make([]*peer, 300)

@@ -273,6 +273,7 @@ func bytesOf(t testing.TB, dir string) (n int64) {
 
 // TestImportDuringRedisRewrite checks that imports are complete while the server rewrites its AOF continuously.
 func TestImportDuringRedisRewrite(t *testing.T) {
+	testenv.Slow(t)
 	dir := t.TempDir()
 	addr := oracle.StartRedis(t, "--appendonly", "yes", "--appendfsync", "no", "--dir", dir)
 	c, rewriter := dial(t, addr), dial(t, addr)

@@ -2,8 +2,8 @@ package cluster_test
 
 import (
 	"bytes"
-	"crypto/rand"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -109,7 +109,7 @@ func TestOverwritesFitSmallVolumes(t *testing.T) {
 		return
 	}
 	value, keys := make([]byte, 50_000), testenv.Long(1000, 2)
-	_, _ = rand.Read(value)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	size := 3*keys*len(value) + 32<<20
 	c := startOnVolumes(t, size)
 	forEachKey(t, 2*size/len(value), func(i int) error {

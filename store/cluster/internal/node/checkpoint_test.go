@@ -2,8 +2,9 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,7 +25,7 @@ var smallDisks = simOptions{durable: true, shards: 2, diskSize: 3 << 20, checkpo
 // overwrite sets a key to 100 KB that cannot be compressed.
 func (s *sim) overwrite(key string) error {
 	shard, value := sharding.OfKey([]byte(key), s.shards), make([]byte, 100_000)
-	_, _ = rand.Read(value)
+	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(key))).Read(value)
 	db := on(s.leader(shard).fork(shard), nil)
 	return s.finish(s.begin(func(ctx context.Context) error { return types.NewString[[]byte](db, key).Set(ctx, value) }))
 }
