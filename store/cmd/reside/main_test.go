@@ -168,7 +168,7 @@ func (p peer) do(lines ...string) (reply string) {
 type served struct {
 	peer
 	cmd      *exec.Cmd
-	out, log strings.Builder // read only after stop
+	out, log oracle.LogBuffer
 	ended    chan struct{}
 }
 
