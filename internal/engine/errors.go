@@ -123,7 +123,10 @@ type FullError struct {
 	Logging bool  // the log still works, so the error applies only to calls that may add data
 }
 
+// Error returns the text of e.Err.
 func (e *FullError) Error() string { return e.Err.Error() }
+
+// Unwrap returns e.Err.
 func (e *FullError) Unwrap() error { return e.Err }
 
 // OnlyGrowth reports whether err, a result of Admit, applies only to calls that may add data.

@@ -17,6 +17,7 @@ func clockExceptions() map[string]string {
 		"store/redistest/clock.go":                "measures how long a test's clock has not been advanced",
 		"internal/command/scripting/evaluator.go": "how long a script has run; only its effects are replicated",
 		"internal/engine/clock.go":                "the default clock",
+		"internal/engine/clock_other.go":          "the default clock",
 		"internal/engine/engine.go":               "the default seed of a stripe's random source",
 		"internal/engine/observe.go":              "how long a call has taken, for diagnostics",
 		"store/debug/history.go":                  "the time axis of the plots",
