@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -328,4 +329,18 @@ func TestKilledRewriteLeavesNoGarbage(t *testing.T) {
 		require.NoError(t, setNoise(ctx, s, 0, version, 300_000))
 	}
 	reopenOn(t, s, m)
+}
+
+func TestFailedSnapshotIsRetriedBeforeRuleIsDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, d := t.Context(), volumes["simulated"](t, 1<<20)
+		s := openOn(t, d, store.Options{Durability: store.Durability{NoLog: true}})
+		remove := fillWithFile(t, d)
+		require.NoError(t, s.SaveInBackground())
+		time.Sleep(time.Second)
+		requireFull(t, setNoise(ctx, s, 0, 0, 1))
+		remove()
+		time.Sleep(10 * time.Second)
+		require.NoError(t, setNoise(ctx, s, 0, 0, 1))
+	})
 }

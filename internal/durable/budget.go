@@ -79,17 +79,17 @@ func (u diskUsage) budget(pending int64) budget {
 
 // rejection returns the error for writes on a full disk.
 func (u diskUsage) rejection() error {
-	return fmt.Errorf("%w: %w", engine.ErrDisk, &reserveError{u.free, u.reserve() + u.margin()/2*3})
+	return fmt.Errorf("%w: %w", engine.ErrDisk, &reserveError{u.free, u.reserve()})
 }
 
 // A reserveError reports that a disk lacks the reserve for a rewrite. It matches syscall.ENOSPC.
-type reserveError struct{ free, need int64 }
+type reserveError struct{ free, files int64 }
 
-func (e *reserveError) Error() string { return e.Public() + ": " + e.Unwrap().Error() }
-func (e *reserveError) Unwrap() error { return syscall.ENOSPC }
+func (e *reserveError) Error() string        { return e.Public() }
+func (e *reserveError) Is(target error) bool { return target == syscall.ENOSPC }
 
 // Public implements asynclog.Public.
 func (e *reserveError) Public() string {
-	return fmt.Sprintf("the disk has %d KiB free, but the store needs %d KiB to rewrite its log (delete keys or free disk space)",
-		e.free>>10, e.need>>10)
+	return fmt.Sprintf("%v for the next snapshot: %d KiB are free, and the data files take %d KiB; delete keys or free disk space",
+		syscall.ENOSPC, e.free>>10, e.files>>10)
 }

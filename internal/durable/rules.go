@@ -34,6 +34,7 @@ func (m *Manager) checkRules() {
 	var due, moved bool
 	var next time.Duration
 	m.withStatus(func(s *status) {
+		s.rejecting = errors.Is(m.eng.DiskError(), engine.ErrSnapshotFailed)
 		due, next = s.due(rules, position, m.eng.Now())
 		moved = position != m.ruleTimer.last
 		m.ruleTimer.last = position

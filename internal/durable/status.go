@@ -96,6 +96,7 @@ type status struct {
 	lastClock int64 // last clock reading, in Unix ms
 	base      int64 // size of the last snapshot in bytes
 	lost      bool  // that snapshot's file is gone
+	rejecting bool  // writes are rejected until a snapshot succeeds, so no further change can meet a rule
 
 	scheduled [numReasons]bool
 
@@ -171,7 +172,7 @@ func (s *status) due(rules []Rule, position, now int64) (is bool, in time.Durati
 		return false, milliseconds(s.failed + retryAfter.Milliseconds() - now)
 	}
 	in = never
-	if s.lost {
+	if s.lost || s.rejecting {
 		in = 0
 	}
 	for _, r := range rules {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/types"
 )
 
@@ -107,18 +107,15 @@ func TestLocalhostInBubbles(t *testing.T) {
 // A periodic timer in the fake would make it slow.
 func TestVirtualDayIsFast(t *testing.T) {
 	const day = 24 * time.Hour
-	most := 120 * time.Millisecond // a one-second ticker would take 200 ms
-	if raceEnabled || invariants.Enabled {
-		most *= 20
+	cost := func(idle time.Duration) time.Duration {
+		return testenv.CPUCost(t, func() {
+			synctest.Test(t, func(t *testing.T) {
+				passDay(t, day)
+				time.Sleep(idle)
+			})
+		})
 	}
-	took := time.Hour
-	for try := 0; try < 100 && took > most; try++ { // retry, because the machine may be busy
-		began := time.Now()
-		synctest.Test(t, func(t *testing.T) { passDay(t, day) })
-		took = min(took, time.Since(began))
-	}
-	t.Logf("24 hours took %v", took)
-	require.Less(t, took, most)
+	require.Less(t, cost(300*day), 20*cost(0), "idle days should cost no processor time")
 }
 
 func passDay(t *testing.T, day time.Duration) {

@@ -41,7 +41,7 @@
 //     all of them have the job.
 //   - An allkeys eviction policy can evict the queue's keys, and with them all jobs. The keys have no TTL, so they
 //     are safe under noeviction and the volatile policies. When the store is full, Add fails with
-//     [store.ErrNoMemory], and workers continue to drain the queue.
+//     [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the queue.
 //
 // # Time
 //

@@ -18,6 +18,9 @@ import (
 // openOrImport opens the store. If there is none yet, it imports the data files that Redis left in the directory,
 // without modifying them. It prints a warning for each file that it does not read.
 func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
+	if _, err := os.ReadDir(p.Dir); errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("cannot read the data directory: %w; check its owner and mode", err)
+	}
 	left := p.redisFiles()
 	if len(left) == 0 || datadir.IsStore(p.Dir) {
 		for _, path := range left {
