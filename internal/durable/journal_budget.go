@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/residedb/reside/internal/vfs"
+	"github.com/residedb/reside/persist"
 )
 
 // recordOverhead is an estimate of the bytes that the log adds to the effects of a record.
@@ -58,6 +59,23 @@ func (j *journal) suspendIfOverflowed() bool {
 		j.state, j.overdue = broken, 0
 	}
 	return j.meter.overflowed
+}
+
+// skipOverflow starts a log segment at position, where a snapshot has become durable, if an overflow has ended the log
+// before it. Otherwise the old segments could not be deleted, and would take the room of the next snapshot.
+func (j *journal) skipOverflow(position int64) {
+	if !j.suspendIfOverflowed() {
+		return
+	}
+	_ = j.withLog(func(log persist.Log) error { // the next snapshot calls Begin again
+		j.mu.Lock()
+		skip, history := j.state == broken && j.written.Load() < position, j.history
+		j.mu.Unlock()
+		if !skip {
+			return nil
+		}
+		return log.Begin(history, position)
+	})
 }
 
 // readMeter returns a copy of j.meter.

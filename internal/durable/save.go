@@ -147,6 +147,7 @@ func (m *Manager) advance(position int64) error {
 		return err
 	}
 	m.journal.flushIf(func() bool { return mended && m.journal.hasPending() || len(m.journal.segmentStarts) > 0 }, mended)
+	m.journal.skipOverflow(position)
 	// A failure to delete old records does not fail the snapshot. The next snapshot tries again.
 	_ = m.journal.withLog(func(log persist.Log) error { return log.Trim(position) })
 	return nil
