@@ -12,7 +12,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// BenchmarkTTLGet measures what a TTL adds to a read, which then has to read the clock.
+// BenchmarkTTLGet measures the cost of a TTL for a read, which then has to read the clock.
 func BenchmarkTTLGet(b *testing.B) {
 	for _, keys := range []int{1, 1 << 18} {
 		for _, ttl := range []time.Duration{0, time.Hour} {

@@ -5,7 +5,7 @@
 //
 //   - The compiler may fuse x*y + z into one instruction that rounds once, as it does on arm64. Writing
 //     float64(x*y) + z prevents that. The transcendental functions of package math are fused too, so this package has
-//     unfused versions, which return what package math returns on amd64.
+//     unfused versions, whose results equal those of package math on amd64.
 //   - Converting a NaN or an out-of-range number to an integer gives any result. Check the range first.
 //   - An invalid operation such as 0/0 gives a NaN of either sign.
 //

@@ -24,7 +24,7 @@ var deviationsFrom72 = map[string]string{
 	"a group that is said to have read more than there is": `^XINFO GROUPS`,
 	"how far a group is when the first entry was deleted":  `^XINFO GROUPS`,
 
-	// Reside follows 8.0, and accepts what 7.2 rejects.
+	// Reside follows 8.0, and accepts calls that 7.2 rejects.
 	"arguments": `^CLIENT KILL MAXAGE`,
 	"blocking commands do not wait, whatever they are": `'XREAD', 'BLOCK'`,
 
