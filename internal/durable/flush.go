@@ -220,7 +220,10 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 		j.mu.Unlock()
 		return false, nil
 	}
-	b := j.swap()
+	var b batch
+	if !j.meter.overflowed { // otherwise endOverflow decides whether the records fit
+		b = j.swap()
+	}
 	j.mu.Unlock()
 	if err = j.log.Begin(j.history, position); errors.Is(err, vfs.ErrReplaced) {
 		err = j.log.Begin(j.history, position) // the log has abandoned the lost segment
@@ -232,10 +235,12 @@ func (j *journal) repair(position int64) (mended bool, err error) {
 		err = j.log.Sync()
 	}
 	j.health.record(err)
+	free, _ := vfs.Free(j.files.fs)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err == nil {
-		j.state, j.err, j.rebasing, j.meter.overflowed = running, nil, false, false
+		j.state, j.err, j.rebasing = running, nil, false
+		j.endOverflow(free)
 		j.setWritten(position)
 	}
 	if j.state == opening { // enabling the log failed; the caller calls abortRepair

@@ -78,6 +78,23 @@ func (j *journal) skipOverflow(position int64) {
 	})
 }
 
+// endOverflow is called when the log restarts, with the given number of bytes free. Writers that were admitted before
+// an overflow may have buffered any number of records during the snapshot. If those do not fit easily, the log
+// overflows again. j.mu must be held.
+func (j *journal) endOverflow(free int64) {
+	m := &j.meter
+	if !m.overflowed {
+		return
+	}
+	m.overflowed, m.limit.hard = false, m.swapped+free/4
+	if m.recorded > m.limit.hard {
+		j.buffer.clear()
+		m.recorded = m.swapped
+		j.overflow()
+	}
+	m.limit.soft = m.recorded // new writes wait for the next budget
+}
+
 // readMeter returns a copy of j.meter.
 func (j *journal) readMeter() meter {
 	j.mu.Lock()
