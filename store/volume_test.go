@@ -20,6 +20,7 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
+	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
@@ -101,7 +102,7 @@ func requireFull(t *testing.T, err error) {
 func requireResumes(t *testing.T, s *store.Store) {
 	t.Helper()
 	require.Eventually(t, func() bool { return s.PersistenceStatus().LogErr == nil && setNoise(t.Context(), s, -1, 0, 10) == nil },
-		5*time.Minute, 5*time.Millisecond)
+		testenv.HangTimeout, 5*time.Millisecond)
 }
 
 // TestSmallVolumeAcceptsAllWrites overwrites data many times on a volume of three times its size plus 4 MiB.
@@ -220,6 +221,34 @@ func TestDeletingKeysFreesFullVolume(t *testing.T) {
 	}
 }
 
+// TestDeletingKeysFreesFullReplica fills a primary whose replica has a smaller volume.
+func TestDeletingKeysFreesFullReplica(t *testing.T) {
+	onVolumes(t, 3<<20, func(t *testing.T, d vfs.FS) {
+		primary := openOn(t, volumes["simulated"](t, 4<<20), store.Options{})
+		replica := openOn(t, d, store.Options{Follower: true})
+		ctx, stop := context.WithCancelCause(t.Context())
+		defer stop(nil)
+		go func() { stop(primary.Replicate(ctx, replica.Follower(), replicate.Options{})) }()
+		catchUp := func() {
+			require.Eventually(t, func() bool { return replica.Position() == primary.Position() || ctx.Err() != nil },
+				testenv.HangTimeout, time.Millisecond)
+			require.NoError(t, context.Cause(ctx))
+		}
+		keys := 0
+		for ; setNoise(ctx, primary, keys, 0, 20_000) == nil; keys++ {
+			catchUp()
+		}
+		requireFull(t, replica.PersistenceStatus().LogErr)
+		for i := range keys * 2 / 3 {
+			_, err := primary.Delete(ctx, strconv.Itoa(i))
+			require.NoError(t, err)
+		}
+		catchUp()
+		require.Eventually(t, func() bool { return replica.PersistenceStatus().LogErr == nil }, testenv.HangTimeout, time.Millisecond)
+		reopenOn(t, replica, d)
+	})
+}
+
 func TestFullVolumeAcceptsOnlyRemovals(t *testing.T) {
 	ctx, m := t.Context(), vfs.NewMem()
 	m.SetLimit(2 << 20)
@@ -264,7 +293,7 @@ func TestDeletingKeysFreesFullVolumeWithoutLog(t *testing.T) {
 		ctx, s := t.Context(), openOn(t, d, store.Options{Durability: store.Durability{NoLog: true}})
 		require.NoError(t, setNoise(ctx, s, 0, 0, 2<<20))
 		require.NoError(t, s.SaveInBackground())
-		require.Eventually(t, func() bool { return setNoise(ctx, s, 1, 0, 1) != nil }, 5*time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return setNoise(ctx, s, 1, 0, 1) != nil }, testenv.HangTimeout, time.Millisecond)
 		require.NoError(t, s.FlushAll(ctx))
 		require.NoError(t, setNoise(ctx, s, 1, 0, 1))
 	})

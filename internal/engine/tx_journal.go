@@ -148,7 +148,7 @@ func (e *Engine) Admit(ctx context.Context) error {
 	if err := e.replErr.Load(); err != nil {
 		return *err
 	}
-	return e.AdmitRecord(ctx)
+	return e.admitChange(ctx)
 }
 
 // Unrestricted reports whether nothing can reject or delay a call, as is true most of the time. The caller
@@ -173,7 +173,18 @@ func (e *Engine) journalAdmits() bool {
 // AdmitRecord waits until a replica may apply a log record from its primary, or returns the reason why it cannot.
 // Like Admit, it waits while writes are paused or the journal delays them, and fails after a disk error. Unlike
 // Admit, it does not fail because the engine is a replica or because of the state of replication.
+//
+// A replica also ignores a full disk for as long as its log works. It cannot skip a record, so it would otherwise never
+// reach the deletions that free the disk.
 func (e *Engine) AdmitRecord(ctx context.Context) error {
+	if err := e.admitChange(ctx); !OnlyGrowth(err) {
+		return err
+	}
+	return nil
+}
+
+// admitChange makes the checks that Admit and AdmitRecord share.
+func (e *Engine) admitChange(ctx context.Context) error {
 	if held := e.writePause.Load(); held != nil {
 		select {
 		case <-*held:
