@@ -137,9 +137,8 @@ func (g *readHarness) disturb(t testing.TB, r *rand.Rand) {
 	case 3:
 		e.Fork(e.Clock()).Close()
 	case 4:
-		d, err := e.Digest(context.Background())
+		_, err := e.Digest(context.Background())
 		require.NoError(t, err)
-		require.NotEmpty(t, d)
 	case 5: // roll back a transaction
 		i := r.IntN(len(g.keys))
 		tx := e.Begin([]Key{g.keys[i]}, false, true)

@@ -199,6 +199,10 @@ func TestDryRunAgreesWithStart(t *testing.T) {
 		for _, flag := range []string{"--dir", "--logfile", "--unixsocket"} {
 			refused[flag+" ../readonly/new"] = "permission denied"
 		}
+		require.NoError(t, os.Mkdir(sh.path("unreadable"), 0o300))
+		out, err := sh.command(base + "--dir ../unreadable").CombinedOutput()
+		require.Error(t, err)
+		require.Contains(t, string(out), "cannot read the data directory")
 	}
 	sh.ok(base + "--logfile log --dry-run")
 	require.NoDirExists(t, sh.path("data"))
