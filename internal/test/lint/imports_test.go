@@ -28,9 +28,10 @@ func layers() []row {
 		{"internal/base/neterr", nil},     // any package may import it
 		{"internal/base/fpmath", nil},     // any package may import it
 		{"internal/test/lint", nil},
-		{"internal/test/compat", nil},  // tests only
-		{"internal/test/traffic", nil}, // tests only
-		{"internal/test/testenv", nil}, // for tests
+		{"internal/test/compat", nil},   // tests only
+		{"internal/test/exchange", nil}, // tests only
+		{"internal/test/traffic", nil},  // tests only
+		{"internal/test/testenv", nil},  // for tests
 		{"internal/base/glob", nil},
 		{"internal/wire/bufconn", nil},
 		{"internal/cluster", nil},

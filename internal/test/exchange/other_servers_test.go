@@ -1,4 +1,4 @@
-package rdb_test
+package exchange
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package rdb_test
+package exchange
 
 import (
 	"bufio"
@@ -31,7 +31,7 @@ var (
 // on the peak memory of the loading process. Each side loads its own files faster, because their keys are in the
 // order of its hash tables. To run it:
 //
-//	go test ./persist/rdb -run TestSpeed -v -megabytes 1000
+//	go test ./internal/test/exchange -run TestSpeed -v -megabytes 1000
 func TestSpeed(t *testing.T) {
 	if *megabytes == 0 {
 		t.Skip("-megabytes says how large the file should be")
