@@ -1,7 +1,7 @@
 package durable
 
 import (
-	"crypto/rand"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
@@ -35,7 +35,7 @@ func (e managedEngine) overwrite(t *testing.T, sizes ...int) *engine.Tx {
 	tx := e.BeginKey(key)
 	for _, size := range sizes {
 		value := make([]byte, size<<10)
-		_, _ = rand.Read(value)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 		require.NoError(t, tx.PutString(key, value, 0))
 	}
 	return tx
