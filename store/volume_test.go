@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,8 +21,8 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist/appendlog"
-	"github.com/residedb/reside/replicate"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/resp"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
 )
@@ -221,32 +222,47 @@ func TestDeletingKeysFreesFullVolume(t *testing.T) {
 	}
 }
 
-// TestDeletingKeysFreesFullReplica fills a primary whose replica has a smaller volume.
+// TestDeletingKeysFreesFullReplica follows a primary whose data outgrows the replica's volume for a while.
 func TestDeletingKeysFreesFullReplica(t *testing.T) {
-	onVolumes(t, 3<<20, func(t *testing.T, d vfs.FS) {
-		primary := openOn(t, volumes["simulated"](t, 4<<20), store.Options{})
-		replica := openOn(t, d, store.Options{Follower: true})
-		ctx, stop := context.WithCancelCause(t.Context())
-		defer stop(nil)
-		go func() { stop(primary.Replicate(ctx, replica.Follower(), replicate.Options{})) }()
-		catchUp := func() {
-			require.Eventually(t, func() bool { return replica.Position() == primary.Position() || ctx.Err() != nil },
-				testenv.HangTimeout, time.Millisecond)
-			require.NoError(t, context.Cause(ctx))
-		}
-		keys := 0
-		for ; setNoise(ctx, primary, keys, 0, 20_000) == nil; keys++ {
-			catchUp()
-		}
-		requireFull(t, replica.PersistenceStatus().LogErr)
-		for i := range keys * 2 / 3 {
-			_, err := primary.Delete(ctx, strconv.Itoa(i))
-			require.NoError(t, err)
-		}
-		catchUp()
-		require.Eventually(t, func() bool { return replica.PersistenceStatus().LogErr == nil }, testenv.HangTimeout, time.Millisecond)
-		reopenOn(t, replica, d)
-	})
+	for name, initial := range map[string]int{"stream": 0, "full sync": 300} {
+		t.Run(name, func(t *testing.T) {
+			onVolumes(t, 2<<20, func(t *testing.T, d vfs.FS) {
+				ctx, primary := t.Context(), openOn(t, vfs.NewMem(), store.Options{})
+				grow := func(keys int) {
+					for i := range keys {
+						require.NoError(t, setNoise(ctx, primary, i, 0, 10_000))
+					}
+				}
+				grow(initial)
+				replica := openOn(t, d, store.Options{Follower: true})
+				p, r := serveNode(t, primary), serveNode(t, replica)
+				p.Must("CONFIG SET repl-backlog-size 8mb")
+				r.Follow(p.Addr)
+				r.CatchUp(p)
+				grow(301)
+				r.CatchUp(p)
+				require.ErrorIs(t, replica.PersistenceStatus().LogErr, syscall.ENOSPC)
+				p.Must("DEL 0")
+				require.Equal(t, "0", p.Must("WAIT 1 100"))
+
+				// One transaction, because a snapshot halfway through could leave no room for the next.
+				p.Must("EVAL", "for i = 1, 249 do redis.call('DEL', i) end return 0", "0")
+				p.Until("the replica acknowledges", func() bool { return p.Must("WAIT 1 100") == "1" })
+				r.Must("REPLICAOF NO ONE")
+				requireResumes(t, replica)
+				require.Equal(t, "52", serveNode(t, reopenOn(t, replica, d)).Must("DBSIZE"))
+			})
+		})
+	}
+}
+
+func serveNode(t *testing.T, s *store.Store) *oracle.Node {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	srv := resp.NewServer(s, resp.Options{})
+	go func() { _ = srv.Serve(l) }()
+	t.Cleanup(func() { _ = srv.Close() })
+	return oracle.NodeAt(t, l.Addr().String())
 }
 
 func TestFullVolumeAcceptsOnlyRemovals(t *testing.T) {

@@ -60,14 +60,15 @@ const (
 var unlimited = budget{check: checkBytes, soft: noLimit, hard: noLimit}
 
 // budget returns the budget for a journal that has pending bytes buffered, assuming that no rewrite makes more room.
-func (u diskUsage) budget(pending int64) budget {
+// A replica never logs into the reserve, because its records may add data.
+func (u diskUsage) budget(pending int64, replica bool) budget {
 	b := budget{check: checkBytes, full: &engine.FullError{Err: u.rejection(), Logging: true}}
 	switch rest := u.free - u.floor(); {
 	case !u.full() && u.writes() > pending:
 		return budget{check: min(checkBytes, u.writes()/4), soft: u.writes(), hard: u.ceiling()}
 	case u.removals() > pending:
 		b.soft, b.hard = u.removals(), u.ceiling()
-	case rest > pending: // the reserve is lost, for example to other files
+	case rest > pending && !replica: // the reserve is lost, for example to other files
 		b.soft, b.hard = rest, rest
 	case u.free >= minFree:
 		b.soft, b.full = noLimit, &engine.FullError{Err: u.rejection()}

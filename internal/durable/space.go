@@ -186,7 +186,7 @@ func (s *spaceMonitor) check(ctx context.Context, release func()) {
 		s.apply(u, unlimited)
 	case j.failed():
 	case !u.full() && u.writes() > u.pending():
-		s.apply(u, u.budget(u.pending()))
+		s.apply(u, u.budget(u.pending(), s.m.eng.Replica()))
 		if u.needsRewrite() && (s.last.err == nil || s.worthwhile(u)) {
 			release()
 			s.rewrite(ctx, u, rewriting)

@@ -43,7 +43,7 @@ func (s *spaceMonitor) sweep(ctx context.Context) {
 func (s *spaceMonitor) makeRoom(ctx context.Context, u measurement) {
 	j, ok := s.m.journal, true
 	for ok && !u.overflowed && !j.failed() {
-		b := u.budget(u.pending())
+		b := u.budget(u.pending(), s.m.eng.Replica())
 		switch {
 		case b.full != nil && s.shouldRewrite(u):
 			j.setBudget(u.flushed, budget{check: checkBytes, hard: u.limit.hard - u.flushed, full: u.limit.full})

@@ -174,13 +174,14 @@ func (e *Engine) journalAdmits() bool {
 // Like Admit, it waits while writes are paused or the journal delays them, and fails after a disk error. Unlike
 // Admit, it does not fail because the engine is a replica or because of the state of replication.
 //
-// A replica also ignores a full disk for as long as its log works. It cannot skip a record, so it would otherwise never
-// reach the deletions that free the disk.
+// A replica also ignores a FullError. It cannot skip a record, so it would otherwise never reach the deletions that free
+// the disk. AwaitCommit reports the records that are only in memory.
 func (e *Engine) AdmitRecord(ctx context.Context) error {
-	if err := e.admitChange(ctx); !OnlyGrowth(err) {
-		return err
+	err := e.admitChange(ctx)
+	if _, full := err.(*FullError); full { //nolint:errorlint // as in OnlyGrowth
+		return nil
 	}
-	return nil
+	return err
 }
 
 // admitChange makes the checks that Admit and AdmitRecord share.

@@ -10,6 +10,7 @@ import (
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/internal/repl"
 	"github.com/residedb/reside/internal/repl/propagate"
+	"github.com/residedb/reside/internal/vfs"
 )
 
 // follow applies the primary's command stream until an error occurs. It sends an acknowledgement every second and
@@ -35,13 +36,13 @@ func (c *follower) follow(s *session) error {
 }
 
 // acknowledge sends REPLCONF ACK with the store's offset. A replica of only some of the keys reports offset 0, so
-// that WAIT does not count it.
+// that WAIT does not count it. So does a replica on a full disk that has its latest changes only in memory.
 func (c *follower) acknowledge(s *session) error {
 	if !c.link.Part.Whole() {
 		return s.send("REPLCONF", "ACK", "0")
 	}
 	offset, synced, err := c.link.Progress(s.ctx)
-	if err != nil {
+	if err != nil && !vfs.IsFull(err) {
 		return err
 	}
 	words := []string{"REPLCONF", "ACK", strconv.FormatInt(offset, 10)}
