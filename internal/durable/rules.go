@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -34,7 +35,8 @@ func (m *Manager) checkRules() {
 	var due, moved bool
 	var next time.Duration
 	m.withStatus(func(s *status) {
-		s.rejecting = errors.Is(m.eng.DiskError(), engine.ErrSnapshotFailed)
+		err := m.eng.DiskError()
+		s.rejecting = errors.Is(err, engine.ErrSnapshotFailed) && !errors.Is(err, asynclog.ErrInternal) // see retryIn
 		due, next = s.due(rules, position, m.eng.Now())
 		moved = position != m.ruleTimer.last
 		m.ruleTimer.last = position
