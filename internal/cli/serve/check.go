@@ -62,6 +62,8 @@ func (p *Plan) checkDir(ctx context.Context) error {
 
 func checkWritableDir(dir string) error {
 	switch info, err := os.Stat(dir); {
+	case danglingTarget(dir) != "":
+		return fmt.Errorf("%s is a broken symbolic link", dir)
 	case err != nil:
 		return err
 	case !info.IsDir():
@@ -72,13 +74,39 @@ func checkWritableDir(dir string) error {
 
 // inDir reports whether path is directly in the data directory, which the server creates if necessary.
 func (p *Plan) inDir(path string) bool {
-	return path != "" && p.Dir != "" && filepath.Dir(path) == filepath.Clean(p.Dir)
+	return path != "" && p.isDir(filepath.Dir(path))
+}
+
+// isDir reports whether path names the data directory, which need not exist.
+func (p *Plan) isDir(path string) bool {
+	dir, _ := filepath.Abs(p.Dir)
+	abs, err := filepath.Abs(path)
+	return p.Dir != "" && err == nil && abs == dir
+}
+
+// danglingTarget returns the target of the symbolic link at path if that target does not exist, and otherwise "".
+func danglingTarget(path string) string {
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	target, err := os.Readlink(path)
+	if err != nil || filepath.IsAbs(target) {
+		return target
+	}
+	dir, _ := filepath.Split(path)
+	return dir + target // filepath.Join would resolve ".." without regard to links
 }
 
 // checkFile returns an error unless path is empty, or names a file that can be created or written to.
 func (p *Plan) checkFile(path string) error {
 	switch info, err := os.Stat(path); {
-	case path == "", errors.Is(err, fs.ErrNotExist) && p.inDir(path):
+	case path == "":
+		return nil
+	case p.isDir(path):
+		return fmt.Errorf("%s is the data directory", path)
+	case danglingTarget(path) != "":
+		return p.checkFile(danglingTarget(path))
+	case errors.Is(err, fs.ErrNotExist) && p.inDir(path):
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
 		return checkWritableDir(filepath.Dir(path))

@@ -20,6 +20,8 @@ import (
 func (p *Plan) openOrImport(ctx context.Context) (s *store.Store, err error) {
 	if _, err := os.ReadDir(p.Dir); errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("cannot read the data directory: %w; check its owner and mode", err)
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("cannot read the data directory: %w", err)
 	}
 	left := p.redisFiles()
 	if len(left) == 0 || datadir.IsStore(p.Dir) {

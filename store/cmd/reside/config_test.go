@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -193,7 +194,11 @@ func TestDryRunAgreesWithStart(t *testing.T) {
 		"--dir ../file":                            "not a directory",
 		"--dir ../file/data":                       "not a directory",
 		"--dir ../node":                            "cluster node",
+		"--dir ../broken":                          "broken symbolic link",
+		"--logfile ../broken":                      "logfile",
+		"--dir ../both --logfile ../both":          "is the data directory",
 	}
+	require.NoError(t, os.Symlink("missing/target", sh.path("broken")))
 	if os.Geteuid() != 0 {
 		require.NoError(t, os.Mkdir(sh.path("readonly"), 0o500))
 		for _, flag := range []string{"--dir", "--logfile", "--unixsocket"} {
@@ -213,6 +218,9 @@ func TestDryRunAgreesWithStart(t *testing.T) {
 	sh.requireOutput(exitUsage, "serve --port 7000 --debug-page :7000 --dry-run", "debug-page")
 	sh.requireOutput(exitUsage, "serve --port 7000 --tls-port 7000 --dry-run", "must differ")
 
+	home, err := filepath.EvalSymlinks(sh.path("."))
+	require.NoError(t, err)
+	sh.ok("serve --dir new --dry-run --logfile " + filepath.Join(home, "new", "log"))
 	sh.serve("--dir new --unixsocket s")
 	sh.ok("serve --dir new --unixsocket s --dry-run") // as before a restart
 }
