@@ -148,7 +148,8 @@ func (s *Store) Sync(ctx context.Context) error { return s.WaitDurable(ctx, s.Po
 
 // Digest returns a hexadecimal hash of the keys, values and expiration times of all databases. Stores with equal
 // contents have equal digests, regardless of the operations that produced them. The digest differs from Redis's
-// DEBUG DIGEST. Writes continue meanwhile. O(size of the data).
+// DEBUG DIGEST. It includes the activity times of stream consumers, which Redis's replication protocol does not
+// carry. Writes continue meanwhile. O(size of the data).
 func (s *Store) Digest(ctx context.Context) (string, error) {
 	if err := runner.Check(ctx, s.eng); err != nil {
 		return "", err

@@ -241,11 +241,11 @@ func TestPromotionInAChain(t *testing.T) {
 	follow(t, f, below.Follower(), replicate.Options{})
 	r, q := follow(t, p, f.Follower(), replicate.Options{}), follow(t, p, beside.Follower(), replicate.Options{})
 	runWorkload(t, p, c, seed, 1, 300)
-	requireEqual(t, p, f)
 	requireEqual(t, p, below)
 	requireEqual(t, p, beside)
+	q.stop() // first, because keys still expire
+	requireEqual(t, p, f)
 	r.stop()
-	q.stop()
 	old := f.ReplicationStatus().History
 	require.NoError(t, f.Promote(t.Context()))
 	require.NotEqual(t, old, f.ReplicationStatus().History)

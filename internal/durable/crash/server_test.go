@@ -51,9 +51,7 @@ func TestKilledServers(t *testing.T) {
 			for i := range *kills {
 				name := fmt.Sprintf("kill %d", i)
 				var r clientState
-				serveAndKill(t, dir, policy, rng, func(address string, c int, rng *rand.Rand, acked func()) {
-					r.use(t, address, c, rng, acked)
-				})
+				r.serveAndKill(t, dir, policy, rng)
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err, name)
 				for c := range clientsOfAVictim {
@@ -79,8 +77,8 @@ type clientState struct {
 }
 
 // serveAndKill starts a server process, calls use concurrently for each client, and kills the server at a random
-// time after every client has called acked. Wine may never close a connection that a killed process was accepting.
-func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, use func(address string, c int, rng *rand.Rand, acked func())) {
+// time after every client has called acked.
+func (r *clientState) serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimDir+"="+dir, fmt.Sprintf("%s=%d", victimPolicy, policy), victimWork+"=serve")
 	cmd.Stderr = os.Stderr
@@ -90,27 +88,27 @@ func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand, u
 	address, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
 	var all, loaded sync.WaitGroup
+	defer all.Wait()
 	loaded.Add(clientsOfAVictim)
 	for c := range clientsOfAVictim {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", strings.TrimSpace(address))
+		require.NoError(t, err)
+		// Wine may never close the connections of a killed process. The delay lets clients read the last replies.
+		defer time.AfterFunc(time.Second, func() { _ = conn.Close() })
 		seed, acked := rng.Uint64(), sync.OnceFunc(loaded.Done)
 		all.Go(func() {
 			defer acked() // a client that fails must not block the test
-			use(strings.TrimSpace(address), c, rand.New(rand.NewPCG(seed, 0)), acked)
+			r.use(t, conn, c, rand.New(rand.NewPCG(seed, 0)), acked)
 		})
 	}
 	loaded.Wait()
 	<-time.After(time.Duration(rng.IntN(60)) * time.Millisecond)
 	require.NoError(t, cmd.Process.Kill())
-	all.Wait()
 	require.True(t, testenv.Killed(cmd.Wait()))
 }
 
 // use runs client c, which increments its own counter in pipelines and reads the counter of another client.
-func (r *clientState) use(t *testing.T, address string, c int, rng *rand.Rand, acked func()) {
-	conn, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", address)
-	if err != nil {
-		return // the server is already dead
-	}
+func (r *clientState) use(t *testing.T, conn net.Conn, c int, rng *rand.Rand, acked func()) {
 	defer func() { _ = conn.Close() }()
 	replies, other := bufio.NewReader(conn), (c+1)%clientsOfAVictim
 	for {

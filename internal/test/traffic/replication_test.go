@@ -37,10 +37,13 @@ func TestReplication(t *testing.T) {
 				c, err := new(net.Dialer).DialContext(ctx, network, addr)
 				return shortConn{c, reads}, err
 			}})
+			copied := oracle.NodeAt(t, serve(t, resp.NewServer(replica, resp.Options{}), listen(t, "tcp", "127.0.0.1:0")))
 			check := func() {
 				admin.Must("INCR sentinel")
 				admin.Must("WAIT 1 0")
-				require.Equal(t, digest(t, primary), digest(t, replica))
+				if digest(t, primary) != digest(t, replica) { // unlike Contents, it includes the times of stream consumers
+					require.Equal(t, oracle.Contents(t, admin.Client), oracle.Contents(t, copied.Client))
+				}
 				require.EqualValues(t, 1, dials.Load(), "the replica reconnected")
 			}
 			require.Eventually(t, func() bool { return psync.StatusOf(replica).Phase == psync.Following }, hangTimeout, time.Millisecond)
