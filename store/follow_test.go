@@ -251,6 +251,8 @@ func TestPromotionInAChain(t *testing.T) {
 	require.NotEqual(t, old, f.ReplicationStatus().History)
 	counted := &countingFollower{Follower: beside.Follower()}
 	follow(t, f, counted, replicate.Options{})
+	require.Eventually(t, func() bool { return beside.ReplicationStatus().History != old }, testenv.HangTimeout, time.Millisecond,
+		"it must connect before the workload exceeds the backlog")
 	runWorkload(t, f, c, seed+1, 2, 300)
 	requireEqual(t, f, below)
 	requireEqual(t, f, beside)
