@@ -3,6 +3,7 @@ package crash
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,8 +30,8 @@ func TestKilledScripts(t *testing.T) {
 	for i := range *kills {
 		name := fmt.Sprintf("kill %d", i)
 		var told [clientsOfAVictim]int64
-		serveAndKill(t, dir, store.SyncAlways, rng, func(address string, c int, _ *rand.Rand, acked func()) {
-			told[c] = count(t, address, c, acked)
+		serveAndKill(t, dir, store.SyncAlways, rng, func(conn net.Conn, c int, _ *rand.Rand, acked func()) {
+			told[c] = count(t, conn, c, acked)
 		})
 		s, err := store.Open(dir, store.Options{})
 		require.NoError(t, err, name)
@@ -49,11 +50,8 @@ func TestKilledScripts(t *testing.T) {
 }
 
 // count runs the script until the server is killed, and returns the last reply.
-func count(t *testing.T, address string, client int, acked func()) (last int64) {
-	c, err := oracle.Dial(address, 2)
-	if err != nil {
-		return 0 // the server is already dead
-	}
+func count(t *testing.T, conn net.Conn, client int, acked func()) (last int64) {
+	c := oracle.NewClient(conn)
 	defer c.Close()
 	for {
 		v, err := c.Do("EVAL", counting, "1", fmt.Sprint("client", client))

@@ -51,7 +51,9 @@ func TestKilledServers(t *testing.T) {
 			for i := range *kills {
 				name := fmt.Sprintf("kill %d", i)
 				var r clientState
-				r.serveAndKill(t, dir, policy, rng)
+				serveAndKill(t, dir, policy, rng, func(conn net.Conn, c int, rng *rand.Rand, acked func()) {
+					r.use(t, conn, c, rng, acked)
+				})
 				s, err := store.Open(dir, store.Options{})
 				require.NoError(t, err, name)
 				for c := range clientsOfAVictim {
@@ -78,7 +80,9 @@ type clientState struct {
 
 // serveAndKill starts a server process, calls use concurrently for each client, and kills the server at a random
 // time after every client has called acked.
-func (r *clientState) serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand) {
+func serveAndKill(t *testing.T, dir string, policy store.Sync, rng *rand.Rand,
+	use func(conn net.Conn, c int, rng *rand.Rand, acked func()),
+) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), victimDir+"="+dir, fmt.Sprintf("%s=%d", victimPolicy, policy), victimWork+"=serve")
 	cmd.Stderr = os.Stderr
@@ -98,7 +102,7 @@ func (r *clientState) serveAndKill(t *testing.T, dir string, policy store.Sync, 
 		seed, acked := rng.Uint64(), sync.OnceFunc(loaded.Done)
 		all.Go(func() {
 			defer acked() // a client that fails must not block the test
-			r.use(t, conn, c, rand.New(rand.NewPCG(seed, 0)), acked)
+			use(conn, c, rand.New(rand.NewPCG(seed, 0)), acked)
 		})
 	}
 	loaded.Wait()

@@ -26,7 +26,7 @@ func Dial(addr string, proto int) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{conn, bufio.NewReader(conn)}
+	c := NewClient(conn)
 	if proto == 3 {
 		v, err := c.Do("HELLO", "3")
 		if err == nil && v.Kind != '%' {
@@ -39,6 +39,9 @@ func Dial(addr string, proto int) (*Client, error) {
 	}
 	return c, nil
 }
+
+// NewClient returns a RESP2 client that uses conn.
+func NewClient(conn net.Conn) *Client { return &Client{conn, bufio.NewReader(conn)} }
 
 // Close closes the connection.
 func (c *Client) Close() { _ = c.conn.Close() }
