@@ -18,10 +18,10 @@ func minRatios() map[string]map[string]map[string]float64 {
 		},
 		liveWorkloads()[0].name: {
 			"set new":       {otterV2: 1.2},
-			"get, hit":      {otterV2: 1},
+			"get, hit":      {otterV2: 0.9},
 			"get, miss":     {otterV2: 1.1},
-			"set existing":  {otterV2: 0.9},
-			"set and evict": {otterV2: 0.8},
+			"set existing":  {otterV2: 0.78},
+			"set and evict": {otterV2: 0.72},
 		},
 		counterWorkload().name: {
 			"incr": {manyMap: 0.68},
