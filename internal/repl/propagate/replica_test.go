@@ -40,7 +40,7 @@ type replica struct {
 
 // startReplica starts the named server as an empty replica of the test.
 func startReplica(t testing.TB, name string, v propagate.Version) *replica {
-	r := &replica{name: name, w: propagate.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 64)}
+	r := &replica{name: name, w: propagate.Writer{Version: v}, log: filepath.Join(t.TempDir(), "log"), acked: make(chan int64, 1)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = l.Close() }()
@@ -94,7 +94,8 @@ func (r *replica) handshake(in *bufio.Reader) error {
 	}
 }
 
-// readAcks sends each offset that the replica acknowledges to r.acked.
+// readAcks keeps the last offset that the replica acknowledged in r.acked. A replica sends one every second, whether
+// or not the test is waiting.
 func (r *replica) readAcks(in *bufio.Reader) {
 	defer close(r.acked)
 	for {
@@ -103,6 +104,10 @@ func (r *replica) readAcks(in *bufio.Reader) {
 			return
 		}
 		if n, err := strconv.ParseInt(v.Elems[len(v.Elems)-1].Text, 10, 64); err == nil {
+			select {
+			case <-r.acked:
+			default:
+			}
 			r.acked <- n
 		}
 	}

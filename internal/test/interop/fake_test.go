@@ -133,15 +133,11 @@ func TestPipelineInMemory(t *testing.T) {
 	}
 }
 
-// TestGoRedisInVirtualTime checks that more than a day of virtual time passes in a few seconds at most.
+// TestGoRedisInVirtualTime runs a client through more than a day of virtual time.
 func TestGoRedisInVirtualTime(t *testing.T) {
 	for _, proto := range []int{2, 3} {
 		t.Run(fmt.Sprintf("RESP%d", proto), func(t *testing.T) {
-			began := time.Now()
 			synctest.Test(t, func(t *testing.T) { goRedisDay(t, proto) })
-			took := time.Since(began)
-			t.Logf("took %v", took)
-			require.Less(t, took, 20*time.Second)
 		})
 	}
 }

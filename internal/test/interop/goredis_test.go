@@ -61,6 +61,9 @@ func TestGoRedis(t *testing.T) {
 
 func newGoRedis(t *testing.T, o *redis.Options) *redis.Client {
 	o.ContextTimeoutEnabled = true
+	if o.ReadTimeout == 0 {
+		o.ReadTimeout = testTimeout // the default is too short for a busy machine
+	}
 	c := redis.NewClient(o)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
 	return c
