@@ -14,7 +14,7 @@ jobs:
   run:
     name: ${{ matrix.parts }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
     strategy:
       fail-fast: false
       matrix:
