@@ -27,8 +27,11 @@ func TestPrimaryAndReplicaLogLinkEvents(t *testing.T) {
 		p.Until(text, func() bool { return h.Count(text) >= times })
 	}
 	link := behindProxy(t, p.Node, r.Node)
-	p.Must("EVAL", "for i=1,1e4 do end return redis.call('SET', KEYS[1], '"+secret+"')", "1", secret)
-	hears(&above, 1, `"slow transaction" kind=commands`)
+	// On a coarse clock, as on Windows, a script may appear to take no time.
+	p.Until("a slow transaction is logged", func() bool {
+		p.Must("EVAL", "for i=1,1e4 do end return redis.call('SET', KEYS[1], '"+secret+"')", "1", secret)
+		return above.Count(`"slow transaction" kind=commands`) > 0
+	})
 	hears(&above, 1, `"replica joined" full_sync=true`)
 	link.Route("")
 	hears(&above, 1, "replica lost")
