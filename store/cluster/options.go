@@ -40,6 +40,10 @@ type Options struct {
 	// Everywhere makes this node keep a non-voting copy of each shard of which it is not a voter, so that all reads
 	// of [Node.Local] are local. The default is false.
 	Everywhere bool
+	// NonVoter keeps this node from ever voting or leading, so that it can stop at any time. Set it on the part of a
+	// fleet that scales. Such a node does not count toward Size, and stores no data unless Everywhere is set. The
+	// default is false.
+	NonVoter bool
 	// Dir is the directory in which the node stores its copies. Each write is synced there before the node
 	// acknowledges it. The default is to store them only in memory.
 	Dir string
@@ -50,6 +54,12 @@ type Options struct {
 	// ReplaceAfter is how long a node may be unreachable before its copies are recreated on other nodes. A node that
 	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory.
 	ReplaceAfter time.Duration
+	// AutoRecover makes a shard that has had no majority for ReplaceAfter restart from its best reachable copy, or
+	// empty, as with [Node.Recover]. It must be set on every node, and cannot be combined with Dir.
+	//
+	// It is meant for caches, and is unsafe for locks and jobs: it gives up linearizability under a partition. Each
+	// side then accepts writes, and when the sides meet, those of all but one are lost. The default is false.
+	AutoRecover bool
 	// RetryTimeout is how long a call is retried, as while its shard has no leader. A negative value disables
 	// retries. The default is 30 seconds.
 	RetryTimeout time.Duration

@@ -136,3 +136,15 @@ func (g *group) cancelRecovery() bool {
 	g.discard(g.epoch)
 	return true
 }
+
+// BestCopy returns the address of the reachable node that has applied the most of a shard's log, or the empty string
+// if no reachable node has a copy.
+func (t *Topology) BestCopy(shard int) (addr string) {
+	var applied uint64
+	for _, node := range t.nodes {
+		if _, c := t.copyOf(shard, t.memberOn(shard, node.Node)); c != nil && node.reachable && c.Applied > applied {
+			addr, applied = node.Addr, c.Applied
+		}
+	}
+	return addr
+}

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -112,3 +113,29 @@ func (t *Topology) problems() (list []string) {
 	}
 	return append(list, t.failures...)
 }
+
+// Outage returns the reason why a shard cannot get a leader, or the empty string if it has one or one is expected.
+func (t *Topology) Outage(shard int) string {
+	switch {
+	case t.stopped != nil:
+		return "this node has stopped"
+	case len(t.shards) == 0:
+		return "this node has not joined a cluster yet"
+	case t.shards[shard].leader != nil || t.starting() || t.hasMajority(shard, (*nodeInfo).healthy):
+		return ""
+	case t.shards[shard].applied == 0:
+		return "no reachable node has a copy"
+	}
+	config := &t.shards[shard].config
+	for member := range members(config) {
+		if node := t.node(protocol.NodeOf(member)); node.reachable && node.Fault != "" && isVoter(config, member) {
+			return fmt.Sprintf("no majority: the node at %s cannot write to its disk: %s", node.Addr, node.Fault)
+		}
+	}
+	voters := slices.Concat(config.Voters, config.LearnersNext)
+	return fmt.Sprintf("no majority: %d of %d voters are reachable; start the missing nodes or, if their data is lost, "+
+		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
+}
+
+// starting reports whether the node has joined so recently that running peers may not have reported to it yet.
+func (t *Topology) starting() bool { return len(t.shards) == 0 || t.now-t.joined < 2*ElectionTimeout }
