@@ -79,15 +79,16 @@ func (t *Transport) serveConn(c net.Conn, silent <-chan struct{}) error {
 		t.config.Client(&prefixConn{c, first})
 		return nil
 	}
-	conn, hi, err := t.authenticate(c)
+	h, hi, err := t.authenticate(c)
 	switch {
 	case err != nil:
 		return err
 	case hi.kind == kindLane && t.config.Receive != nil:
 		t.redialFor(hi.node)
-		return t.receive(conn, hi)
+		defer t.afterRefused(h.version, func() { abort(c) })()
+		return t.receive(h.conn, hi)
 	case hi.kind == kindStream && t.config.Stream != nil && detach():
-		t.config.Stream(hi.node, Service(hi.channel), conn)
+		t.config.Stream(hi.node, Service(hi.channel), h.conn)
 		return nil
 	}
 	return net.ErrClosed
@@ -106,9 +107,9 @@ func readFirstByte(c net.Conn) ([]byte, error) {
 }
 
 // authenticate performs an inbound handshake, within the limits on their number and duration.
-func (t *Transport) authenticate(c net.Conn) (net.Conn, hello, error) {
+func (t *Transport) authenticate(c net.Conn) (*handshake, hello, error) {
 	defer t.trackHandshake(c)()
-	h := handshake{config: &t.config, conn: c}
+	h := &handshake{config: &t.config, versions: t.acceptedVersions(), conn: c}
 	_ = c.SetDeadline(time.Now().Add(t.handshakeTimeout()))
 	hi, err := h.accept()
 	_ = c.SetDeadline(time.Time{})
@@ -116,7 +117,7 @@ func (t *Transport) authenticate(c net.Conn) (net.Conn, hello, error) {
 		t.config.Log.Emit("peer refused", slog.LevelWarn, "refused a peer's connection",
 			"addr", fmt.Sprint(c.RemoteAddr()), "error", err)
 	}
-	return h.conn, hi, err
+	return h, hi, err
 }
 
 // trackHandshake counts c toward maxHandshakes until done is called.

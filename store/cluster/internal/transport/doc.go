@@ -9,7 +9,8 @@
 //
 //	"\xf5RESIDE\n" | oldest version 1 B | newest version 1 B | uses TLS 1 B | nonce 32 B
 //
-// A TLS handshake follows if both sides use TLS. Then each side proves that it knows the secret:
+// The connection has the newest version that both sides accept. A TLS handshake follows if both sides use TLS. Then
+// each side proves that it knows the secret:
 //
 //	dialer    kind 1 B | lane or service 1 B | keepalive interval in ms 4 B | node ID 8 B | proof 32 B
 //	acceptor  1 | node ID 8 B | proof 32 B, or only 0 if the dialer's proof is wrong

@@ -28,9 +28,8 @@ var (
 )
 
 const (
-	magic                        = "\xf5RESIDE\n"
-	oldestVersion, newestVersion = 1, 1
-	exporterLabel                = "EXPORTER-reside-cluster"
+	magic         = "\xf5RESIDE\n"
+	exporterLabel = "EXPORTER-reside-cluster"
 
 	nonceSize    = 32
 	preambleSize = len(magic) + 3 + nonceSize
@@ -55,22 +54,24 @@ func (h hello) encode() []byte {
 	return binary.BigEndian.AppendUint64(b, h.node)
 }
 
-func decodeHello(b []byte) (h hello, ok bool) {
+func decodeHello(b []byte, version uint8) (h hello, ok bool) {
 	interval := time.Duration(max(1, binary.BigEndian.Uint32(b[2:]))) * time.Millisecond
 	h = hello{b[0], b[1], interval, binary.BigEndian.Uint64(b[6:])}
-	return h, h.kind == kindStream || h.kind == kindLane && h.channel < Lanes && h.node != 0
+	return h, h.kind == kindStream || h.kind == kindLane && int(h.channel) < lanesOf(version) && h.node != 0
 }
 
 // A handshake authenticates one connection. It reads no bytes beyond its own messages.
 type handshake struct {
 	config     *Config
+	versions   versionRange
+	version    uint8    // the newest that both sides accept
 	conn       net.Conn // replaced when TLS starts
 	transcript []byte   // the bytes that the next proof covers
 }
 
 // dial performs the dialer's side and returns the acceptor's node ID.
 func (h *handshake) dial(addr string, hi hello) (node uint64, err error) {
-	ours := newPreamble(h.config.ClientTLS != nil)
+	ours := newPreamble(h.versions, h.config.ClientTLS != nil)
 	if _, err := h.conn.Write(ours); err != nil {
 		return 0, err
 	}
@@ -113,7 +114,7 @@ func (h *handshake) accept() (hello, error) {
 	if err != nil {
 		return hello{}, err
 	}
-	ours := newPreamble(h.config.ServerTLS != nil)
+	ours := newPreamble(h.versions, h.config.ServerTLS != nil)
 	if _, err := h.conn.Write(ours); err != nil {
 		return hello{}, err
 	}
@@ -133,17 +134,17 @@ func (h *handshake) accept() (hello, error) {
 		_, _ = h.conn.Write([]byte{refused})
 		return hello{}, ErrSecret
 	}
-	hi, ok := decodeHello(b)
+	hi, ok := decodeHello(b, h.version)
 	if !ok {
 		return hello{}, errProtocol
 	}
 	return hi, h.send(roleAcceptor, binary.BigEndian.AppendUint64([]byte{accepted}, h.config.Node))
 }
 
-func newPreamble(useTLS bool) []byte {
+func newPreamble(versions versionRange, useTLS bool) []byte {
 	b := make([]byte, preambleSize)
 	fields := b[copy(b, magic):]
-	fields[0], fields[1] = oldestVersion, newestVersion
+	fields[0], fields[1] = versions.oldest, versions.newest
 	if useTLS {
 		fields[2] = 1
 	}
@@ -165,7 +166,7 @@ func readPreamble(r io.Reader, n int) ([]byte, error) {
 	return b, err
 }
 
-// negotiate checks that the two preambles are compatible and adds them to the transcript.
+// negotiate checks that the two preambles are compatible, chooses the version, and adds them to the transcript.
 func (h *handshake) negotiate(dialer, acceptor []byte) error {
 	d, a := dialer[len(magic):], acceptor[len(magic):]
 	switch {
@@ -174,6 +175,7 @@ func (h *handshake) negotiate(dialer, acceptor []byte) error {
 	case d[2] != a[2]:
 		return ErrTLS
 	}
+	h.version = min(d[1], a[1])
 	h.transcript = append(append(h.transcript, dialer...), acceptor...)
 	return nil
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -15,40 +16,48 @@ const minDialTimeout = 500 * time.Millisecond
 
 var errSeveralNodes = asynclog.Errorf("the address leads to several nodes: use each node's own address")
 
-// A link is the set of lanes to one address. If one lane fails, all are replaced, so they lead to the same node.
+// An endpoint is the other side of an outbound connection.
+type endpoint struct {
+	node    uint64
+	version uint8
+}
+
+// A link is the set of lanes to one address, which all lead to the same node. If Control or Bulk fails, all lanes are
+// replaced. Messages is replaced alone, so that its congestion does not interrupt replication.
 type link struct {
-	node  uint64
-	lanes []*sender
+	endpoint
+	lanes []*sender     // the elements are guarded by Transport.mu
 	done  chan struct{} // closed when the lanes are
 }
 
 // runLink connects to p and serves the link until it fails or ctx is done. It always returns an error.
 func (t *Transport) runLink(ctx context.Context, p *peer) error {
 	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
 	l := &link{done: make(chan struct{})}
 	var readers sync.WaitGroup
 	defer func() {
-		for _, s := range l.lanes {
-			s.close()
-		}
+		fail(nil)
 		readers.Wait()
 		close(l.done)
 	}()
 	ended := make(chan struct{}, Lanes)
-	for lane := range Lane(Lanes) {
-		if err := t.dialLane(ctx, p.addr, l, lane); err != nil {
+	for lane := Control; lane == Control || int(lane) < len(l.lanes); lane++ {
+		s, err := t.dialLane(ctx, p.addr, l, lane)
+		if err != nil {
 			return err
 		}
-		s := l.lanes[lane]
 		readers.Go(func() {
-			err := contain(t.config.Log, func() error { return s.answerKeepalives(t.config.Timeout) })
+			err := t.serveLane(ctx, s)
+			if lane == Messages {
+				err = contain(t.config.Log, func() error { return t.maintainMessages(ctx, p.addr, l) })
+			}
 			ended <- struct{}{}
-			if !t.isClosed() || len(ended) == Lanes { // during Close, another lane may still be flushing
+			if !t.isClosed() || len(ended) == len(l.lanes) { // during Close, another lane may still be flushing
 				fail(err)
 			}
 		})
 	}
+	defer t.afterRefused(l.version, func() { fail(ErrVersion) })()
 	if !t.setLink(p, l) {
 		return net.ErrClosed
 	}
@@ -56,40 +65,81 @@ func (t *Transport) runLink(ctx context.Context, p *peer) error {
 	return fmt.Errorf("lost the connection to %s: %w", p.addr, context.Cause(ctx))
 }
 
-// dialLane connects the next lane of l.
-func (t *Transport) dialLane(ctx context.Context, addr string, l *link, lane Lane) error {
+// serveLane keeps s alive until it fails or ctx is done, and then closes it. It always returns an error.
+func (t *Transport) serveLane(ctx context.Context, s *sender) error {
+	defer s.close()
+	defer context.AfterFunc(ctx, func() { abort(s.conn) })()
+	return contain(t.config.Log, func() error { return s.answerKeepalives(t.config.Timeout) })
+}
+
+// maintainMessages reconnects the failed Messages lane of l as often as necessary. It returns when the link must end.
+func (t *Transport) maintainMessages(ctx context.Context, addr string, l *link) error {
+	for !t.isClosed() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(t.config.Timeout / 2):
+		}
+		switch s, err := t.dialLane(ctx, addr, l, Messages); {
+		case err == nil:
+			_ = t.serveLane(ctx, s)
+		case errors.Is(err, errSeveralNodes):
+			return err
+		}
+	}
+	return net.ErrClosed
+}
+
+// dialLane connects a lane of l. The first lane, Control, determines the link's endpoint.
+func (t *Transport) dialLane(ctx context.Context, addr string, l *link, lane Lane) (*sender, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(3*t.config.Timeout, minDialTimeout))
 	defer cancel()
-	c, node, err := t.dial(ctx, addr, kindLane, uint8(lane))
+	c, other, err := t.dial(ctx, addr, kindLane, uint8(lane))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	l.lanes = append(l.lanes, newSender(c, t.config.Log))
+	if lane == Control {
+		l.endpoint, l.lanes = other, make([]*sender, lanesOf(other.version))
+	}
+	s := newSender(c, t.config.Log)
+	if err := t.setLane(l, lane, s, other); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// setLane makes s, which is connected to other, a lane of l.
+func (t *Transport) setLane(l *link, lane Lane, s *sender, other endpoint) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	switch {
-	case node == 0:
+	case t.closed:
+		return net.ErrClosed
+	case other.node == 0:
 		return errNotPeer
-	case l.node != 0 && l.node != node:
+	case other != l.endpoint:
 		return errSeveralNodes
 	}
-	l.node = node
+	l.lanes[lane] = s
 	return nil
 }
 
-// dial returns an authenticated connection to addr and the ID of the node there.
-func (t *Transport) dial(ctx context.Context, addr string, kind, channel uint8) (net.Conn, uint64, error) {
+// dial returns an authenticated connection to addr.
+func (t *Transport) dial(ctx context.Context, addr string, kind, channel uint8) (net.Conn, endpoint, error) {
 	c, err := t.config.Dial(ctx, "tcp", addr)
 	if err != nil {
-		return nil, 0, err
+		return nil, endpoint{}, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	h := handshake{config: &t.config, conn: c}
+	h := handshake{config: &t.config, versions: t.acceptedVersions(), conn: c}
 	node, err := h.dial(addr, hello{kind, channel, t.config.Timeout, t.config.Node})
 	if !stop() {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		_ = c.Close()
-		return nil, 0, fmt.Errorf("handshake with %s: %w", addr, err)
+		return nil, endpoint{}, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
-	return h.conn, node, nil
+	return h.conn, endpoint{node, h.version}, nil
 }

@@ -15,12 +15,13 @@ type Lane uint8
 
 // The lanes.
 const (
-	Control Lane = iota // heartbeats and votes
-	Bulk                // entries
+	Control  Lane = iota // heartbeats and votes
+	Bulk                 // entries
+	Messages             // published messages; a link of version 1 sends them on Bulk
 )
 
 // Lanes is the number of lanes.
-const Lanes = 2
+const Lanes = 3
 
 // A Service identifies the purpose of a stream. The caller defines the values.
 type Service uint8
@@ -53,13 +54,15 @@ type Config struct {
 
 // A Transport manages the connections of one node. It is safe for concurrent use.
 type Transport struct {
-	config  Config
-	ctx     context.Context // done once Close has flushed the lanes
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	config    Config
+	ctx       context.Context // done once Close has flushed the lanes
+	cancel    context.CancelFunc
+	running   sync.WaitGroup
+	lifetimes [Version + 1]lifetime // by protocol version
 
 	mu         sync.RWMutex
 	closed     bool
+	versions   versionRange
 	peers      map[string]*peer // by address
 	routes     map[uint64]*link // by node ID
 	handshakes []*net.Conn      // unauthenticated inbound connections, oldest first
@@ -74,8 +77,11 @@ func New(c Config) *Transport {
 		c.Dial = new(net.Dialer).DialContext
 	}
 	c.ServerTLS, c.ClientTLS = peerTLS(c.ServerTLS, c.ClientTLS)
-	t := &Transport{config: c, peers: map[string]*peer{}, routes: map[uint64]*link{}}
+	t := &Transport{config: c, versions: versionRange{1, Version}, peers: map[string]*peer{}, routes: map[uint64]*link{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	for v := range t.lifetimes {
+		t.lifetimes[v].ctx, t.lifetimes[v].end = context.WithCancel(context.Background())
+	}
 	return t
 }
 
@@ -85,19 +91,29 @@ func New(c Config) *Transport {
 // The frames of a lane arrive in order while its connection lasts. When the connection is replaced, its last frames
 // may be lost, or be received after the first frames of the new one.
 func (t *Transport) Send(to uint64, lane Lane, frame []byte) bool {
-	t.mu.RLock()
-	l := t.routes[to]
-	t.mu.RUnlock()
-	return l != nil && len(frame) <= MaxFrame && l.lanes[lane].send(uint32(len(frame)), frame)
+	s := t.route(to, lane)
+	return s != nil && len(frame) <= MaxFrame && s.send(uint32(len(frame)), frame)
 }
 
 // SendShared is like Send for a frame that consists of head and tail. It retains tail, which must never change, instead
 // of copying it. Such tails have a queue limit of their own, so a large one does not cause small frames to be dropped.
 func (t *Transport) SendShared(to uint64, lane Lane, head, tail []byte) bool {
+	s := t.route(to, lane)
+	return s != nil && len(head)+len(tail) <= MaxFrame && s.sendShared(head, tail)
+}
+
+// route returns the sender of a lane to a node, or nil if the node is not connected.
+func (t *Transport) route(to uint64, lane Lane) *sender {
 	t.mu.RLock()
-	l := t.routes[to]
-	t.mu.RUnlock()
-	return l != nil && len(head)+len(tail) <= MaxFrame && l.lanes[lane].sendShared(head, tail)
+	defer t.mu.RUnlock()
+	switch l := t.routes[to]; {
+	case l == nil:
+		return nil
+	case int(lane) >= len(l.lanes):
+		return l.lanes[Bulk]
+	default:
+		return l.lanes[lane]
+	}
 }
 
 // Open opens an authenticated stream to the node at addr. The context applies only until Open returns.

@@ -63,7 +63,7 @@ func TestRoutesFollowAddresses(t *testing.T) {
 			synctest.Wait()
 			requireDelivery(t, a, b)
 		}
-		require.Equal(t, Probe{Addr: "a", Node: 1}, a.Probe("a"))
+		require.Equal(t, Probe{Addr: "a", Node: 1, Version: Version}, a.Probe("a"))
 		require.Equal(t, Probe{Addr: "b"}, a.Probe("b"))
 		require.ErrorIs(t, a.Probe("none").Err, syscall.ECONNREFUSED)
 
