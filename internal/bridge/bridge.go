@@ -33,6 +33,16 @@ func NewRemote(remote command.Remote, nearCache *engine.Engine, db int) *store.S
 	return store.Far(remote, nearCache, db)
 }
 
+// WithClock closes s, an unused store from remote.New, and returns a store with the same options whose handles use
+// clock. Network timeouts and retries still use the system clock.
+func WithClock(s *store.Store, clock store.Clock) *store.Store {
+	type client interface {
+		WithClock(store.Clock) *store.Store
+	}
+	_ = s.Close()
+	return Target(s).Remote.(client).WithClock(clock)
+}
+
 // Fork returns an independent copy of s that uses the given clock. The two share values until one changes them.
 // If d has backends, they must be empty; the copy is persisted there, with its log disabled. O(keys).
 func Fork(s *store.Store, clock store.Clock, d store.Durability) (*store.Store, error) {

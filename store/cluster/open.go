@@ -117,7 +117,8 @@ func (n *Node) start(ctx context.Context) error {
 	n.onClose(func() { n.core.Stop(); <-stopped })
 
 	n.store, n.local = handles.New(handles.Config{
-		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, Patience: o.RetryTimeout, Logger: o.Logger,
+		Node: n.core, Dial: n.network.dialCommands, Timeout: o.Timeout, Patience: o.RetryTimeout,
+		Clock: o.Clock, Logger: o.Logger,
 	})
 	n.onClose(n.drain)
 	return n.core.AwaitReplay(ctx)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/sharding"
+	"github.com/residedb/reside/store"
 )
 
 var errUnreachable = errors.New("the node is unreachable")
@@ -48,6 +49,9 @@ func (s *servers) Embed(n sharding.Node, electionTimeout time.Duration) {
 	s.embedded = e
 	go s.local.Contained("following the cluster's leaders", e.maintain)()
 }
+
+// WithClock implements [bridge.WithClock].
+func (s *servers) WithClock(clock store.Clock) *store.Store { return newStore(s.o, clock) }
 
 // Node implements [sharding.Client].
 func (s *servers) Node() sharding.Node {

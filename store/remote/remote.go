@@ -98,8 +98,10 @@ type Near struct {
 //
 // The store's Close ends blocking calls, and waits at most Options.Timeout for the replies to commands already
 // sent.
-func New(o Options) *store.Store {
-	s := newServers(o)
+func New(o Options) *store.Store { return newStore(o, nil) }
+
+func newStore(o Options, clock store.Clock) *store.Store {
+	s := newServers(o, clock)
 	return bridge.NewRemote(s, s.local, max(s.o.Database, 0))
 }
 

@@ -53,7 +53,8 @@ type servers struct {
 	serverLogin, sentinelLogin atomic.Bool // a login has succeeded
 }
 
-func newServers(o Options) *servers {
+// newServers returns a client whose handles use clock, or the system clock if it is nil.
+func newServers(o Options, clock store.Clock) *servers {
 	o, bad := o.withURLs()
 	s := &servers{
 		o: o.withDefaults(), optionsErr: cmp.Or(bad, o.check()), confirming: make(chan struct{}, maxConfirming),
@@ -66,7 +67,7 @@ func newServers(o Options) *servers {
 		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed)
 	}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
-	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log})
+	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log, Clock: clock})
 	s.local.SetKeyFilter(func(db int, key []byte) bool { return s.near != nil && s.near.knownMissing(db, key) })
 	s.configureTransactions()
 	if len(o.Near.Patterns) > 0 {
@@ -93,7 +94,7 @@ func connectTo(st *store.Store) (s *servers, release func()) {
 		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
 		own.ServeConn(there)
 		return here, nil
-	}})
+	}}, nil)
 	s.private = own
 	return s, s.Close
 }

@@ -28,6 +28,9 @@ type Config struct {
 	Timeout time.Duration
 	// Patience is how long a call is retried, as in remote.Options. The default is 30 seconds.
 	Patience time.Duration
+	// Clock provides the time for locks, caches, limiters and queues. It must be the clock by which the keys expire.
+	// The default is the system clock.
+	Clock store.Clock
 	// Logger receives messages about lost connections. The default is no logging.
 	Logger *slog.Logger
 }
@@ -63,6 +66,9 @@ func newClient(c Config) *store.Store {
 		// until it is committed. Failed nodes are detected sooner, because they leave the view.
 		Timeout: 5*time.Second + 10*election,
 	})
+	if c.Clock != nil {
+		s = bridge.WithClock(s, c.Clock)
+	}
 	bridge.Target(s).Remote.(sharding.Client).Embed(c.Node, election)
 	return s
 }
