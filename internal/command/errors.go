@@ -39,6 +39,8 @@ func ErrorText(err error) string {
 		return "READONLY You can't write against a read only replica."
 	case errors.Is(err, engine.ErrUnknown):
 		return "UNKNOWN The shard lost its leader, and the command may or may not have taken effect"
+	case errors.Is(err, engine.ErrFeatureLevel):
+		return "ERR This feature needs a newer version on all nodes of the cluster. Upgrade or remove the older nodes."
 	case err == engine.ErrNoReplicas:
 		return "NOREPLICAS Not enough good replicas to write."
 	case err == engine.ErrBehind:

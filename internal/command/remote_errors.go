@@ -37,7 +37,7 @@ func ParseError(text string) error {
 		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, arg.ErrNotInt, arg.ErrNotFloat,
 		ErrOverflow, ErrNoSuchKey, ErrHashNotInt, ErrHashNotFloat, ErrInfinite, ErrInfiniteSum, ErrTooLong, ErrBusyKey, ErrPayload, ErrBadPayload,
 		ErrNoMember, ErrNotHyperLogLog, ErrCorruptHyperLogLog, ErrDB, ErrSameObject, ErrIndex, ErrNaN, errIDSmall, errEntryLarge, errNeedStream, ErrBusyGroup,
-		errIDZero, errExhausted, errNoIdleTime, errNoFrequency, errSortNumber, ErrNotStrings, ErrLCSMemory, errRange,
+		errIDZero, errExhausted, errNoIdleTime, errNoFrequency, errSortNumber, ErrNotStrings, ErrLCSMemory, errRange, engine.ErrFeatureLevel,
 	} {
 		if ErrorText(err) == text {
 			return err

@@ -97,6 +97,9 @@ type Engine struct {
 	caches        caches
 	snapshotState
 
+	level       atomic.Uint64 // a levelState
+	busyScripts atomic.Int64  // see ScriptBusy
+
 	log *asynclog.Log
 
 	_         [64]byte     // keeps frequently written fields in their own cache line
@@ -137,6 +140,7 @@ func New(o Options) *Engine {
 	e.wall, _ = o.Clock.(WallClock)
 	_, e.systemClock = o.Clock.(SystemClock)
 	e.realTime = e.systemClock && !InSynctest()
+	e.level.Store(packLevel(1, noLevelLimit))
 	e.replica.Store(o.Replica)
 	e.snapshotSem = make(chan struct{}, 1)
 	e.config.Store(DefaultConfig())
@@ -157,13 +161,23 @@ func (e *Engine) Close() {
 	e.markClosed()
 	e.timer.stop()
 	for i := range e.stripes {
-		s := &e.stripes[i]
-		s.lock() // waits for any transaction that began before Close
+		e.stripes[i].drain()
+	}
+}
+
+// drain waits for the transaction that holds s in a closed engine, or revokes its lease. A slow script ends its lease
+// before it commits, and the next script of an EXEC may begin another, so drain checks again after each lease.
+func (s *stripe) drain() {
+	var revoked *Lease
+	for {
+		s.lock()
 		l := s.lease.Load()
 		s.unlock()
-		if l != nil {
-			l.revoke()
+		if l == nil || l == revoked {
+			return
 		}
+		l.revoke()
+		revoked = l
 	}
 }
 

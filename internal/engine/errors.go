@@ -46,6 +46,8 @@ var (
 	ErrNotLeader = errors.New("reside: this node no longer leads the shard")
 	// ErrUnknown is returned when a write to a server or cluster may or may not have taken effect.
 	ErrUnknown = errors.New("remote: outcome of the write is unknown")
+	// ErrFeatureLevel is returned when a write is rejected because a member of the shard could not apply it.
+	ErrFeatureLevel = errors.New("reside: write rejected: this feature needs a newer version on all nodes of the cluster; upgrade or remove the older nodes")
 	// ErrKeyNotReplicated is returned when a key is outside the subset that a partial replica copies.
 	ErrKeyNotReplicated = errors.New("reside: key is outside the subset that this partial replica copies: read it from the primary")
 	// ErrPartialReplica is returned for an attempt to promote a replica that has only a subset of the keys.

@@ -171,6 +171,9 @@ func (tx *Tx) Replace(k Key, kind Kind, coll Collection, deadline int64) error {
 		_, err := tx.Delete(k)
 		return err
 	}
+	if err := tx.eng.RequireFeatureLevel(kind.level()); err != nil {
+		return err
+	}
 	access := tx.accessOf(k, old)
 	if old != nil {
 		tx.unlink(s, k, old)

@@ -37,6 +37,9 @@ func (tx *Tx) Apply(ef *effect.Effect) error {
 	if f == nil || f.ints != anyInts && len(ef.Ints) != f.ints || len(ef.Blobs) < f.blobs {
 		return ErrMalformed
 	}
+	if err := tx.eng.RequireFeatureLevel(ef.Level()); err != nil {
+		return err
+	}
 	return f.run(tx, KeyOf(ef.Key).In(ef.DB), ef)
 }
 

@@ -45,6 +45,9 @@ func (l *loader) load(ef *effect.Effect) error {
 	if err := l.eng.checkDB(int64(ef.DB)); err != nil {
 		return err
 	}
+	if err := l.eng.RequireFeatureLevel(ef.Level()); err != nil {
+		return err
+	}
 	switch ef.Op {
 	case effect.Library:
 		return l.loadLibrary(ef)

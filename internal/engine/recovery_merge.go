@@ -21,6 +21,9 @@ func (e *Engine) Merge(ctx context.Context, src *Engine, keepExisting bool, prog
 		return 0, ErrIncompatible
 	}
 	defer src.Close()
+	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
+		return 0, err
+	}
 	if err := e.mergeLibraries(src.Libraries(), keepExisting); err != nil {
 		return 0, err
 	}

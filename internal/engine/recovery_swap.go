@@ -19,8 +19,8 @@ func (e *Engine) NewTemp() *Engine {
 // Watches on keys that existed before or exist now become dirty, waiters on keys that now exist are served, and
 // trackers are notified that all keys may have changed. Open snapshots of e continue with the old data.
 //
-// SwapData returns ErrSnapshotInProgress if src has an open snapshot, and ErrIncompatible if the engines differ in
-// stripes or databases. O(stripes * databases).
+// SwapData returns ErrSnapshotInProgress if src has an open snapshot, ErrIncompatible if the engines differ in
+// stripes or databases, and ErrFeatureLevel if the level of src exceeds the limit of e. O(stripes * databases).
 func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(src, nil) }
 
 // SwapDataAt replaces the data of e with that of src, as SwapData does. If getPosition is not nil, it is called
@@ -29,6 +29,9 @@ func (e *Engine) SwapData(src *Engine) error { return e.SwapDataAt(src, nil) }
 func (e *Engine) SwapDataAt(src *Engine, getPosition func(*Tx) (position int64, err error)) error {
 	if len(e.stripes) != len(src.stripes) || len(e.counts) != len(src.counts) {
 		return ErrIncompatible
+	}
+	if err := e.RequireFeatureLevel(src.FeatureLevel()); err != nil {
+		return err
 	}
 	select {
 	case src.snapshotSem <- struct{}{}:

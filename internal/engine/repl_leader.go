@@ -28,7 +28,7 @@ func (e *Engine) Lead(to Journal, b Broker, log *asynclog.Log) {
 	defer tx.End()
 	e.broker, e.log, e.journal.floor = b, log, LeadPosition
 	tx.setPosition(LeadPosition)
-	tx.Attach(to)
+	tx.Attach(e.guardLevel(to))
 	tx.Promote()
 }
 

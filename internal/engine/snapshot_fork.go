@@ -29,6 +29,7 @@ func (e *Engine) Fork(clock Clock) *Engine {
 		c.frequencies = nil // the fork gets its own
 	})
 	inParallel(len(e.stripes), e.forkWorkers(), func(i int) { e.stripes[i].forkTo(&n.stripes[i]) })
+	n.level.Store(packLevel(e.FeatureLevel(), noLevelLimit))
 	n.libraries.Store(e.libraries.Load())
 	n.timer.arm(tx.nextExpiry())
 	return n

@@ -232,6 +232,9 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	if e != nil && kind != None && e.Kind() != kind {
 		return nil, nil, WrongType(e, kind)
 	}
+	if err := tx.eng.RequireFeatureLevel(kind.level()); err != nil {
+		return nil, nil, err
+	}
 	if err := tx.lockWaiterKeys(s, k); err != nil {
 		return nil, nil, err
 	}

@@ -47,3 +47,10 @@ func (g *LongTx) End() {
 		l.End()
 	}
 }
+
+// ScriptBusy reports whether a script or function that is running on the engine has exceeded busy-reply-threshold. It
+// does not block.
+func (e *Engine) ScriptBusy() bool { return e.busyScripts.Load() > 0 }
+
+// AddBusyScripts adds delta to the number of scripts that ScriptBusy reports.
+func (e *Engine) AddBusyScripts(delta int64) { e.busyScripts.Add(delta) }

@@ -108,7 +108,8 @@ func busyError(function bool) error {
 
 // markBusy records that the script has exceeded busy-reply-threshold, so that other clients get a BUSY error.
 func (r *Runtime) markBusy(e *Evaluator) {
-	e.busy = true
+	e.busyOn = e.tx.Engine()
+	e.busyOn.AddBusyScripts(1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e.job.Function != nil {
@@ -123,6 +124,7 @@ func (r *Runtime) markBusy(e *Evaluator) {
 }
 
 func (r *Runtime) unmarkBusy(e *Evaluator) {
+	e.busyOn.AddBusyScripts(-1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.busy = slices.DeleteFunc(r.busy, func(x *Evaluator) bool { return x == e })

@@ -43,9 +43,10 @@ type Evaluator struct {
 	wrote    bool  // the script has called a write command, so oom no longer stops it halfway
 	abortErr error // the reason why the script must stop early, or nil
 
-	start       time.Time // when the interpreter first called Err
-	busy        bool      // other clients get a BUSY error
-	commandLine [][]byte  // the command line of a busy function, for FUNCTION STATS
+	start       time.Time      // when the interpreter first called Err
+	lateChecks  int            // calls of Err since the shard's engine was closed
+	busyOn      *engine.Engine // the script's engine once other clients get a BUSY error, and otherwise nil
+	commandLine [][]byte       // the command line of a busy function, for FUNCTION STATS
 
 	longTx    *engine.LongTx // nil until the script has run for longTxThreshold
 	afterSlow bool           // the last command may have been slow, which the interpreter cannot know
@@ -80,6 +81,10 @@ var (
 
 // ErrReplaced is returned by Run if the function's library was replaced or deleted after the function was looked up.
 var ErrReplaced = errors.New("function was not run: its library was replaced or deleted after the function was looked up")
+
+// ErrStopped is the error of a busy script whose shard has lost its leader. The script must not be retried, because it
+// would block the next leader too.
+var ErrStopped = arg.Errf("Script was stopped and rolled back: it exceeded busy-reply-threshold, and its shard lost its leader")
 
 var errKilled = errors.New("script was killed by a client")
 
@@ -314,8 +319,8 @@ func (e *Evaluator) Err() error {
 	case e.start.IsZero():
 		e.start = time.Now()
 	case e.client.Shard != nil && e.client.Shard.eng.Closed(): // the next leader is waiting
-		e.abortErr = engine.ErrNotLeader
-	case e.busy && e.rt.eng.Closed(): // closing the store must not wait forever
+		e.abortErr = e.checkClosedShard()
+	case e.busyOn != nil && e.rt.eng.Closed(): // closing the store must not wait forever
 		e.abortErr = e.rt.eng.Err()
 	default:
 		e.checkDuration(e.elapsed())
@@ -327,6 +332,24 @@ func (e *Evaluator) Err() error {
 	return e.abortErr
 }
 
+// A script may still finish after its shard's engine was closed, within both of these limits.
+const (
+	shortScript   = 100 * time.Millisecond // total running time
+	maxLateChecks = 1000                   // also applies in virtual time, which stands still while a script runs
+)
+
+// checkClosedShard returns the reason why a script must stop after its shard's engine was closed, or nil. A script
+// that is neither short nor busy is rolled back and runs again on the next leader, so that a handover does not fail it.
+func (e *Evaluator) checkClosedShard() error {
+	switch e.lateChecks++; {
+	case e.busyOn != nil:
+		return ErrStopped
+	case e.lateChecks > maxLateChecks || e.elapsed() > shortScript:
+		return engine.ErrNotLeader
+	}
+	return nil
+}
+
 func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
 
 // checkDuration reacts to a script that has been running for d. After longTxThreshold, callers that wait for the
@@ -335,7 +358,7 @@ func (e *Evaluator) checkDuration(d time.Duration) {
 	if d >= longTxThreshold && e.longTx == nil {
 		e.longTx = e.tx.BeginLong()
 	}
-	if !e.busy && d.Milliseconds() > e.session.BusyThreshold() {
+	if e.busyOn == nil && d.Milliseconds() > e.session.BusyThreshold() {
 		e.rt.markBusy(e)
 	}
 }

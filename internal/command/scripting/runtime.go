@@ -144,7 +144,7 @@ func (r *Runtime) Release(e *Evaluator) {
 		e.client.call.set(Job{}, time.Time{})
 	}
 	e.client.state.end()
-	if e.busy {
+	if e.busyOn != nil {
 		r.unmarkBusy(e)
 	}
 	r.memory.Add(-e.liveMemory)

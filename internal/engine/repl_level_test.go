@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/effect"
+)
+
+func TestNewEffectsAndKindsHaveNewLevel(t *testing.T) {
+	type features struct{ ops, kinds int }
+	got := map[int]features{}
+	add := func(level, ops, kinds int) { got[level] = features{got[level].ops + ops, got[level].kinds + kinds} }
+	for i := range 256 {
+		if op := effect.Op(i); !strings.HasPrefix(op.String(), "Op(") || operationOf(op) != nil && op != NotesAdd {
+			add(op.Level(), 1, 0)
+		}
+	}
+	for kind, typ := range kinds {
+		if typ != nil && typ.name() != "notes" && Kind(kind) != None {
+			add(Kind(kind).level(), 0, 1)
+		}
+	}
+	require.Equal(t, map[int]features{1: {ops: 38, kinds: 6}}, got,
+		"never change a released level: raise effect.MaxLevel, and list the new feature in opLevels or kindLevels")
+	require.Len(t, got, effect.MaxLevel)
+	require.False(t, effect.AnyAbove(effect.MaxLevel))
+}
+
+func TestFeatureLevelNeverExceedsLimit(t *testing.T) {
+	e := newEngine(t, Options{})
+	require.False(t, e.LimitFeatureLevel(0))
+	for level := 1; level < 1000; level++ {
+		require.Equal(t, level, e.FeatureLevel())
+		limited := make(chan bool)
+		go func() { limited <- e.LimitFeatureLevel(level) }()
+		granted := e.RequireFeatureLevel(level+1) == nil
+		require.NotEqual(t, granted, <-limited)
+		require.True(t, e.LimitFeatureLevel(level+2))
+		require.NoError(t, e.RequireFeatureLevel(level+1))
+		require.NoError(t, e.RequireFeatureLevel(level))
+		require.ErrorIs(t, e.RequireFeatureLevel(level+3), ErrFeatureLevel)
+	}
+}
+
+func TestFeatureLevelFollowsData(t *testing.T) {
+	t.Cleanup(effect.OverrideLevel(effect.SetAdd, effect.Stream, 2))
+	src, log := newEngine(t, Options{}), new(recorder)
+	src.Attach(src.Tap(log.sink))
+	change(t, src, func(tx *Tx) error { return tx.StreamAdd(key("s"), stream.ID{Ms: 1}, bytesOf("f", "v")...) })
+	for name, receive := range map[string]func(*Engine) error{
+		"kind":      func(e *Engine) error { return NewApplier(e).Apply(log.records[0]) },
+		"operation": func(e *Engine) error { return e.Apply(Record{Effects: effectOf(effect.SetAdd, nil, "m")}) },
+		"fork":      func(e *Engine) error { return e.SwapData(src.Fork(src.clock)) },
+		"snapshot":  func(e *Engine) error { return e.SwapData(loaded(t, Options{}, exported(t, src))) },
+		"merge": func(e *Engine) error {
+			_, err := e.Merge(t.Context(), src.Fork(src.clock), false, func(int) {})
+			return err
+		},
+	} {
+		e := newEngine(t, Options{})
+		require.True(t, e.LimitFeatureLevel(1))
+		require.ErrorIs(t, receive(e), ErrFeatureLevel, name)
+		require.Zero(t, e.Len(0), name)
+		require.True(t, e.LimitFeatureLevel(2))
+		require.NoError(t, receive(e), name)
+		require.Equal(t, 2, e.FeatureLevel(), name)
+	}
+}
+
+func TestUngrantedEffectFailsFork(t *testing.T) {
+	t.Cleanup(effect.OverrideLevel(effect.SetAdd, effect.Stream, 2))
+	e, log := newEngine(t, Options{}), new(recorder)
+	e.Lead(e.Tap(log.sink), nil, nil)
+	put(t, e, "before")
+	tx := e.BeginKey(key("set"))
+	_, err := tx.SetAdd(key("set"), []byte("m"))
+	m := tx.Commit()
+	require.NoError(t, err)
+	require.ErrorIs(t, e.AwaitCommit(t.Context(), m), ErrUnknown)
+	require.ErrorIs(t, e.AwaitCommit(t.Context(), CommitPoint{Position: m.Position}), ErrNotLeader)
+	require.ErrorIs(t, e.Failure(), ErrInconsistent)
+	put(t, e, "after")
+	require.Len(t, log.records, 1)
+}
