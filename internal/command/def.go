@@ -16,6 +16,7 @@ type Info struct {
 	Group   string // the group in COMMAND DOCS
 	Since   string // the Redis version that introduced the command
 	Flags   Flags
+	Scope   Scope  // the default is ScopeKeys with keys, ScopeRefused for other writes, and otherwise ScopeLocal
 	ACL     string // comma-separated ACL categories that the flags do not imply
 	Summary string
 }

@@ -243,7 +243,7 @@ func (a *PatternArgs) walk(w *arg.Walker) {
 
 // Keys defines KEYS. Its result does not alias engine memory.
 var Keys = define(Info{Name: "keys", Group: "generic", Since: "1.0.0", Flags: ReadOnly | WholeStore, ACL: "keyspace,dangerous",
-	Summary: "Returns all keys that match a pattern."},
+	Scope: ScopeNode, Summary: "Returns all keys that match a pattern."},
 	(*PatternArgs).walk, func(tx *engine.Tx, a PatternArgs) ([][]byte, error) {
 		all := glob.All(a.Pattern)
 		found := sliceArena{list: [][]byte{}}
@@ -266,7 +266,7 @@ func (a *DBArgs) walk(w *arg.Walker) { a.DB = w.DB() }
 
 // RandomKey defines RANDOMKEY.
 var RandomKey = define(Info{Name: "randomkey", Group: "generic", Since: "1.0.0", Flags: ReadOnly | WholeStore, ACL: "keyspace",
-	Summary: "Returns a random key."},
+	Scope: ScopeNode, Summary: "Returns a random key."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) ([]byte, error) {
 		e, err := tx.RandomEntry(a.DB)
 		if e == nil {

@@ -8,7 +8,7 @@ import (
 
 // DBSize defines DBSIZE.
 var DBSize = define(Info{Name: "dbsize", Group: "server", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
-	Summary: "Returns the number of keys of the database."},
+	Scope: ScopeNode, Summary: "Returns the number of keys of the database."},
 	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) (int64, error) { return tx.Engine().Len(a.DB), nil }, &reply.Int)
 
 // FlushArgs are the arguments of FLUSHDB and FLUSHALL. ASYNC and SYNC free memory in the same way.
@@ -31,12 +31,12 @@ func (a *FlushArgs) walk(w *arg.Walker) {
 // FlushDB and FlushAll define FLUSHDB and FLUSHALL.
 var (
 	FlushDB = define(Info{Name: "flushdb", Group: "server", Since: "1.0.0", Flags: Write | WholeStore | DeletesKeys, ACL: "keyspace,dangerous",
-		Summary: "Deletes all keys of the database."},
+		Scope: ScopeNode, Summary: "Deletes all keys of the database."},
 		(*FlushArgs).walk, func(tx *engine.Tx, a FlushArgs) (r reply.None, err error) {
 			return r, flush(tx, a, a.DB)
 		}, &reply.OK)
 	FlushAll = define(Info{Name: "flushall", Group: "server", Since: "1.0.0", Flags: Write | WholeStore | DeletesKeys, ACL: "keyspace,dangerous",
-		Summary: "Deletes all keys of all databases."},
+		Scope: ScopeNode, Summary: "Deletes all keys of all databases."},
 		(*FlushArgs).walk, func(tx *engine.Tx, a FlushArgs) (r reply.None, err error) {
 			for db := range tx.Engine().Databases() {
 				if err := flush(tx, a, db); err != nil {

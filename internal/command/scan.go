@@ -158,7 +158,7 @@ func (a *ScanArgs) scanBuckets(step func(cursor uint64) (next uint64, seen int))
 
 // Scan defines SCAN.
 var Scan = define(Info{Name: "scan", Group: "generic", Since: "2.8.0", Flags: ReadOnly, ACL: "keyspace",
-	Summary: "Returns a batch of the keys and the next cursor."},
+	Scope: ScopeCursor, Summary: "Returns a batch of the keys and the next cursor."},
 	(*ScanArgs).keys, scan, &page)
 
 func scan(tx *engine.Tx, a ScanArgs) (p Page, err error) {

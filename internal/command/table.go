@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,7 @@ type Table struct {
 type Named struct {
 	ID    int // index in the table
 	Needs runner.Needs
+	Scope Scope // Info.Scope, or its default
 	Spec  *arg.Spec
 	Subs  map[string]*Named // subcommands by name; nil unless this is a container command
 	base  *Base
@@ -50,6 +52,7 @@ func NewTable(defs []Command) *Table {
 	for _, r := range defs {
 		b := r.Base()
 		n := &Named{ID: len(t.list), Needs: b.Flags.Needs(), Spec: arg.Describe(b.NameLen(), b.NewCall().Walk), base: b, Categories: b.Categories()}
+		n.Scope = cmp.Or(b.Scope, n.defaultScope())
 		t.list = append(t.list, n)
 		parent, sub, ok := strings.Cut(b.Name, "|")
 		if !ok {

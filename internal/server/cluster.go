@@ -85,8 +85,9 @@ func (c *Cluster) assign(m *cluster.Map) (*cluster.Map, error) {
 	return m, nil
 }
 
-// member is a server's membership in a cluster.
+// member is a server's membership in a static or simulated cluster.
 type member struct {
+	*standalone // the data is in the server's own engine
 	*Group
 	self int
 }
@@ -110,7 +111,7 @@ func (o *Options) member() (*member, error) {
 	if self == cluster.None {
 		return nil, fmt.Errorf("resp: Options.Cluster: Self %q is not the ID of any node", c.Self)
 	}
-	return &member{g, self}, nil
+	return &member{Group: g, self: self}, nil
 }
 
 // primaryInCluster returns the address of the primary that this cluster node must replicate, or "" if there is
@@ -123,7 +124,7 @@ func (o *Options) primaryInCluster() (string, error) {
 	return n.primaryAddress(), nil
 }
 
-func (n *member) isReplica() bool { return n != nil && n.Map().PrimaryOf(n.self) != n.self }
+func (n *member) isReplica() bool { return n.Map().PrimaryOf(n.self) != n.self }
 
 func (n *member) primaryAddress() string {
 	m := n.Map()
@@ -131,23 +132,26 @@ func (n *member) primaryAddress() string {
 	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
 }
 
-// joinCluster makes the server the cluster node that Options.Cluster describes. It does nothing if that option is
-// nil, except on a sharded server.
-func (s *Server) joinCluster() (err error) {
-	if s.shards != nil {
-		return s.shards.start()
-	}
+// start makes the server the cluster node that Options.Cluster describes, if that option is set.
+func (a *standalone) start() error {
+	s := a.srv
 	if s.opt.Cluster == nil {
 		return nil
 	}
-	if s.node, err = s.opt.member(); err != nil {
+	n, err := s.opt.member()
+	if err != nil {
 		return err
 	}
-	if s.node.simulated() {
-		s.node.servers[s.node.self] = s
+	n.standalone, s.cluster = a, n
+	if n.simulated() {
+		n.servers[n.self] = s
 	}
-	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys, nil, s.node.checkKeys)
+	_, err = runner.Run(s.ctx, s.eng, runner.AllKeys, nil, n.checkKeys)
 	return err
+}
+
+func (n *member) state() nodeState {
+	return nodeState{clustered: true, partialCoverage: n.partial, replica: n.isReplica(), failed: n.failed()}
 }
 
 // checkKeys returns an error if the store has keys that cluster clients could not reach: keys outside database 0,
@@ -170,9 +174,3 @@ func (n *member) checkKeys(tx *engine.Tx) error {
 	}
 	return nil
 }
-
-// clustered reports whether the server is a node of any kind of cluster.
-func (s *Server) clustered() bool { return s.node != nil || s.shards != nil }
-
-// mode returns the server mode that HELLO and INFO report: "cluster" or "standalone".
-func (s *Server) mode() string { return orElse(s.clustered(), "cluster", "standalone") }

@@ -33,6 +33,11 @@ func clusterInfo(name, since string, flags command.Flags, summary string) comman
 	return command.Info{Name: "cluster|" + name, Group: "cluster", Since: since, Flags: flags | command.Stale, Summary: summary}
 }
 
+func withScope(s command.Scope, i command.Info) command.Info {
+	i.Scope = s
+	return i
+}
+
 func clusterDefs() []command.Command {
 	mode := func(name string, flags command.Flags, summary string, set func(*conn)) command.Command {
 		return command.DefineSession(command.Info{Name: name, Group: "cluster", Since: "3.0.0", Flags: flags | command.Fast, ACL: "connection", Summary: summary},
@@ -58,8 +63,11 @@ func clusterDefs() []command.Command {
 func clusterQueryDefs() []command.Command {
 	query := func(name, since, summary string, put func(view, *wire.Writer)) command.Command {
 		return clusterDef(clusterInfo(name, since, 0, summary), (*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (replyFunc, error) {
-			return func(w *wire.Writer) { put(c.view(), w) }, nil
+			return func(w *wire.Writer) { put(c.srv.cluster.view(c), w) }, nil
 		}, &funcCodec)
+	}
+	inSlot := func(name, summary string) command.Info {
+		return withScope(command.ScopeSlot, clusterInfo(name, "3.0.0", command.WholeStore, summary))
 	}
 	const replicas = "Lists the replicas of a primary."
 	return []command.Command{
@@ -70,14 +78,17 @@ func clusterQueryDefs() []command.Command {
 		query("myid", "3.0.0", "Returns the id of the node.", func(v view, w *wire.Writer) { w.BulkString(v.Node(v.self).ID) }),
 		query("myshardid", "7.2.0", "Returns the id of the node's shard.", view.putShardID),
 		query("links", "7.0.0", "Lists the connections between nodes: there are none.", func(_ view, w *wire.Writer) { w.Array(0) }),
-		clusterDef(clusterInfo("replicas", "5.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
-		clusterDef(clusterInfo("slaves", "3.0.0", command.Admin, replicas), (*subjectArgs).node, (*conn).clusterReplicas, &reply.Bulks),
+		clusterDef(clusterInfo("replicas", "5.0.0", command.Admin, replicas), (*subjectArgs).node, clusterReplicas, &reply.Bulks),
+		clusterDef(clusterInfo("slaves", "3.0.0", command.Admin, replicas), (*subjectArgs).node, clusterReplicas, &reply.Bulks),
 		clusterDef(clusterInfo("count-failure-reports", "3.0.0", command.Admin, "Counts the reports that a node has failed: there are none."), (*subjectArgs).node,
-			func(c *conn, a subjectArgs) (int64, error) { _, err := c.view().named(a.name); return 0, err }, &reply.Int),
+			func(c *conn, a subjectArgs) (int64, error) {
+				_, err := c.srv.cluster.view(c).named(a.name)
+				return 0, err
+			}, &reply.Int),
 		clusterDef(clusterInfo("keyslot", "3.0.0", 0, "Returns the slot of a key."), (*subjectArgs).key,
 			func(_ *conn, a subjectArgs) (int64, error) { return int64(cluster.KeySlot(a.name)), nil }, &reply.Int),
-		clusterDef(clusterInfo("countkeysinslot", "3.0.0", command.WholeStore, "Counts the node's keys in a slot."), (*slotArgs).walk, (*conn).countInSlot, &reply.Int),
-		clusterDef(clusterInfo("getkeysinslot", "3.0.0", command.WholeStore, "Lists the node's keys in a slot."), (*slotArgs).counted, (*conn).keysInSlot, &reply.Bulks),
+		clusterDef(inSlot("countkeysinslot", "Counts the node's keys in a slot."), (*slotArgs).walk, countInSlot, &reply.Int),
+		clusterDef(inSlot("getkeysinslot", "Lists the node's keys in a slot."), (*slotArgs).counted, keysInSlot, &reply.Bulks),
 	}
 }
 
@@ -135,8 +146,8 @@ type subjectArgs struct{ name []byte }
 func (a *subjectArgs) node(w *arg.Walker) { w.Bytes("node-id", &a.name) }
 func (a *subjectArgs) key(w *arg.Walker)  { w.Bytes("key", &a.name) }
 
-func (c *conn) clusterReplicas(a subjectArgs) (lines [][]byte, err error) {
-	v := c.view()
+func clusterReplicas(c *conn, a subjectArgs) (lines [][]byte, err error) {
+	v := c.srv.cluster.view(c)
 	node, err := v.named(a.name)
 	if err != nil {
 		return nil, err
@@ -159,25 +170,25 @@ func (a *slotArgs) counted(w *arg.Walker) {
 	w.Int("count", &a.count)
 }
 
-func (c *conn) countInSlot(a slotArgs) (int64, error) {
+func countInSlot(c *conn, a slotArgs) (int64, error) {
 	if a.slot < 0 || a.slot >= cluster.Count {
 		return 0, arg.Errf("Invalid slot")
 	}
-	_, n, err := c.scanSlot(a)
+	_, n, err := scanSlot(c, a)
 	return n, err
 }
 
-func (c *conn) keysInSlot(a slotArgs) ([][]byte, error) {
+func keysInSlot(c *conn, a slotArgs) ([][]byte, error) {
 	if a.slot < 0 || a.slot >= cluster.Count || a.count < 0 {
 		return nil, arg.Errf("Invalid slot or number of keys")
 	}
-	keys, _, err := c.scanSlot(a)
+	keys, _, err := scanSlot(c, a)
 	return keys, err
 }
 
 // scanSlot returns the first a.count keys in a.slot and the total number of keys in it. It scans all keys, because
 // an index by slot would slow down every write.
-func (c *conn) scanSlot(a slotArgs) (keys [][]byte, n int64, err error) {
+func scanSlot(c *conn, a slotArgs) (keys [][]byte, n int64, err error) {
 	refused := c.withAllKeys(func(tx *engine.Tx) {
 		err = tx.EachEntry(0, func(e *engine.Entry) error {
 			if int64(cluster.KeySlot(e.Key())) == a.slot {

@@ -52,12 +52,13 @@ func (g *Group) Set(m *cluster.Map) {
 	g.current.Store(m)
 	for _, s := range g.servers {
 		for _, c := range s.clients() {
-			if s.node.failed() {
+			sr := c.router.(*slotRouter)
+			if sr.node.failed() {
 				c.kill(nil)
 				continue
 			}
-			c.redirectParked(m)
-			c.dropChannels(m)
+			sr.redirectParked(m)
+			sr.dropChannels(m)
 		}
 	}
 }
@@ -65,53 +66,57 @@ func (g *Group) Set(m *cluster.Map) {
 // down reports whether the cluster is down under the map m, so that it serves no keys.
 func (g *Group) down(m *cluster.Map) bool { return !g.partial && m.Served() < cluster.Count }
 
-func (n *member) simulated() bool { return n != nil && n.servers != nil }
+func (n *member) simulated() bool { return n.servers != nil }
 
-func (n *member) failed() bool { return n != nil && n.Map().Node(n.self).Failed }
+func (n *member) failed() bool { return n.Map().Node(n.self).Failed }
 
 // pin returns an error, such as a redirection, if this node of a simulated cluster may no longer run cmd. The
 // command has been routed once already, but the slot map may have changed while CLIENT PAUSE or Options.Hook
 // delayed it. If cmd has keys or may write, pin also locks the slot map, so that the answer stays valid until the
-// caller calls c.unpin.
-func (c *conn) pin(cmd *command.Named, argv [][]byte) error {
-	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node holds the lock and is waiting for this command
-		return c.route(cmd, argv)
+// caller calls unpin.
+func (sr *slotRouter) pin(cmd *command.Named, argv [][]byte) error {
+	c := sr.c
+	if !sr.node.simulated() {
+		return nil
 	}
-	n, r := c.srv.node, &c.routing
+	if cmd.Meta().Flags.Has(command.Asking) { // MIGRATE on another node holds the lock and is waiting for this command
+		return sr.route(cmd, argv)
+	}
+	n, r := sr.node, &c.routing
 	if r.slot != noSlot || cmd.Meta().Flags.Has(command.Write|command.RunsScript|command.RunsQueue) {
 		if !n.turn.TryRLock() {
 			c.sock.HandOver()
 			n.turn.RLock()
 		}
-		r.pinned = n.turn.RLocker()
+		sr.pinned = n.turn.RLocker()
 	}
 	if r.slot != noSlot && n.Map().Target(r.slot) != cluster.None { // routing depends on which keys exist, so exclude other clients
-		c.unpin()
+		sr.unpin()
 		c.sock.HandOver()
 		n.turn.Lock()
-		r.pinned = &n.turn
+		sr.pinned = &n.turn
 	}
 	if n.failed() {
 		return errDisconnected
 	}
-	err := c.route(cmd, argv)
+	err := sr.route(cmd, argv)
 	if err == nil && c.multi == nil {
-		c.recordPublish(cmd, argv[1:])
+		sr.recordPublish(cmd, argv[1:])
 	}
 	return err
 }
 
-func (c *conn) unpin() {
-	if r := &c.routing; r.pinned != nil {
-		r.pinned.Unlock()
-		r.pinned = nil
+func (sr *slotRouter) unpin() {
+	if sr.pinned != nil {
+		sr.pinned.Unlock()
+		sr.pinned = nil
 	}
 }
 
 // redirectParked unblocks the client with a cluster error if it is blocked on keys that this node no longer serves
 // under m.
-func (c *conn) redirectParked(m *cluster.Map) {
-	n, p := c.srv.node, c.blocking.parked.Load()
+func (sr *slotRouter) redirectParked(m *cluster.Map) {
+	n, p := sr.node, sr.c.blocking.parked.Load()
 	if p == nil || p.waiter == nil || p.slot == noSlot {
 		return
 	}
@@ -132,7 +137,8 @@ func (c *conn) redirectParked(m *cluster.Map) {
 
 // dropChannels unsubscribes the client from shard channels that belong to other shards under m. The client's own
 // goroutine updates its subscription counts later.
-func (c *conn) dropChannels(m *cluster.Map) {
+func (sr *slotRouter) dropChannels(m *cluster.Map) {
+	c := sr.c
 	c.subsMu.Lock()
 	defer c.subsMu.Unlock()
 	if c.subs == nil {
@@ -140,13 +146,13 @@ func (c *conn) dropChannels(m *cluster.Map) {
 	}
 	channels := c.subs[pubsub.Shard]
 	for name, s := range channels {
-		if m.Owner(cluster.KeySlot([]byte(name))) == m.PrimaryOf(c.srv.node.self) {
+		if m.Owner(cluster.KeySlot([]byte(name))) == m.PrimaryOf(sr.node.self) {
 			continue
 		}
 		s.End()
 		delete(channels, name)
 		c.state.subscriptions -= stateSize(len(name))
-		c.routing.dropped.Store(true)
+		sr.dropped.Store(true)
 		c.push(false, published, func(w *wire.Writer) {
 			w.Proto = 2 // published messages are always encoded in RESP2
 			w.Push(3)
@@ -158,11 +164,11 @@ func (c *conn) dropChannels(m *cluster.Map) {
 }
 
 // recordPublish saves the message of a PUBLISH command in a simulated cluster, and does nothing for other commands
-// or servers. endRouting sends the saved messages to the other shards once the command can no longer be rolled
+// or servers. end sends the saved messages to the other shards once the command can no longer be rolled
 // back.
-func (c *conn) recordPublish(cmd *command.Named, args [][]byte) {
-	if c.srv.node.simulated() && cmd.Meta().Name == "publish" {
-		c.routing.messages = append(c.routing.messages, pubsub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})
+func (sr *slotRouter) recordPublish(cmd *command.Named, args [][]byte) {
+	if sr.node.simulated() && cmd.Meta().Name == "publish" {
+		sr.messages = append(sr.messages, pubsub.Message{Channel: bytes.Clone(args[0]), Payload: bytes.Clone(args[1])})
 	}
 }
 
@@ -181,17 +187,20 @@ func liveReplicas(m *cluster.Map, primary int) []int {
 	return slices.DeleteFunc(m.Replicas(primary), func(i int) bool { return m.Node(i).Failed })
 }
 
-// simulatedReplicas returns the number of live replicas in a simulated cluster, or 0 otherwise. They share the
+// guaranteedReplicas returns the number of live replicas in a simulated cluster, or 0 otherwise. They share the
 // engine, so they have every write immediately.
-func (n *member) simulatedReplicas() int64 {
+func (n *member) guaranteedReplicas() int64 {
 	if !n.simulated() {
 		return 0
 	}
 	return int64(len(liveReplicas(n.Map(), n.self)))
 }
 
-// addSimulatedLinks adds to st the replication links that the simulated shard would have if it were real.
-func (n *member) addSimulatedLinks(st *repl.Status) {
+// addLinks adds to st the replication links that the simulated shard would have if it were real.
+func (n *member) addLinks(st *repl.Status) {
+	if !n.simulated() {
+		return
+	}
 	m := n.Map()
 	if n.isReplica() {
 		st.Link = &repl.LinkState{Address: n.primaryAddress(), Phase: repl.Following, LastRead: time.Now()}
@@ -202,6 +211,3 @@ func (n *member) addSimulatedLinks(st *repl.Status) {
 		st.Replicas = append(st.Replicas, r)
 	}
 }
-
-// isReplica reports whether the server presents itself to clients as a replica.
-func (s *Server) isReplica() bool { return s.eng.Replica() || s.node.isReplica() }

@@ -37,31 +37,51 @@ func redirection(code string, slot int, to cluster.Node) error {
 // noSlot is the slot of a command without keys.
 const noSlot = -1
 
-// routing is the per-client state of a cluster node.
-type routing struct {
-	slot       int              // slot of the running command
-	scriptSlot int              // the only slot that the running script may use, or noSlot
-	asking     bool             // ASKING: the next command or transaction may use a slot that is being imported
-	dropped    atomic.Bool      // see dropChannels
-	pinned     sync.Locker      // see pin
-	messages   []pubsub.Message // see recordPublish
+// A slotRouter is the router of a client of a static or simulated cluster.
+type slotRouter struct {
+	c        *conn
+	node     *member
+	dropped  atomic.Bool      // see dropChannels
+	pinned   sync.Locker      // see pin
+	messages []pubsub.Message // see recordPublish
+}
+
+func (n *member) newRouter(c *conn) router { return &slotRouter{c: c, node: n} }
+
+func (sr *slotRouter) run(cmd *command.Named, argv [][]byte) error {
+	return sr.c.run(cmd, argv, argv[cmd.Meta().NameLen():])
+}
+
+// readmit fails, because the node has only one engine.
+func (*slotRouter) readmit(*command.Named) error { return engine.ErrClosed }
+
+func (sr *slotRouter) awaitCommit() { sr.c.awaitEngine() }
+
+func (sr *slotRouter) notify(e connEvent) {
+	switch e {
+	case eventBlocking:
+		sr.unpin()
+	case eventTxStarted:
+		sr.messages = nil
+	}
 }
 
 // route returns a redirection or another error if this cluster node cannot run the command, and nil if it can.
-func (c *conn) route(cmd *command.Named, argv [][]byte) (err error) {
-	if c.subs != nil && c.routing.dropped.Swap(false) {
+func (sr *slotRouter) route(cmd *command.Named, argv [][]byte) (err error) {
+	c := sr.c
+	if c.subs != nil && sr.dropped.Swap(false) {
 		c.subsMu.Lock()
 		c.countSubscriptions()
 		c.subsMu.Unlock()
 	}
-	keys, flags := c.appendKeys(make([][]byte, 0, 8), cmd, argv), cmd.Meta().Flags
+	keys, flags := sr.appendKeys(make([][]byte, 0, 8), cmd, argv), cmd.Meta().Flags
 	if c.multi != nil && flags.Has(command.RunsQueue) {
-		keys, flags = c.queuedKeys(cmd, argv), flags|c.multi.flags&command.Write
+		keys, flags = sr.queuedKeys(cmd, argv), flags|c.multi.flags&command.Write
 	}
-	switch c.routing.slot, err = c.locate(cmd, flags, keys); {
+	switch c.routing.slot, err = sr.locate(cmd, flags, keys); {
 	case err != nil:
 		return err
-	case flags.Has(command.Write) && c.srv.node.isReplica():
+	case flags.Has(command.Write) && sr.node.isReplica():
 		return engine.ErrReplica
 	case c.multi == nil:
 		return refusedInCluster(cmd, argv[1:])
@@ -69,21 +89,21 @@ func (c *conn) route(cmd *command.Named, argv [][]byte) (err error) {
 	return nil
 }
 
-// endRouting is called after each command on a cluster node. It unlocks the slot map if c.pin locked it, and sends
+// end is called after each command on a cluster node. It unlocks the slot map if pin locked it, and sends
 // the messages saved by recordPublish to the other shards. It also clears the ASKING flag, unless cmd is ASKING or
 // a MULTI is open. cmd is nil if the command was unknown.
-func (c *conn) endRouting(cmd *command.Named) {
-	c.unpin()
-	r := &c.routing
-	for _, m := range r.messages {
-		c.srv.node.broadcast(m)
+func (sr *slotRouter) end(cmd *command.Named) {
+	sr.unpin()
+	r := &sr.c.routing
+	for _, m := range sr.messages {
+		sr.node.broadcast(m)
 	}
-	r.messages = nil
-	r.asking = r.asking && (c.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
+	sr.messages = nil
+	r.asking = r.asking && (sr.c.multi != nil || cmd != nil && cmd.Meta().Name == "asking")
 }
 
 // appendKeys appends to keys the arguments that hash to a slot: keys and shard channels.
-func (c *conn) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]byte {
+func (sr *slotRouter) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]byte {
 	if specs := cmd.Spec.Keys; len(specs) == 1 && specs[0].Plain() {
 		last := specs[0].End()
 		if last < 0 {
@@ -94,26 +114,26 @@ func (c *conn) appendKeys(keys [][]byte, cmd *command.Named, argv [][]byte) [][]
 		}
 		return keys
 	}
-	for _, k := range c.keysIn(cmd, argv) {
+	for _, k := range sr.c.keysIn(cmd, argv) {
 		keys = append(keys, argv[k.at])
 	}
 	return keys
 }
 
-func (c *conn) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
-	for cmd, words := range (Call{Args: argv, conn: c, cmd: exec}).each() {
-		keys = c.appendKeys(keys, cmd, words)
+func (sr *slotRouter) queuedKeys(exec *command.Named, argv [][]byte) (keys [][]byte) {
+	for cmd, words := range (Call{Args: argv, conn: sr.c, cmd: exec}).each() {
+		keys = sr.appendKeys(keys, cmd, words)
 	}
 	return keys
 }
 
 // locate returns the slot of keys, and an error if this node does not serve them. The checks are in the same order
 // as in Redis.
-func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (slot int, err error) {
+func (sr *slotRouter) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (slot int, err error) {
 	if len(keys) == 0 {
 		return noSlot, nil
 	}
-	n, m := c.srv.node, c.srv.node.Map()
+	n, m := sr.node, sr.node.Map()
 	slot = cluster.KeySlot(keys[0])
 	owner, target, channels := m.Owner(slot), m.Target(slot), flags.Has(command.PubSub)
 	leaves, comes := owner == n.self && target != cluster.None, target == n.self
@@ -127,13 +147,13 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 	case (leaves || comes) && cmd.Meta().Name == "migrate":
 		return slot, nil
 	case leaves && !channels:
-		return slot, c.haveAll(keys, redirection("ASK", slot, m.Node(target)))
-	case comes && (c.routing.asking || flags.Has(command.Asking)):
+		return slot, sr.haveAll(keys, redirection("ASK", slot, m.Node(target)))
+	case comes && (sr.c.routing.asking || flags.Has(command.Asking)):
 		if !channels && slices.ContainsFunc(keys[1:], func(k []byte) bool { return !bytes.Equal(k, keys[0]) }) {
-			err = c.haveAll(keys, errTryAgain)
+			err = sr.haveAll(keys, errTryAgain)
 		}
 		return slot, err
-	case owner == n.self, owner == m.PrimaryOf(n.self) && (c.readsReplica || channels) && !flags.Has(command.Write):
+	case owner == n.self, owner == m.PrimaryOf(n.self) && (sr.c.readsReplica || channels) && !flags.Has(command.Write):
 		return slot, nil
 	}
 	return slot, redirection("MOVED", slot, m.Node(owner))
@@ -141,7 +161,7 @@ func (c *conn) locate(cmd *command.Named, flags command.Flags, keys [][]byte) (s
 
 // haveAll checks whether the named keys exist on this node. It returns nil if all of them exist, and a TRYAGAIN
 // error if only some do. If none exists, it returns the caller's error ifNone.
-func (c *conn) haveAll(names [][]byte, ifNone error) error {
+func (sr *slotRouter) haveAll(names [][]byte, ifNone error) error {
 	keys := make([]engine.Key, len(names))
 	for i, name := range names {
 		keys[i] = engine.KeyOf(name)
@@ -160,10 +180,10 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 		}
 		return orElse(found, error(errTryAgain), ifNone)
 	}
-	if c.tx != nil {
-		return look(c.tx)
+	if sr.c.tx != nil {
+		return look(sr.c.tx)
 	}
-	_, err := c.transact(0, keys, look)
+	_, err := sr.c.transact(0, keys, look)
 	return err
 }
 
@@ -171,12 +191,9 @@ func (c *conn) haveAll(names [][]byte, ifNone error) error {
 // forbids the command.
 //
 // In a simulated cluster, whose nodes are all in this process, it has a second job: if the command is PUBLISH, it
-// saves the message for endRouting, which delivers it to the subscribers on the other shards.
-func (c *conn) admitInner(cmd *command.Named, args [][]byte) error {
-	if c.shard != nil {
-		return c.admitOnShard(cmd, args)
-	}
-	c.recordPublish(cmd, args)
+// saves the message for end, which delivers it to the subscribers on the other shards.
+func (sr *slotRouter) admitInner(cmd *command.Named, args [][]byte) error {
+	sr.recordPublish(cmd, args)
 	return refusedInCluster(cmd, args)
 }
 
@@ -223,22 +240,22 @@ func refusedSort(options [][]byte) error {
 	return nil
 }
 
-// admitScriptInCluster returns an error if the flags of the script e forbid running it on this cluster node. A
+// admitScript returns an error if the flags of the script e forbid running it on this cluster node. A
 // script with the no-cluster flag is rejected. On a replica, a script whose flags allow writes may be redirected to
 // the primary with MOVED. The first result reports whether the node is a replica.
-func (c *conn) admitScriptInCluster(e *scripting.Evaluator) (replica bool, err error) {
-	n, slot := c.srv.node, c.routing.slot
+func (sr *slotRouter) admitScript(e *scripting.Evaluator) (replica bool, err error) {
+	n, slot := sr.node, sr.c.routing.slot
 	if replica = n.isReplica(); replica {
-		if m := n.Map(); slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && c.tx == nil {
+		if m := n.Map(); slot != noSlot && e.DeclaresFlags() && !e.HasFlag(lua.NoWrites) && sr.c.tx == nil {
 			return true, redirection("MOVED", slot, m.Node(m.PrimaryOf(n.self)))
 		}
 	}
 	return replica, orElse(e.HasFlag(lua.NoCluster), errScriptCluster, nil)
 }
 
-// routeScriptCall returns an error if a script may not call a command on this node.
-func (c *conn) routeScriptCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
-	slot, err := c.locate(cmd, cmd.Meta().Flags, c.appendKeys(make([][]byte, 0, 8), cmd, argv))
+// admitScriptCall returns an error if a script may not call a command on this node.
+func (sr *slotRouter) admitScriptCall(e *scripting.Evaluator, cmd *command.Named, argv [][]byte) error {
+	slot, err := sr.locate(cmd, cmd.Meta().Flags, sr.appendKeys(make([][]byte, 0, 8), cmd, argv))
 	switch {
 	case err == engine.ErrRestart:
 		return err
@@ -246,11 +263,9 @@ func (c *conn) routeScriptCall(e *scripting.Evaluator, cmd *command.Named, argv 
 		return errCalledDown
 	case err != nil:
 		return errCalledNonLocal
-	case slot == noSlot || !e.DeclaresFlags() || e.HasFlag(lua.AllowCrossSlotKeys):
-	case c.routing.scriptSlot == noSlot:
-		c.routing.scriptSlot = slot
-	case c.routing.scriptSlot != slot:
-		return errCalledSlots
 	}
-	return c.admitInner(cmd, argv[1:])
+	if err := sr.c.routing.useInScript(e, slot); err != nil {
+		return err
+	}
+	return sr.admitInner(cmd, argv[1:])
 }

@@ -19,16 +19,9 @@ type view struct {
 	ranges map[int][]cluster.Range // by owner
 }
 
-func (c *conn) view() view {
-	s := c.srv
-	if s.shards != nil {
-		return shardedView(s.shards.node.View())
-	}
-	if s.node == nil {
-		return c.standaloneView()
-	}
-	m := s.node.Map()
-	return newView(m, s.node.self, s.node.down(m), s.repl.Status().Offset)
+func (n *member) view(*conn) view {
+	m := n.Map()
+	return newView(m, n.self, n.down(m), n.srv.repl.Status().Offset)
 }
 
 func newView(m *cluster.Map, self int, down bool, offset int64) view {
@@ -39,9 +32,9 @@ func newView(m *cluster.Map, self int, down bool, offset int64) view {
 	return v
 }
 
-// standaloneView presents a standalone server as a single-node cluster, at the address that the client connected
+// view presents a standalone server as a single-node cluster, at the address that the client connected
 // to.
-func (c *conn) standaloneView() view {
+func (*standalone) view(c *conn) view {
 	host, port := hostAndPort(addrString(c.net.LocalAddr()))
 	all := cluster.Range{Last: cluster.Count - 1}
 	m := cluster.New([]cluster.Node{{ID: c.srv.runID, Host: host, Port: int(port), Primary: cluster.None}})

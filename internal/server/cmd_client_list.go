@@ -113,7 +113,7 @@ func (c *conn) flagLetters() string {
 	add(c.tracking.on, 't')
 	add(c.broken.Load(), 'R')
 	add(c.tracking.bcast, 'B')
-	add(c.watching && c.dirty(), 'd')
+	add(c.watching && c.watches.dirty(), 'd')
 	add(c.killed.Load(), 'A')
 	add(c.readsReplica, 'r')
 	add(c.noEvict, 'e')
@@ -124,9 +124,6 @@ func (c *conn) flagLetters() string {
 	}
 	return string(b)
 }
-
-// dirty reports whether a watched key has changed.
-func (c *conn) dirty() bool { return c.watch.Dirty() || c.shard != nil && c.shard.dirty() }
 
 // lower returns b as a lower-case string.
 func lower(b []byte) string { return string(bytes.ToLower(b)) }

@@ -149,7 +149,8 @@ func (c *conn) unbind() { c.tx, c.txMicros = nil, 0 }
 
 // bind makes the client's commands run in tx until unbind is called.
 func (c *conn) bind(tx *engine.Tx) {
-	c.tx, c.routing.messages, c.aborting, c.memoryAtBegin = tx, nil, nil, c.eng.Memory()
+	c.tx, c.aborting, c.memoryAtBegin = tx, nil, c.eng.Memory()
+	c.notifyRouter(eventTxStarted)
 }
 
 // afterWait schedules f, the timeout of a waiting client, to run after d on the clock c. It uses the clock's

@@ -49,7 +49,7 @@ type memoryStat struct {
 
 func (c *conn) memoryStats(command.NoArgs) (replyFunc, error) {
 	var u *memoryUse
-	err := c.withAllKeys(func(tx *engine.Tx) { u = c.memoryUse(c.withForks(tx)) })
+	err := c.withAllKeys(func(tx *engine.Tx) { u = c.memoryUse(c.srv.totalStatistics(c.eng, tx)) })
 	return func(w *wire.Writer) {
 		head, tail := u.stats()
 		w.Map(len(head) + len(u.databases) + len(tail))
@@ -115,7 +115,7 @@ func (c *conn) memoryDoctor(command.NoArgs) (string, error) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	cfg, data := c.srv.eng.Config(), int64(0)
-	for _, e := range c.srv.engines() {
+	for _, e := range c.srv.cluster.engines() {
 		data += e.Memory()
 	}
 	var b bytes.Buffer

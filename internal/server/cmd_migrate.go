@@ -19,7 +19,7 @@ import (
 func migrateDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "migrate", Group: "generic", Since: "2.6.0", Flags: command.Write | command.WholeStore, ACL: "keyspace,dangerous",
-			Summary: "Moves keys to another server."}, (*migrateArgs).walk, (*conn).migrate, &reply.Simple),
+			Scope: command.ScopeRefused, Summary: "Moves keys to another server."}, (*migrateArgs).walk, (*conn).migrate, &reply.Simple),
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *conn) migrate(a migrateArgs) (status string, err error) {
 }
 
 func (s *Server) migrateKeys(tx *engine.Tx, a migrateArgs) (string, error) {
-	commands, keys, err := a.restores(tx, orElse(s.node != nil, "RESTORE-ASKING", "RESTORE"))
+	commands, keys, err := a.restores(tx, orElse(s.clustered(), "RESTORE-ASKING", "RESTORE"))
 	if err != nil || len(keys) == 0 {
 		return "NOKEY", err
 	}

@@ -125,10 +125,8 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	if err = c.checkState(size); err != nil {
 		return r, err
 	}
-	if c.shard != nil {
-		c.shard.addWatch()
-	}
-	w := c.currentWatch()
+	c.notifyRouter(eventWatching)
+	w := c.watches.on(c.eng)
 	before := len(w.Keys())
 	err = c.eng.Watch(c.srv.ctx, w, a.keys...)
 	for _, k := range w.Keys()[before:] {
@@ -139,10 +137,8 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 }
 
 func (c *conn) unwatch() {
-	c.srv.eng.Unwatch(&c.watch)
-	if c.shard != nil {
-		c.shard.unwatch()
-	}
+	c.watches.clear(c.srv.eng)
+	c.notifyRouter(eventUnwatched)
 	c.state.watched = 0
 }
 
@@ -176,16 +172,13 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 			return r, c.script.WriteErr
 		}
 	}
-	if c.shard != nil && c.shard.watchesOtherForks() {
-		return r, c.execAcrossForks(m)
-	}
 	return r, c.execQueue(m)
 }
 
 // execQueue runs the transaction of an EXEC.
 func (c *conn) execQueue(m *multi) error {
 	db := c.db
-	keys := append(c.keysOf(m), c.currentWatch().Keys()...)
+	keys := append(c.keysOf(m), c.watches.on(c.eng).Keys()...)
 	done, err := c.transact(m.flags.Needs()|runner.Undo, keys, func(tx *engine.Tx) error {
 		c.out.Truncate(c.mark)
 		c.shown.restart()
@@ -231,11 +224,11 @@ func (c *conn) keysOf(m *multi) (keys []engine.Key) {
 func (c *conn) tryExec(tx *engine.Tx, m *multi) error {
 	c.bind(tx)
 	defer c.unbind()
-	stale, err := tx.Stale(c.currentWatch())
+	stale, err := tx.Stale(c.watches.on(c.eng))
 	if err != nil {
 		return err
 	}
-	if stale || c.shard != nil && c.staleOnOtherForks() {
+	if stale || c.watches.staleOutside(c.srv.ctx, c.eng) {
 		c.out.NullArray()
 		return nil
 	}
@@ -281,8 +274,8 @@ func (c *conn) runQueued(tx *engine.Tx, q queued) error {
 			return err
 		}
 	}
-	if c.srv.clustered() {
-		if err := c.admitInner(q.cmd, q.args()); err != nil {
+	if c.router != nil {
+		if err := c.router.admitInner(q.cmd, q.args()); err != nil {
 			return err
 		}
 	}

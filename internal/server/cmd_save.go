@@ -23,16 +23,16 @@ func saveDefs() []command.Command {
 	const admin = command.Admin | command.NoScript | command.NoAsyncLoading
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "save", Group: "server", Since: "1.0.0", Flags: admin | command.NoMulti,
-			Summary: "Takes a snapshot and waits until it is durable."}, (*command.NoArgs).Walk, (*conn).save, &reply.OK),
+			Scope: command.ScopeRefused, Summary: "Takes a snapshot and waits until it is durable."}, (*command.NoArgs).Walk, (*conn).save, &reply.OK),
 		command.DefineSession(command.Info{Name: "bgsave", Group: "server", Since: "1.0.0", Flags: admin,
-			Summary: "Takes a snapshot in the background."}, (*bgsaveArgs).walk, (*conn).bgsave, &reply.Simple),
+			Scope: command.ScopeRefused, Summary: "Takes a snapshot in the background."}, (*bgsaveArgs).walk, (*conn).bgsave, &reply.Simple),
 		command.DefineSession(command.Info{Name: "bgrewriteaof", Group: "server", Since: "1.0.0", Flags: admin,
-			Summary: "Rewrites the log in the background."}, (*command.NoArgs).Walk, (*conn).bgrewriteaof, &reply.Simple),
+			Scope: command.ScopeRefused, Summary: "Rewrites the log in the background."}, (*command.NoArgs).Walk, (*conn).bgrewriteaof, &reply.Simple),
 		command.DefineSession(command.Info{Name: "lastsave", Group: "server", Since: "1.0.0", ACL: "admin,dangerous", Flags: command.Loading | command.Stale | command.Fast,
 			Summary: "Returns the time of the last snapshot that is durable."}, (*command.NoArgs).Walk, (*conn).lastsave, &reply.Int),
 		command.DefineSession(command.Info{Name: "shutdown", Group: "server", Since: "1.0.0",
-			Flags:   command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy,
-			Summary: "Saves if configured to, and stops the server."}, (*shutdownArgs).walk, (*conn).shutdown, &reply.OK),
+			Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy,
+			Scope: command.ScopeRefused, Summary: "Saves if configured to, and stops the server."}, (*shutdownArgs).walk, (*conn).shutdown, &reply.OK),
 	}
 }
 

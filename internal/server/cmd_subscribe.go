@@ -33,9 +33,12 @@ func subscribeDefs() (defs []command.Command) {
 		// With WholeStore a transaction never restarts, so it cannot subscribe twice.
 		info := command.Info{Name: s.begin, Group: "pubsub", Since: s.since, Summary: s.beginSummary,
 			Flags: command.PubSub | command.NoScript | command.Loading | command.Stale | command.AllowSubscribed | command.WholeStore}
+		if s.kind == pubsub.Shard {
+			info.Scope = command.ScopeChannels
+		}
 		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walk(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { return r, c.subscribe(&s, a.names) }, &noReply))
-		info.Name, info.Summary = s.end, s.endSummary
+		info.Name, info.Scope, info.Summary = s.end, command.ScopeLocal, s.endSummary
 		defs = append(defs, command.DefineSession(info, func(a *topicArgs, w *arg.Walker) { a.walkMaybe(w, &s) },
 			func(c *conn, a topicArgs) (r reply.None, err error) { c.unsubscribe(&s, a.names); return r, nil }, &noReply))
 	}
@@ -94,8 +97,8 @@ func (c *conn) subscribe(s *subscribing, names [][]byte) error {
 	if c.subs[s.kind] == nil {
 		c.subs[s.kind] = map[string]*pubsub.Subscription{}
 	}
-	if c.shard != nil && !c.isSubscriber() {
-		c.shard.gaps = c.srv.shards.gaps.Load()
+	if !c.isSubscriber() {
+		c.notifyRouter(eventSubscribing)
 	}
 	c.pushes.held.Store(heldFirst)
 	at := c.out.Len()
@@ -222,7 +225,7 @@ func (c *conn) Take(m *pubsub.Message) {
 	if len(m.Subscribers) > maxInlineSubscribers && !n.fanOut.Load() {
 		n.fanOut.Store(true)
 	}
-	answered := m.Answered && c.shard == nil // a cluster may deliver the message after the publisher's reply
+	answered := m.Answered && !c.commitsByQuorum() // otherwise the message may follow the publisher's reply
 	n.add(pushItem{recipient: recipient{c, published}, all: m.Subscribers, message: n.encode(m)}, answered)
 }
 

@@ -200,9 +200,7 @@ func (c *conn) setTracking(next tracking) error {
 	if next.on && !c.tracking.on {
 		c.pushes.held.Store(heldFirst)
 	}
-	if c.shard != nil {
-		defer c.trackForks()
-	}
+	defer c.notifyRouter(eventTrackingChanged)
 	return c.withAllKeys(func(tx *engine.Tx) {
 		c.update(func() { c.tracking = next })
 		c.state.prefixes = size
@@ -315,9 +313,6 @@ func (s *Server) trimTracked(e *engine.Engine, by *engine.Tracker) {
 // untrack stops push messages and key tracking for a client that is disconnecting.
 func (c *conn) untrack() {
 	c.pushes.close()
-	if c.shard != nil && c.tracker != nil {
-		c.untrackForks()
-	}
 	if c.tracker != nil {
 		c.srv.eng.RemoveTracker(c.tracker)
 	}
@@ -398,4 +393,11 @@ func (c *conn) trackingInfo(command.NoArgs) (replyFunc, error) {
 			w.BulkString(p)
 		}
 	}, nil
+}
+
+// invalidateAll tells a tracking client that all keys may have changed. It may be called from any goroutine.
+func (c *conn) invalidateAll() {
+	if t := c.trackingOptions(); t.on {
+		c.invalidate(t.target, nil, false, false)
+	}
 }

@@ -123,9 +123,7 @@ func (s *Server) applyConfig(d *draft, inTx bool) error {
 	}
 	s.configure(func(s *settings) { *s = d.settings })
 	s.eng.Configure(func(e *engine.Config) { *e = d.engine })
-	if s.shards != nil {
-		s.shards.configure()
-	}
+	s.cluster.configure()
 	s.repl.Configure(d.repl)
 	return s.applyPersistence(d.persistence, inTx)
 }
@@ -133,7 +131,7 @@ func (s *Server) applyConfig(d *draft, inTx bool) error {
 // enforceLimits applies maxmemory and tracking-table-max-keys, which may have changed, to each engine. by is the
 // tracker of the calling client, or nil.
 func (s *Server) enforceLimits(by *engine.Tracker) {
-	for _, e := range s.engines() {
+	for _, e := range s.cluster.engines() {
 		e.TryEvict()
 		s.trimTracked(e, by)
 	}
@@ -176,8 +174,6 @@ func (c *conn) resetStat(command.NoArgs) (r reply.None, err error) {
 	c.counter.flush()
 	c.srv.config.stats.reset()
 	c.srv.repl.ResetCounts()
-	if c.shard != nil {
-		c.srv.shards.resetStats()
-	}
+	c.srv.resetEngineStats()
 	return r, c.withAllKeys(func(tx *engine.Tx) { tx.ResetStats() })
 }

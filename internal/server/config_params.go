@@ -90,7 +90,7 @@ func fixedParams() []param {
 		{name: "enable-debug-command", get: func(d *draft) string { return yesNo(d.srv.opt.Debug) }},
 		{name: "unixsocket", get: func(d *draft) string { return d.srv.ports().path }},
 		{name: "cluster-enabled", get: func(d *draft) string { return yesNo(d.srv.clustered()) }},
-		{name: "cluster-require-full-coverage", get: func(d *draft) string { return yesNo(!d.srv.clustered() || d.srv.node != nil && !d.srv.node.partial) }},
+		{name: "cluster-require-full-coverage", get: func(d *draft) string { return yesNo(!d.srv.cluster.state().partialCoverage) }},
 		{name: "log-scripts", get: func(d *draft) string {
 			log := d.srv.eng.Log()
 			return yesNo(log != nil && log.Scripts)

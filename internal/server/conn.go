@@ -24,7 +24,7 @@ import (
 type conn struct {
 	srv        *Server
 	eng        *engine.Engine // the engine of the running command: the server's, or a fork
-	shard      *shardClient   // nil unless the server is sharded
+	router     router         // nil outside a cluster
 	table      *command.Table
 	hook       Hook
 	sock       *transport.Conn
@@ -49,7 +49,7 @@ type conn struct {
 	profile
 	set           *settings // in effect for this batch
 	multi         *multi    // between MULTI and EXEC
-	watch         engine.Watch
+	watches       watches
 	tx            *engine.Tx // while EXEC or a script runs
 	txMicros      int64      // result of TIME in tx; 0 until the first call
 	mute          replyMode
@@ -83,7 +83,7 @@ type conn struct {
 	routing      routing
 	guest        *Guest // nil unless the client has a Host
 	killed       atomic.Bool
-	killedCh     chan struct{} // closed when killed is set; nil unless the server has a hook or is sharded
+	killedCh     chan struct{} // closed when killed is set; nil unless the server has a hook or is in a cluster
 }
 
 const (
@@ -113,7 +113,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 		c.net = c.sock
 	}
 	c.openInput()
-	if s.opt.Hook != nil || s.shards != nil {
+	if s.opt.Hook != nil || c.router != nil {
 		c.killedCh = make(chan struct{})
 	}
 	return c
@@ -128,10 +128,7 @@ func (c *conn) openInput() {
 // newClient returns a conn that has no network connection yet.
 func newClient(s *Server) *conn {
 	c := &conn{srv: s, eng: s.eng, table: s.table, hook: s.opt.Hook, id: s.lastID.Add(1)}
-	if s.shards != nil {
-		c.shard = &shardClient{addressed: noShard}
-		c.calls.wrap = c.wrapScan
-	}
+	c.router = s.cluster.newRouter(c)
 	c.blocking.pause = &s.pause
 	c.calls.index = make([]uint8, s.table.Len())
 	c.created = s.eng.WallMillis()
@@ -254,8 +251,14 @@ func (c *conn) prefetch(n int) {
 		}
 		c.hashes = append(c.hashes, hash)
 	}
-	if len(distinct) > 1 {
-		c.srv.likelyEngine().Prefetch(c.db, distinct)
+	switch {
+	case len(distinct) <= 1:
+	case c.router == nil:
+		c.eng.Prefetch(c.db, distinct)
+	default:
+		if all := c.srv.cluster.engines(); len(all) == 1 {
+			all[0].Prefetch(c.db, distinct)
+		}
 	}
 }
 
@@ -280,9 +283,7 @@ func (c *conn) tryIdle() bool {
 func (c *conn) releaseArgs() {
 	c.calls.reset()
 	c.walker = arg.Walker{}
-	if c.shard != nil {
-		c.shard.walker = arg.Walker{}
-	}
+	c.notifyRouter(eventArgsReleased)
 }
 
 // beginBatch starts a batch of commands. The clock is read once for the whole batch.
@@ -302,6 +303,7 @@ func (c *conn) cleanup() {
 	c.unwatch()
 	c.unsubscribeAll()
 	c.setMonitor(false)
+	c.notifyRouter(eventClosing)
 	c.untrack()
 	c.srv.messages.sendAsync(c.srv) // send the client's published messages even if its reply was never sent
 	if c.replica != nil {

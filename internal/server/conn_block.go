@@ -66,6 +66,7 @@ type parking struct {
 
 	demoted <-chan struct{} // see engine.Engine.Demotion
 
+	argv     [][]byte              // a copy of the command line, if the command waits for keys
 	slot     int                   // slot of the keys, in a cluster
 	redirect atomic.Pointer[error] // set before wokenRedirected
 }
@@ -108,9 +109,6 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	call := c.calls.get(cmd).keyed
 	// Copy the arguments, because the network buffer is reused while the client is blocked.
 	argv = cloneArgs(argv)
-	if c.shard != nil {
-		c.shard.parkedArgs = argv
-	}
 	if err := call.Decode(&c.walker, argv[cmd.Meta().NameLen():], c.db); err != nil {
 		return nil, err
 	}
@@ -119,7 +117,7 @@ func (c *conn) park(tx *engine.Tx, cmd *command.Named, argv [][]byte) (*parking,
 	if how.Before != nil {
 		how.Before(tx)
 	}
-	p := &parking{eng: c.eng, woken: make(chan struct{}), slot: c.routing.slot, demoted: c.eng.Demotion()}
+	p := &parking{eng: c.eng, woken: make(chan struct{}), argv: argv, slot: c.routing.slot, demoted: c.eng.Demotion()}
 	p.out.Proto = c.out.Proto
 	p.waiter = &engine.Waiter{Keys: how.Keys, ExtraKeys: how.ExtraKeys, Kind: how.Kind, WakeOnDelete: how.WakeOnDelete, Try: func(tx *engine.Tx) error {
 		tx.SetTracker(c.tracker)
@@ -212,7 +210,7 @@ func (c *conn) endAfter(p *parking, seconds float64) (stop func()) {
 // means that it was served, or when the client is unblocked. await reports false if the flush failed and the client
 // must get no more replies.
 func (c *conn) await(p *parking, done <-chan struct{}) (connected bool) {
-	c.unpin()
+	c.notifyRouter(eventBlocking)
 	connected = c.flush()
 	if !connected {
 		p.end(nil, wokenGone)

@@ -29,7 +29,7 @@ func (c *conn) dispatch(argv [][]byte) {
 	}
 	cmd, rest, err := c.find(argv)
 	if cmd == nil && c.trusted && lower(argv[0]) == "shard" {
-		cmd, argv, rest, err = c.findAddressed(argv)
+		cmd, argv, rest, err = c.routing.findPrefixed(argv)
 	}
 	if err == nil {
 		if id := int32(cmd.ID) + 1; c.cmd.Load() != id {
@@ -70,10 +70,8 @@ func (c *conn) dispatch(argv [][]byte) {
 	if c.tracking.caching {
 		c.endCaching(cmd)
 	}
-	if c.srv.node != nil {
-		c.endRouting(cmd)
-	} else if c.shard != nil {
-		c.endOnShard(cmd)
+	if c.router != nil {
+		c.router.end(cmd)
 	}
 }
 
@@ -83,10 +81,10 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 		c.pushes.held.Store(heldFirst) // messages that the client publishes to itself follow the reply
 	}
 	var err error
-	if c.shard == nil {
+	if c.router == nil {
 		err = c.run(cmd, argv, rest)
 	} else {
-		err = c.runSharded(cmd, argv)
+		err = c.router.run(cmd, argv)
 	}
 	if c.out.Overflowed() {
 		c.dropReply()
@@ -126,10 +124,8 @@ func (c *conn) admit(cmd *command.Named, argv [][]byte) error {
 	}
 	var err error
 	switch {
-	case c.srv.node != nil:
-		err = c.route(cmd, argv)
-	case c.shard != nil:
-		err = c.routeSharded(cmd, argv)
+	case c.router != nil:
+		err = c.router.route(cmd, argv)
 	case c.redirectable:
 		err = c.redirection(flags)
 	}
@@ -170,7 +166,7 @@ func (c *conn) mayStart(cmd *command.Named) error {
 	err := runner.Admit(c.srv.ctx, c.eng, needs)
 	switch {
 	case c.lostFork(err):
-		return c.readmit(cmd)
+		return c.router.readmit(cmd)
 	case engine.OnlyGrowth(err) && cmd.Needs.Has(runner.Writes) && !cmd.Needs.Has(runner.Grows):
 		return nil // queuing the command needs memory, but no disk space
 	case err == engine.ErrClosed && needs == 0:
@@ -379,11 +375,11 @@ type statistics interface {
 func (c *conn) statistics() (statistics, error) {
 	switch {
 	case c.tx != nil:
-		return c.withForks(c.tx), c.tx.NeedAll()
+		return c.srv.totalStatistics(c.eng, c.tx), c.tx.NeedAll()
 	case c.eng.Err() == engine.ErrClosed:
 		return nil, engine.ErrClosed
 	}
-	return c.withForks(c.eng), nil
+	return c.srv.totalStatistics(c.eng, c.eng), nil
 }
 
 // replyMode is the mode set by CLIENT REPLY.

@@ -153,8 +153,8 @@ func (c *conn) callHook(cmd *command.Named, argv [][]byte, refused error) (Cut, 
 		code, text, _ := strings.Cut(v.Error, " ")
 		refused = arg.Error{Code: code, Text: text}
 	}
-	if refused == nil && v.Cut != CutBefore && c.srv.node.simulated() {
-		refused = c.pin(cmd, argv)
+	if refused == nil && v.Cut != CutBefore && c.router != nil {
+		refused = c.router.pin(cmd, argv)
 	}
 	return v.Cut, refused
 }

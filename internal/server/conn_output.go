@@ -93,9 +93,7 @@ func (c *conn) abortConn() {
 func (c *conn) discardReplies() {
 	c.out.Reset()
 	c.mark = 0
-	if c.shard != nil {
-		c.shard.pending.reset()
-	}
+	c.notifyRouter(eventRepliesDiscarded)
 }
 
 // disconnect closes the connection immediately. It may be called from any goroutine.
@@ -130,7 +128,7 @@ var errLater = errors.New("server: internal signal: defer this client's replies 
 // never gets transport.Soon, because an invalidation that overtakes an unsent reply has to be sent a second time.
 func (c *conn) turn() transport.Turn {
 	switch {
-	case !c.sock.InLoop() || !c.betweenCommands() || c.shard != nil:
+	case !c.sock.InLoop() || !c.betweenCommands() || c.commitsByQuorum():
 	case c.commitPoint.Position != 0 && c.srv.eng.MustWait(c.commitPoint):
 		return transport.Last
 	case c.tracker == nil && 0 < c.out.Len() && c.out.Len() <= maxHeld:
@@ -142,10 +140,15 @@ func (c *conn) turn() transport.Turn {
 // awaitCommit waits, once per batch, until the changes that the buffered replies depend on are committed. If the
 // commit fails, it replaces each reply with the error.
 func (c *conn) awaitCommit() {
-	if c.shard != nil {
-		c.awaitForks()
-		return
+	if c.router != nil {
+		c.router.awaitCommit()
+	} else {
+		c.awaitEngine()
 	}
+}
+
+// awaitEngine implements awaitCommit for replies that depend only on the server's engine.
+func (c *conn) awaitEngine() {
 	m := c.commitPoint
 	if m == (engine.CommitPoint{}) {
 		return

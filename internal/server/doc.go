@@ -35,17 +35,22 @@
 // need no other knowledge of event loops. While a command blocks, the server keeps reading from the client to
 // detect a disconnect.
 //
+// # Clusters
+//
+// A server is standalone, a node of a cluster with a static slot map, or a node of a Raft cluster. The rest of the
+// package sees the difference only through the server's membership and each connection's router. See router.go.
+//
 // # Shards
 //
 // A server from [NewSharded] serves a node of a Raft cluster. Its own engine, the front, stays empty, and runs the
 // commands that use no data. Every other command runs on a fork, the working engine of a shard that the node leads:
 //
-//	routeSharded ▸ enterShard ▸ admit ▸ run ▸ endOnShard ┄ flush ▸ awaitForks
-//	                   ▴          │      │
-//	                   └──────────┴──────┘ the fork has ended, and the command had no effect
+//	route ▸ enterShard ▸ admit ▸ run ▸ end ┄ flush ▸ awaitCommit
+//	            ▴          │      │
+//	            └──────────┴──────┘ the fork has ended, and the command had no effect
 //
-// A fork may hold uncommitted or stale data. Commands need not know that: endOnShard records which bytes of the
-// output came from which fork, and awaitForks replaces those that the fork cannot confirm. Only diagnostics (INFO,
+// A fork may hold uncommitted or stale data. Commands need not know that: the router records which bytes of the
+// output came from which fork, and awaitCommit replaces those that the fork cannot confirm. Only diagnostics (INFO,
 // MONITOR and the like) and invalidation messages do not wait.
 //
 // A goroutine that holds locks of the front may lock a fork, but not the reverse. Only execAcrossForks locks two forks.
@@ -57,7 +62,7 @@
 //	cmd_      commands about connections and the server
 //	script_   EVAL, SCRIPT, FCALL and FUNCTION, on top of package scripting
 //	repl_     replication commands
-//	cluster_  cluster commands and routing
+//	cluster_  cluster commands, and routing by a static slot map
 //	shard_    serving a node of a Raft cluster
 //	config_   CONFIG and the configuration file
 //	info_     INFO and its counters

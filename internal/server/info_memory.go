@@ -32,7 +32,7 @@ type database struct {
 
 func (c *conn) memoryUse(store statistics) *memoryUse {
 	u := &memoryUse{clients: c.clientMemory(), machine: machineMemory()}
-	for _, e := range c.srv.engines() {
+	for _, e := range c.srv.cluster.engines() {
 		u.keys += e.Memory()
 		u.peak += e.PeakMemory()
 	}
@@ -104,7 +104,7 @@ func infoScripts(r *report) {
 	r.line("used_memory_lua_human", humanBytes(0))
 	r.line("used_memory_scripts_eval", sources)
 	r.line("number_of_cached_scripts", n)
-	now := r.c.srv.catalog()
+	now := r.c.srv.cluster.catalog()
 	functions := int64(0)
 	for _, l := range now.Libraries {
 		functions += int64(len(l.Source))

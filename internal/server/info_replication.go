@@ -40,9 +40,7 @@ func (s *Server) replication(store statistics) (st repl.Status, backlog int64) {
 	if kept && !st.On {
 		st.On, st.Offset, st.First, backlog = true, store.Position(), followers.First-1, followers.Capacity
 	}
-	if s.node.simulated() {
-		s.node.addSimulatedLinks(&st)
-	}
+	s.cluster.addLinks(&st)
 	return st, backlog
 }
 

@@ -20,7 +20,7 @@ import (
 func failoverDefs() []command.Command {
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "failover", Group: "server", Since: "6.2.0", Flags: command.Admin | command.NoScript | command.Stale,
-			Summary: "Swaps roles with a replica without losing writes."}, (*failoverArgs).walk, (*conn).failover, &reply.OK),
+			Scope: command.ScopeRefused, Summary: "Swaps roles with a replica without losing writes."}, (*failoverArgs).walk, (*conn).failover, &reply.OK),
 	}
 }
 

@@ -20,10 +20,11 @@ func syncDefs() []command.Command {
 	const flags = command.NoAsyncLoading | command.Admin | command.NoMulti | command.NoScript
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "replconf", Group: "server", Since: "3.0.0", Flags: command.Admin | connectionFlags | command.AllowBusy,
-			Summary: "Configures a replica's connection to its primary."}, (*replconfArgs).walk, (*conn).replconf, &noReply),
+			Scope: command.ScopeRefused, Summary: "Configures a replica's connection to its primary."}, (*replconfArgs).walk, (*conn).replconf, &noReply),
 		command.DefineSession(command.Info{Name: "psync", Group: "server", Since: "2.8.0", Flags: flags,
-			Summary: "Starts replication from an offset, or with a full sync."}, (*psyncArgs).walk, (*conn).psync, &noReply),
-		command.DefineSession(command.Info{Name: "sync", Group: "server", Since: "1.0.0", Flags: flags, Summary: "Starts replication with a full sync."},
+			Scope: command.ScopeRefused, Summary: "Starts replication from an offset, or with a full sync."}, (*psyncArgs).walk, (*conn).psync, &noReply),
+		command.DefineSession(command.Info{Name: "sync", Group: "server", Since: "1.0.0", Flags: flags,
+			Scope: command.ScopeRefused, Summary: "Starts replication with a full sync."},
 			(*command.NoArgs).Walk, func(c *conn, _ command.NoArgs) (r reply.None, err error) { return r, c.becomeReplica("", 0) }, &noReply),
 	}
 }

@@ -28,8 +28,10 @@ func roleDefs() []command.Command {
 		command.DefineSession(command.Info{Name: "role", Group: "server", Since: "2.8.12", ACL: "admin,dangerous",
 			Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.WholeStore, Summary: "Returns the server's replication role."},
 			(*command.NoArgs).Walk, (*conn).role, &funcCodec),
-		command.DefineSession(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
-		command.DefineSession(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
+		command.DefineSession(command.Info{Name: "replicaof", Group: "server", Since: "5.0.0", Flags: flags,
+			Scope: command.ScopeRefused, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
+		command.DefineSession(command.Info{Name: "slaveof", Group: "server", Since: "1.0.0", Flags: flags,
+			Scope: command.ScopeRefused, Summary: summary}, (*primaryArgs).walk, (*conn).replicaOf, &reply.Simple),
 	}
 }
 
@@ -224,7 +226,7 @@ func (h host) Announced() (string, int) {
 	return set.Host, set.Port
 }
 
-func (h host) Clustered() bool   { return h.s.opt.Cluster != nil || h.s.shards != nil }
+func (h host) Clustered() bool   { return h.s.opt.Cluster != nil || h.s.clustered() }
 func (h host) HasReplicas() bool { return h.s.hasReplicas() }
 
 func (h host) Failover(ctx context.Context, f repl.Failover) (string, error) {

@@ -13,7 +13,7 @@ func waitDefs() []command.Command {
 		command.DefineSession(command.Info{Name: "wait", Group: "generic", Since: "3.0.0", ACL: "connection",
 			Summary: "Waits until replicas have the client's writes."}, (*waitArgs).walk, (*conn).wait, &reply.Int),
 		command.DefineSession(command.Info{Name: "waitaof", Group: "generic", Since: "7.2.0", ACL: "connection", Flags: command.NoScript,
-			Summary: "Waits until the client's writes are on disk, here and on replicas."}, (*waitaofArgs).walk, (*conn).waitaof, &reply.Ints),
+			Scope: command.ScopeRefused, Summary: "Waits until the client's writes are on disk, here and on replicas."}, (*waitaofArgs).walk, (*conn).waitaof, &reply.Ints),
 	}
 }
 
@@ -40,22 +40,22 @@ func (a *waitArgs) walk(w *arg.Walker) {
 // wait implements WAIT. It returns the number of replicas that have acknowledged the client's last write. Followers
 // that are fed through package replicate count as replicas.
 func (c *conn) wait(a waitArgs) (int64, error) {
+	if c.commitsByQuorum() {
+		return c.srv.cluster.guaranteedReplicas(), nil
+	}
 	if c.srv.isReplica() {
 		return 0, errWaits
 	}
-	if c.shard != nil {
-		return c.srv.shards.guaranteedReplicas(), nil
-	}
-	acks, simulated := c.srv.eng.Acks(), c.srv.node.simulatedReplicas()
-	if c.tx == nil && acks.Count(c.wrote)+simulated < a.replicas {
-		done, stop := acks.Await(a.replicas-simulated, c.wrote)
+	acks, guaranteed := c.srv.eng.Acks(), c.srv.cluster.guaranteedReplicas()
+	if c.tx == nil && acks.Count(c.wrote)+guaranteed < a.replicas {
+		done, stop := acks.Await(a.replicas-guaranteed, c.wrote)
 		defer stop()
 		c.srv.repl.RequestAcks()
 		if err := c.blockUntil(done, a.timeout); err != nil {
 			return 0, err
 		}
 	}
-	return acks.Count(c.wrote) + c.srv.node.simulatedReplicas(), nil
+	return acks.Count(c.wrote) + c.srv.cluster.guaranteedReplicas(), nil
 }
 
 type waitaofArgs struct {

@@ -13,7 +13,7 @@ const evalFlags = command.NoScript | command.Stale | command.SkipMonitor | comma
 
 func evalDefs() []command.Command {
 	info := func(name, since string, flags command.Flags, summary string) command.Info {
-		return command.Info{Name: name, Group: "scripting", Since: since, Flags: evalFlags | flags, Summary: summary}
+		return command.Info{Name: name, Group: "scripting", Since: since, Flags: evalFlags | flags, Scope: command.ScopeScript, Summary: summary}
 	}
 	return []command.Command{
 		command.DefineSession(info("eval", "2.6.0", 0, "Runs a Lua script."), (*evalArgs).source, (*conn).eval, &noReply),

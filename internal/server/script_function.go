@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 
 	"github.com/residedb/reside/internal/base/glob"
@@ -19,16 +20,21 @@ func functionDefs() []command.Command {
 	info := func(name string, flags command.Flags, summary string) command.Info {
 		return command.Info{Name: "function|" + name, Group: "scripting", Since: "7.0.0", Flags: flags, Summary: summary}
 	}
-	const writes = command.Write | command.NoScript
+	writes := func(name string, flags command.Flags, summary string) command.Info {
+		return withScope(command.ScopeNode, info(name, command.Write|command.NoScript|flags, summary))
+	}
+	reads := func(name, summary string) command.Info {
+		return withScope(command.ScopeLibraries, info(name, command.NoScript, summary))
+	}
 	return []command.Command{
 		command.DefineSession(command.Info{Name: "function", Group: "scripting", Since: "7.0.0", Summary: "A container for commands about functions."}, (*command.ContainerArgs).Walk,
 			onlyContainer, &reply.OK),
-		command.DefineSession(info("load", writes|command.DenyOOM, "Loads a library of functions."), (*loadFunctionsArgs).walk, (*conn).loadFunctions, &reply.Text),
-		command.DefineSession(info("delete", writes, "Deletes a library with its functions."), (*libraryArgs).walk, (*conn).deleteFunctions, &reply.OK),
-		command.DefineSession(info("flush", writes, "Deletes all libraries of functions."), (*flushFunctionsArgs).walk, (*conn).flushFunctions, &reply.OK),
-		command.DefineSession(info("dump", command.NoScript, "Returns all libraries in the form that FUNCTION RESTORE takes."), (*command.NoArgs).Walk, (*conn).dumpFunctions, &reply.Bulk),
-		command.DefineSession(info("restore", writes|command.DenyOOM, "Restores libraries from the output of FUNCTION DUMP."), (*restoreFunctionsArgs).walk, (*conn).restoreFunctions, &reply.OK),
-		command.DefineSession(info("list", command.NoScript, "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &noReply),
+		command.DefineSession(writes("load", command.DenyOOM, "Loads a library of functions."), (*loadFunctionsArgs).walk, (*conn).loadFunctions, &reply.Text),
+		command.DefineSession(writes("delete", 0, "Deletes a library with its functions."), (*libraryArgs).walk, (*conn).deleteFunctions, &reply.OK),
+		command.DefineSession(writes("flush", 0, "Deletes all libraries of functions."), (*flushFunctionsArgs).walk, (*conn).flushFunctions, &reply.OK),
+		command.DefineSession(reads("dump", "Returns all libraries in the form that FUNCTION RESTORE takes."), (*command.NoArgs).Walk, (*conn).dumpFunctions, &reply.Bulk),
+		command.DefineSession(writes("restore", command.DenyOOM, "Restores libraries from the output of FUNCTION DUMP."), (*restoreFunctionsArgs).walk, (*conn).restoreFunctions, &reply.OK),
+		command.DefineSession(reads("list", "Lists libraries with their functions."), (*listFunctionsArgs).walk, (*conn).listFunctions, &noReply),
 		command.DefineSession(info("stats", command.NoScript|command.AllowBusy,
 			"Returns the running function, if any, and the number of functions."), (*command.NoArgs).Walk,
 			(*conn).functionStats, &noReply),
@@ -40,6 +46,9 @@ func functionDefs() []command.Command {
 
 // registry returns the function registry of the running command's engine.
 func (c *conn) registry() *scripting.Registry { return c.srv.scripts.RegistryOf(&c.script) }
+
+// catalog returns the function libraries that FUNCTION LIST and FUNCTION DUMP cover.
+func (c *conn) catalog() *scripting.Catalog { return cmp.Or(c.routing.catalog, c.registry().Catalog()) }
 
 // changeLibraries runs change, which modifies the function libraries, in a transaction on the whole store. During
 // EXEC it uses the client's current transaction.
@@ -273,7 +282,7 @@ func (c *conn) functionStats(command.NoArgs) (r reply.None, err error) {
 		c.out.BulkString("duration_ms")
 		c.out.Int(busy.Duration.Milliseconds())
 	}
-	now := c.srv.catalog()
+	now := c.srv.cluster.catalog()
 	c.out.BulkString("engines")
 	c.out.Map(1)
 	c.out.BulkString("LUA")

@@ -154,11 +154,8 @@ func (s *scriptSession) Admit(e *scripting.Evaluator) (replica bool, err error) 
 	if c.tx == nil {
 		c.prepareScripts(!e.HasFlag(lua.NoWrites))
 	}
-	if c.shard != nil {
-		return false, c.admitScriptOnShard(e)
-	}
-	if c.srv.node != nil {
-		return c.admitScriptInCluster(e)
+	if c.router != nil {
+		return c.router.admitScript(e)
 	}
 	return false, nil
 }
@@ -183,11 +180,8 @@ func (s *scriptSession) BeforeCall(e *scripting.Evaluator, cmd *command.Named, a
 	if h, ok := c.hook.(ScriptHook); ok {
 		h.Called(c.toHook(cmd, argv), e.Keys(), e.Line())
 	}
-	if c.shard != nil {
-		return c.checkScriptCall(e, cmd, argv)
-	}
-	if c.srv.node != nil {
-		return c.routeScriptCall(e, cmd, argv)
+	if c.router != nil {
+		return c.router.admitScriptCall(e, cmd, argv)
 	}
 	return nil
 }

@@ -60,8 +60,7 @@ type Server struct {
 	table        *command.Table
 	config       *Server // the server that CONFIG applies to: this one, except for an AdminServer
 	opt          Options
-	node         *member // nil outside a static or simulated cluster
-	shards       *shards // nil unless the server was created by NewSharded
+	cluster      membership
 	settings     atomic.Pointer[settings]
 	stats        stats
 	monitoring   monitoring
@@ -134,7 +133,7 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 		conns:     map[int64]*conn{},
 		listeners: map[net.Listener]struct{}{},
 	}
-	s.config = s
+	s.config, s.cluster = s, &standalone{s, [1]*engine.Engine{e}}
 	s.initAccess()
 	s.pause.eng = e
 	s.pushQueues = &engineStateOf(e).pushQueues
@@ -153,7 +152,7 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 // so no password and no hook, and its CONFIG commands apply to s.
 func (s *Server) AdminServer() *Server {
 	aside := New(s.eng, s.persist, Options{})
-	aside.config, aside.shards = s, s.shards
+	aside.config = s
 	return aside
 }
 
@@ -196,7 +195,7 @@ func (s *Server) ServeConn(nc net.Conn) {
 
 func (s *Server) accept(nc net.Conn) {
 	s.startFirstLink()
-	if h := s.opt.Hook; s.node.failed() || h != nil && !h.Connect(nc.RemoteAddr()) {
+	if h := s.opt.Hook; s.cluster.state().failed || h != nil && !h.Connect(nc.RemoteAddr()) {
 		refuse(nc)
 		return
 	}
@@ -219,7 +218,7 @@ func (s *Server) accept(nc net.Conn) {
 func (s *Server) register(c *conn) (refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing || s.node.failed() {
+	if s.closing || s.cluster.state().failed {
 		return "-ERR server is shutting down\r\n"
 	}
 	if !c.trusted && int64(len(s.conns)-s.peers) >= s.settings.Load().maxClients {
@@ -361,7 +360,7 @@ func (s *Server) Start(dial replica.Dial) error {
 		err = s.startAccess()
 	}
 	if err == nil {
-		err = s.joinCluster()
+		err = s.cluster.start()
 	}
 	if err != nil || address == "" {
 		return err

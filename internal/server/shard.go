@@ -16,16 +16,16 @@ import (
 // provides the node's log, clock, configuration and subscriptions. The node must have a view when Start is called.
 func NewSharded(front *engine.Engine, node sharding.Node, o Options) *Server {
 	s := New(front, nil, o)
-	s.shards = &shards{srv: s, node: node, scopes: commandScopes(), gap: make(chan struct{}, 1)}
-	s.shards.latest.Store(new(routes))
+	sh := &shards{srv: s, node: node, gap: make(chan struct{}, 1)}
+	sh.latest.Store(new(routes))
+	s.cluster = sh
 	return s
 }
 
-// shards is the state of a sharded server.
+// shards is the membership of a node of a Raft cluster.
 type shards struct {
-	srv    *Server
-	node   sharding.Node
-	scopes []scope // by command ID
+	srv  *Server
+	node sharding.Node
 
 	mu     sync.Mutex // serializes changes of latest, and of the forks' configuration
 	latest atomic.Pointer[routes]
@@ -41,6 +41,7 @@ type routes struct {
 	*sharding.View
 	forks     []*fork            // by shard; nil if the node does not lead the shard
 	led       []*fork            // the forks that are not nil
+	engines   []*engine.Engine   // those of led
 	deadlines []func() time.Time // by shard; returns the time at which commands stop waiting for a leader
 }
 
@@ -121,7 +122,7 @@ func (s *shards) refresh() *routes {
 			r.forks[i] = r.newFork(route.Fork, i)
 			added = append(added, r.forks[i])
 		}
-		r.led = append(r.led, r.forks[i])
+		r.led, r.engines = append(r.led, r.forks[i]), append(r.engines, route.Fork)
 	}
 	s.latest.Store(r)
 	for _, f := range added {
@@ -146,22 +147,13 @@ func (s *shards) configure() {
 	}
 }
 
-// likelyEngine returns the engine on which the next commands will probably run.
-func (s *Server) likelyEngine() *engine.Engine {
-	if s.shards != nil {
-		if led := s.shards.routes().led; len(led) == 1 {
-			return led[0].eng
-		}
-	}
-	return s.eng
-}
-
 // DropSubscribers disconnects the clients that have subscriptions now, because they may have missed messages. It
 // does not block. The server must be from NewSharded.
 func (s *Server) DropSubscribers() {
-	s.shards.gaps.Add(1)
+	sh := s.cluster.(*shards)
+	sh.gaps.Add(1)
 	select {
-	case s.shards.gap <- struct{}{}:
+	case sh.gap <- struct{}{}:
 	default:
 	}
 }
@@ -169,7 +161,7 @@ func (s *Server) DropSubscribers() {
 func (s *shards) dropSubscribers() {
 	for _, c := range s.srv.clients() {
 		c.subsMu.Lock()
-		missed := c.isSubscriber() && c.shard.gaps < s.gaps.Load()
+		missed := c.isSubscriber() && c.router.(*shardRouter).gaps < s.gaps.Load()
 		c.subsMu.Unlock()
 		if missed {
 			s.spawn(c.disconnect) // closing a connection may block

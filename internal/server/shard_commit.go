@@ -50,26 +50,26 @@ func (p *pendingReplies) wrote() bool {
 	return slices.ContainsFunc(p.commits, func(fc forkCommit) bool { return fc.point.Wrote })
 }
 
-// endOnShard is called after each command on a sharded server. If the command was routed to a fork, its reply
+// end is called after each command on a sharded server. If the command was routed to a fork, its reply
 // depends on that fork, whatever the command did.
-func (c *conn) endOnShard(cmd *command.Named) {
-	sc := c.shard
-	if sc.fork != nil {
-		m := c.commitPoint
+func (sr *shardRouter) end(cmd *command.Named) {
+	if sr.fork != nil {
+		m := sr.c.commitPoint
 		// A served XREAD and a PFCOUNT that caches its result report a write, but are safe to retry.
-		m.Wrote = m.Wrote && !cmd.Meta().Flags.Has(command.ReadOnly) || sc.published || publishes(cmd)
-		c.dependOn(sc.fork, m)
+		m.Wrote = m.Wrote && !cmd.Meta().Flags.Has(command.ReadOnly) || sr.published || publishes(cmd)
+		sr.dependOn(sr.fork, m)
 	}
-	for _, fc := range sc.visited {
-		c.dependOn(fc.fork, fc.point)
+	for _, fc := range sr.visited {
+		sr.dependOn(fc.fork, fc.point)
 	}
-	c.leaveFork()
-	sc.addressed, sc.parkedArgs, sc.visited = noShard, nil, nil
+	sr.leaveFork()
+	sr.addressed, sr.parkedArgs, sr.visited, sr.c.routing.catalog = noShard, nil, nil, nil
 }
 
 // dependOn records that the reply of the command that has just ended must not be sent until f has confirmed m.
-func (c *conn) dependOn(f *fork, m engine.CommitPoint) {
-	p := &c.shard.pending
+func (sr *shardRouter) dependOn(f *fork, m engine.CommitPoint) {
+	c := sr.c
+	p := &sr.pending
 	i := slices.IndexFunc(p.commits, func(fc forkCommit) bool { return fc.fork == f })
 	if i < 0 {
 		i = len(p.commits)
@@ -81,24 +81,25 @@ func (c *conn) dependOn(f *fork, m engine.CommitPoint) {
 	}
 }
 
-// awaitForks waits until the forks have confirmed the buffered replies, and replaces the unconfirmed ones with errors.
+// awaitCommit waits until the forks have confirmed the buffered replies, and replaces the unconfirmed ones with errors.
 // The running command, if any, must not have written a reply.
-func (c *conn) awaitForks() {
-	p := &c.shard.pending
+func (sr *shardRouter) awaitCommit() {
+	p := &sr.pending
 	if len(p.commits) == 0 {
 		return
 	}
-	if !c.confirmAll(p.commits) {
-		c.replaceUnconfirmed()
+	if !sr.confirmAll(p.commits) {
+		sr.replaceUnconfirmed()
 	}
-	if c.tracking.on && slices.ContainsFunc(p.commits, func(fc forkCommit) bool { return fc.fork.eng.Closed() }) {
-		c.invalidate(c.tracking.target, nil, true, false) // the fork's last invalidation may have preceded a read
+	if sr.c.tracking.on && slices.ContainsFunc(p.commits, func(fc forkCommit) bool { return fc.fork.eng.Closed() }) {
+		sr.c.invalidate(sr.c.tracking.target, nil, true, false) // the fork's last invalidation may have preceded a read
 	}
 	p.reset()
 }
 
 // confirmAll waits for one or more commits concurrently, and reports whether all of them succeeded.
-func (c *conn) confirmAll(commits []forkCommit) bool {
+func (sr *shardRouter) confirmAll(commits []forkCommit) bool {
+	c := sr.c
 	c.sock.HandOver()
 	if len(commits) == 1 {
 		commits[0].await(c.srv.ctx)
@@ -117,15 +118,16 @@ func (fc *forkCommit) await(ctx context.Context) {
 }
 
 // replaceUnconfirmed replaces each buffered reply that depends on a failed commit with an error.
-func (c *conn) replaceUnconfirmed() {
+func (sr *shardRouter) replaceUnconfirmed() {
+	c := sr.c
 	var out wire.Writer
 	copied := 0
-	for rest := c.shard.pending.replies; len(rest) > 0; {
+	for rest := sr.pending.replies; len(rest) > 0; {
 		first, n := rest[0], 1
 		for n < len(rest) && rest[n].start == first.start {
 			n++
 		}
-		if err := c.replacement(rest[:n]); err != nil {
+		if err := sr.replacement(rest[:n]); err != nil {
 			text := command.ErrorText(err)
 			c.srv.stats.fail(text)
 			out.Raw(c.out.Buf[copied:first.start])
@@ -140,15 +142,15 @@ func (c *conn) replaceUnconfirmed() {
 
 // replacement returns the error to send instead of the reply with the given dependencies, or nil if all of them are
 // confirmed.
-func (c *conn) replacement(items []pendingReply) error {
-	commits := c.shard.pending.commits
+func (sr *shardRouter) replacement(items []pendingReply) error {
+	commits := sr.pending.commits
 	switch first := items[0]; {
 	case !slices.ContainsFunc(items, func(r pendingReply) bool { return !commits[r.commit].confirmed }):
 		return nil
 	case slices.ContainsFunc(items, func(r pendingReply) bool { return r.wrote }):
 		return engine.ErrUnknown
 	case first.slot != noSlot:
-		if err := c.srv.shards.routes().moved(commits[first.commit].fork.shard, first.slot); err != nil {
+		if err := sr.shards.routes().moved(commits[first.commit].fork.shard, first.slot); err != nil {
 			return err
 		}
 	}

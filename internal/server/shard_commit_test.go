@@ -51,7 +51,7 @@ func TestShardedFindsTheKeysOfEveryCommand(t *testing.T) {
 	for name, calls := range dataCommands(t, n.srv.table) {
 		for _, call := range calls {
 			got := keySlots{slot: noSlot, shards: 2}
-			c.addKeySlots(&got, n.srv.table.Find(name), argvOf(call.words))
+			c.router.(*shardRouter).addKeySlots(&got, n.srv.table.Find(name), argvOf(call.words))
 			for _, k := range call.keys {
 				require.True(t, got.mixed || got.slot == cluster.KeySlot(k.B), call.words)
 			}

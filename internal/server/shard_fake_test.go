@@ -89,7 +89,7 @@ func (f *fakeFork) AwaitCommit(_ context.Context, m engine.CommitPoint) error {
 }
 
 // stall delays commits until resume is called or the test ends.
-func (f *fakeFork) stall(t *testing.T) (resume func()) {
+func (f *fakeFork) stall(t testing.TB) (resume func()) {
 	f.gate.Lock()
 	resume = sync.OnceFunc(f.gate.Unlock)
 	t.Cleanup(resume)
@@ -98,7 +98,7 @@ func (f *fakeFork) stall(t *testing.T) (resume func()) {
 
 // fakeNode is the first of two nodes. The test changes its view.
 type fakeNode struct {
-	t       *testing.T
+	t       testing.TB
 	srv     *Server
 	addr    string
 	front   *engine.Engine
@@ -115,7 +115,7 @@ func (n *fakeNode) Status() sharding.Status {
 }
 
 // newFakeNode returns a node that leads all shards. Its server does not listen.
-func newFakeNode(t *testing.T, shards int, o Options) *fakeNode {
+func newFakeNode(t testing.TB, shards int, o Options) *fakeNode {
 	n := &fakeNode{t: t, front: engine.New(engine.Options{Databases: 1}), forks: make([]*fakeFork, shards), changed: make(chan struct{})}
 	n.view.Store(&sharding.View{Shards: make([]sharding.Route, shards), Nodes: []cluster.Node{
 		{ID: strings.Repeat("a", 40), Host: "127.0.0.1", Port: 2, Primary: cluster.None},
@@ -139,7 +139,7 @@ func newFakeNode(t *testing.T, shards int, o Options) *fakeNode {
 }
 
 // startSharded serves a node that leads all shards, and returns a client of it.
-func startSharded(t *testing.T, shards int, o Options) (*fakeNode, *peer) {
+func startSharded(t testing.TB, shards int, o Options) (*fakeNode, *peer) {
 	n := newFakeNode(t, shards, o)
 	n.addr = serve(t, n.srv)
 	return n, dial(t, n.addr)

@@ -9,7 +9,6 @@ import (
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
-	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -18,24 +17,25 @@ import (
 
 // runOnNode runs a command on each shard that the node leads, and combines the replies. An error on one shard does
 // not keep the command from the others.
-func (c *conn) runOnNode(cmd *command.Named, argv [][]byte) error {
-	r := c.srv.shards.routes()
+func (sr *shardRouter) runOnNode(cmd *command.Named, argv [][]byte) error {
+	r := sr.shards.routes()
 	if r.leaderless() {
-		if _, err := c.awaitLeader(0, nil); err != nil && !isMoved(err) {
+		if _, err := sr.awaitLeader(0, nil); err != nil && !isMoved(err) {
 			return err
 		}
-		r = c.srv.shards.routes()
+		r = sr.shards.routes()
 	}
-	if c.srv.shards.scopes[cmd.ID] == scopeLibraries {
+	if cmd.Scope == command.ScopeLibraries {
 		for _, f := range r.led {
-			c.shard.visited = append(c.shard.visited, forkCommit{fork: f})
+			sr.visited = append(sr.visited, forkCommit{fork: f})
 		}
-		return c.runRouted(cmd, argv)
+		sr.c.routing.catalog = unionCatalog(r.led)
+		return sr.runRouted(cmd, argv)
 	}
 	var replies [][]byte
 	var failed error
 	for _, f := range r.led {
-		switch reply, err := c.visit(f.shard, cmd, argv); {
+		switch reply, err := sr.visit(f.shard, cmd, argv); {
 		case err == errDisconnected:
 			return err
 		case err == nil:
@@ -46,11 +46,11 @@ func (c *conn) runOnNode(cmd *command.Named, argv [][]byte) error {
 	}
 	switch {
 	case failed != nil:
-		return c.partialFailure(failed)
+		return sr.partialFailure(failed)
 	case len(replies) == 0:
-		return c.runWithoutShards(cmd, argv)
+		return sr.runWithoutShards(cmd, argv)
 	}
-	combineReplies(&c.out, cmd.Meta().Name, replies)
+	combineReplies(&sr.c.out, cmd.Meta().Name, replies)
 	return nil
 }
 
@@ -67,28 +67,29 @@ func errorCode(err error) string {
 
 // partialFailure returns the error for a command that has failed with err on some shard. That must not be an error
 // that clients retry if the command has changed another shard.
-func (c *conn) partialFailure(err error) error {
-	if isClusterError(errorCode(err)) && slices.ContainsFunc(c.shard.visited, func(fc forkCommit) bool { return fc.point.Wrote }) {
+func (sr *shardRouter) partialFailure(err error) error {
+	if isClusterError(errorCode(err)) && slices.ContainsFunc(sr.visited, func(fc forkCommit) bool { return fc.point.Wrote }) {
 		return engine.ErrUnknown
 	}
 	return err
 }
 
 // visit runs a command on one shard, and returns the reply instead of leaving it in the output.
-func (c *conn) visit(shard int, cmd *command.Named, argv [][]byte) (reply []byte, err error) {
-	if err = c.enterShard(shard); err == nil {
+func (sr *shardRouter) visit(shard int, cmd *command.Named, argv [][]byte) (reply []byte, err error) {
+	c := sr.c
+	if err = sr.enterShard(shard); err == nil {
 		err = c.mayStart(cmd)
 	}
 	if err == nil {
-		err = c.runRouted(cmd, argv)
+		err = sr.runRouted(cmd, argv)
 	}
 	if c.out.Overflowed() {
 		err = c.errReplySize()
 	}
-	if f := c.shard.fork; f != nil {
-		c.shard.visited = append(c.shard.visited, forkCommit{fork: f, point: c.commitPoint})
+	if f := sr.fork; f != nil {
+		sr.visited = append(sr.visited, forkCommit{fork: f, point: c.commitPoint})
 	}
-	c.leaveFork()
+	sr.leaveFork()
 	reply = bytes.Clone(c.out.Buf[c.mark:])
 	c.out.Truncate(c.mark)
 	return reply, err
@@ -96,14 +97,14 @@ func (c *conn) visit(shard int, cmd *command.Named, argv [][]byte) (reply []byte
 
 // runWithoutShards runs a command on a node that leads no shard. The empty front gives the reply, unless the command
 // needs a place for a library.
-func (c *conn) runWithoutShards(cmd *command.Named, argv [][]byte) error {
+func (sr *shardRouter) runWithoutShards(cmd *command.Named, argv [][]byte) error {
 	switch cmd.Meta().Name {
 	case "function|load", "function|restore", "function|delete":
-		reply, err := c.visit(0, cmd, argv)
-		c.out.Raw(reply)
+		reply, err := sr.visit(0, cmd, argv)
+		sr.c.out.Raw(reply)
 		return err
 	}
-	return c.runRouted(cmd, argv)
+	return sr.runRouted(cmd, argv)
 }
 
 // combineReplies writes the reply of the named command, given its replies on one or more shards.
@@ -132,16 +133,4 @@ func combineReplies(w *wire.Writer, name string, replies [][]byte) {
 	default:
 		w.Raw(replies[0])
 	}
-}
-
-// catalog returns the function libraries that FUNCTION LIST and FUNCTION DUMP cover.
-func (c *conn) catalog() *scripting.Catalog {
-	if c.shard == nil || c.shard.fork != nil {
-		return c.registry().Catalog()
-	}
-	var all []*scripting.Catalog
-	for _, fc := range c.shard.visited {
-		all = append(all, fc.fork.registry.Catalog())
-	}
-	return scripting.Union(all)
 }

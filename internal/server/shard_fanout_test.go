@@ -57,7 +57,7 @@ func TestShardedScanRestartsOnAnotherFork(t *testing.T) {
 		}
 		return total
 	}
-	tag := func() uint64 { return n.srv.shards.routes().forks[0].cursorTag }
+	tag := func() uint64 { return n.srv.cluster.(*shards).routes().forks[0].cursorTag }
 	for scan, want := range map[string]int{"SCAN ": count + 1, "SSCAN b ": count} {
 		cursor, first := page(scan + "0")
 		require.Equal(t, want-first, finish(scan, cursor))

@@ -25,6 +25,7 @@ func (s *Server) acceptPeer(nc net.Conn) {
 	c := newClient(s)
 	c.trusted, c.user, c.authed, c.hook = true, acl.Root, true, nil
 	c.table, c.script.Table = commandTable(), commandTable()
+	c.routing.findPrefixed = c.router.(*shardRouter).findAddressed
 	c.idleTimeout.exempt = true
 	c.killedCh = make(chan struct{})
 	c.sock = transport.New(nc)
@@ -38,18 +39,18 @@ func (s *Server) acceptPeer(nc net.Conn) {
 }
 
 // findAddressed is like find for a command line with the prefix "SHARD n". argv is the line without the prefix.
-func (c *conn) findAddressed(line [][]byte) (cmd *command.Named, argv, rest [][]byte, err error) {
+func (sr *shardRouter) findAddressed(line [][]byte) (cmd *command.Named, argv, rest [][]byte, err error) {
 	if len(line) < 3 {
 		return nil, line, nil, arg.ErrArity("shard")
 	}
 	n, ok := arg.ParseInt(line[1])
 	switch {
-	case !ok || n < 0 || n >= int64(len(c.srv.shards.routes().Shards)):
+	case !ok || n < 0 || n >= int64(len(sr.shards.routes().Shards)):
 		return nil, line, nil, arg.Errf("shard index is out of range")
-	case c.multi != nil:
+	case sr.c.multi != nil:
 		return nil, line, nil, errNoMulti
 	}
-	c.shard.addressed = int(n)
-	cmd, rest, err = c.find(line[2:])
+	sr.addressed = int(n)
+	cmd, rest, err = sr.c.find(line[2:])
 	return cmd, line[2:], rest, err
 }

@@ -1,9 +1,8 @@
 package server
 
 import (
-	"errors"
+	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/cluster"
@@ -16,8 +15,11 @@ import (
 // noShard is the shard of a command that is not routed to one shard.
 const noShard = -1
 
-// shardClient is the per-client state of a sharded server.
-type shardClient struct {
+// A shardRouter is the router of a client of a sharded server.
+type shardRouter struct {
+	c      *conn
+	shards *shards
+
 	// The state of the running command.
 	fork         *fork           // nil on the front
 	visited      []forkCommit    // the forks on which runOnNode has run the command
@@ -27,9 +29,44 @@ type shardClient struct {
 	frontTracker *engine.Tracker // the client's tracker, while it is replaced by that of fork
 
 	pending pendingReplies
-	watches atomic.Pointer[[]*forkWatch]
+	watched []*fork    // the forks on which the client watches keys
 	walker  arg.Walker // finds the keys of commands
 	gaps    int64      // shards.gaps when the client became a subscriber; guarded by subsMu
+}
+
+func (s *shards) newRouter(c *conn) router {
+	sr := &shardRouter{c: c, shards: s, addressed: noShard}
+	c.calls.wrap = sr.wrapScan
+	return sr
+}
+
+// pin has nothing to do, because a command whose fork has ended is routed again.
+func (*shardRouter) pin(*command.Named, [][]byte) error { return nil }
+
+func (sr *shardRouter) notify(e connEvent) {
+	switch e {
+	case eventBlocking:
+		if p := sr.c.blocking.parked.Load(); p != nil {
+			sr.parkedArgs = p.argv
+		}
+	case eventWatching:
+		if !slices.Contains(sr.watched, sr.fork) {
+			sr.watched = append(sr.watched, sr.fork)
+			sr.c.watches.add(sr.fork.eng)
+		}
+	case eventUnwatched:
+		sr.watched = nil
+	case eventSubscribing:
+		sr.gaps = sr.shards.gaps.Load()
+	case eventTrackingChanged:
+		sr.trackForks()
+	case eventRepliesDiscarded:
+		sr.pending.reset()
+	case eventArgsReleased:
+		sr.walker = arg.Walker{}
+	case eventClosing:
+		sr.untrackForks()
+	}
 }
 
 // keySlots accumulates the slots of the keys of a command or transaction.
@@ -49,8 +86,8 @@ func (k *keySlots) add(key []byte) {
 
 // addKeySlots adds the keys and shard channels of a call to k. Unless they are a fixed range of the arguments, it
 // asks the command's parser, because key specs can be misled by repeated options.
-func (c *conn) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byte) {
-	switch specs, w := cmd.Spec.Keys, &c.shard.walker; {
+func (sr *shardRouter) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byte) {
+	switch specs, w := cmd.Spec.Keys, &sr.walker; {
 	case len(specs) == 0:
 	case len(specs) == 1 && specs[0].Plain():
 		last := specs[0].End()
@@ -61,16 +98,17 @@ func (c *conn) addKeySlots(k *keySlots, cmd *command.Named, argv [][]byte) {
 			k.add(argv[i])
 		}
 	default:
-		_ = c.calls.get(cmd).Decode(w, argv[cmd.Meta().NameLen():], 0) // an error is reported when the command runs
+		_ = sr.c.calls.get(cmd).Decode(w, argv[cmd.Meta().NameLen():], 0) // an error is reported when the command runs
 		for _, key := range w.Keys {
 			k.add(key.B)
 		}
 	}
 }
 
-// routeSharded chooses the engine for a command, or returns a redirection or another error.
-func (c *conn) routeSharded(cmd *command.Named, argv [][]byte) error {
-	s, flags := c.srv.shards, cmd.Meta().Flags
+// route chooses the engine for a command, or returns a redirection or another error.
+func (sr *shardRouter) route(cmd *command.Named, argv [][]byte) error {
+	c := sr.c
+	s, flags := sr.shards, cmd.Meta().Flags
 	if err := s.refusal(cmd, argv[1:]); err != nil {
 		return err
 	}
@@ -84,35 +122,34 @@ func (c *conn) routeSharded(cmd *command.Named, argv [][]byte) error {
 		}
 		flags = c.multi.flags
 	}
-	shard, err := c.chooseShard(cmd, argv)
+	shard, err := sr.chooseShard(cmd, argv)
 	switch {
 	case err != nil, queues && c.routing.slot == noSlot:
 	case shard == noShard:
-		if flags.Has(command.MayReplicate) && c.shard.pending.wrote() {
-			c.awaitForks() // a message must not overtake the client's writes
+		if flags.Has(command.MayReplicate) && sr.pending.wrote() {
+			sr.awaitCommit() // a message must not overtake the client's writes
 			c.mark = c.out.Len()
 		}
-	case queues || s.scopes[cmd.ID] == scopeChannels:
-		_, err = c.awaitLeader(shard, nil)
+	case queues || cmd.Scope == command.ScopeChannels:
+		_, err = sr.awaitLeader(shard, nil)
 	default:
-		err = c.enterShard(shard)
+		err = sr.enterShard(shard)
 	}
 	return err
 }
 
 // chooseShard returns the shard of a command, or noShard, and sets c.routing.slot.
-func (c *conn) chooseShard(cmd *command.Named, argv [][]byte) (int, error) {
-	s := c.srv.shards
-	r, scope := s.routes(), s.scopes[cmd.ID]
+func (sr *shardRouter) chooseShard(cmd *command.Named, argv [][]byte) (int, error) {
+	r, scope := sr.shards.routes(), cmd.Scope
 	keys := keySlots{slot: noSlot, shards: len(r.Shards)}
-	exec := c.multi != nil && cmd.Meta().Flags.Has(command.RunsQueue)
+	exec := sr.c.multi != nil && cmd.Meta().Flags.Has(command.RunsQueue)
 	if exec {
-		scope = c.addQueuedSlots(&keys)
-	} else if scope != scopeFront {
-		c.addKeySlots(&keys, cmd, argv)
+		scope = sr.addQueuedSlots(&keys)
+	} else if scope != command.ScopeLocal {
+		sr.addKeySlots(&keys, cmd, argv)
 	}
-	c.routing.slot = keys.slot
-	switch addressed := c.shard.addressed; {
+	sr.c.routing.slot = keys.slot
+	switch addressed := sr.addressed; {
 	case keys.mixed:
 		return noShard, errCrossSlot
 	case keys.slot != noSlot:
@@ -121,36 +158,36 @@ func (c *conn) chooseShard(cmd *command.Named, argv [][]byte) (int, error) {
 			return noShard, errCrossSlot
 		}
 		return shard, nil
-	case addressed != noShard && scope.usesData():
+	case addressed != noShard && scope.UsesData():
 		return addressed, nil
-	case exec && len(c.shard.forkWatches()) > 0:
-		return c.shard.forkWatches()[0].fork.shard, nil
+	case exec && len(sr.watched) > 0:
+		return sr.watched[0].shard, nil
 	}
 	return r.keylessShard(scope, argv), nil
 }
 
 // addQueuedSlots adds the keys of the queued commands to k, and returns the scope of their transaction.
-func (c *conn) addQueuedSlots(k *keySlots) scope {
-	all := scopeFront
-	for _, q := range c.multi.queue {
-		c.addKeySlots(k, q.cmd, q.argv)
-		if one := c.srv.shards.scopes[q.cmd.ID]; one.usesData() && all != scopeKeys {
-			all = orElse(one == scopeScript, scopeScript, scopeKeys)
+func (sr *shardRouter) addQueuedSlots(k *keySlots) command.Scope {
+	all := command.ScopeLocal
+	for _, q := range sr.c.multi.queue {
+		sr.addKeySlots(k, q.cmd, q.argv)
+		if one := q.cmd.Scope; one.UsesData() && all != command.ScopeKeys {
+			all = orElse(one == command.ScopeScript, command.ScopeScript, command.ScopeKeys)
 		}
 	}
 	return all
 }
 
 // keylessShard returns the shard of a call without keys, or noShard.
-func (r *routes) keylessShard(s scope, argv [][]byte) int {
+func (r *routes) keylessShard(s command.Scope, argv [][]byte) int {
 	switch s {
-	case scopeKeys:
+	case command.ScopeKeys:
 		return max(r.nextLed(0), 0)
-	case scopeScript:
+	case command.ScopeScript:
 		return orElse(len(r.Shards) == 1, 0, noShard)
-	case scopeCursor:
+	case command.ScopeCursor:
 		return r.cursorShard(argv[1])
-	case scopeSlot:
+	case command.ScopeSlot:
 		if slot, ok := arg.ParseInt(argv[2]); ok && 0 <= slot && slot < cluster.Count {
 			shard := sharding.OfSlot(int(slot), len(r.Shards))
 			return orElse(r.forks[shard] != nil, shard, noShard)
@@ -183,43 +220,45 @@ func (r *routes) moved(shard, slot int) error {
 
 // enterShard makes the running command use the fork of a shard. If the command already uses a fork, that fork has
 // ended, and enterShard waits for its successor.
-func (c *conn) enterShard(shard int) error {
-	ended := c.shard.fork
-	c.leaveFork()
-	f, err := c.awaitLeader(shard, ended)
+func (sr *shardRouter) enterShard(shard int) error {
+	c := sr.c
+	ended := sr.fork
+	sr.leaveFork()
+	f, err := sr.awaitLeader(shard, ended)
 	if err != nil {
 		return err
 	}
-	c.shard.fork, c.eng, c.script.Shard = f, f.eng, f.registry
-	if c.shard.frontTracker = c.tracker; c.tracker != nil {
+	sr.fork, c.eng, c.script.Shard = f, f.eng, f.registry
+	if sr.frontTracker = c.tracker; c.tracker != nil {
 		c.tracker = f.trackerOf(c)
 	}
 	return nil
 }
 
 // leaveFork makes the client use the front again.
-func (c *conn) leaveFork() {
-	if sc := c.shard; sc.fork != nil {
-		sc.fork, c.eng, c.script.Shard, c.tracker = nil, c.srv.eng, nil, sc.frontTracker
+func (sr *shardRouter) leaveFork() {
+	c := sr.c
+	if sr.fork != nil {
+		sr.fork, c.eng, c.script.Shard, c.tracker = nil, c.srv.eng, nil, sr.frontTracker
 	}
-	c.commitPoint, c.shard.published = engine.CommitPoint{}, false
+	c.commitPoint, sr.published = engine.CommitPoint{}, false
 }
 
 // awaitLeader returns the node's fork of a shard, or a MOVED or CLUSTERDOWN error. It waits while a leader is
 // expected. It never returns the fork ended.
-func (c *conn) awaitLeader(shard int, ended *fork) (*fork, error) {
+func (sr *shardRouter) awaitLeader(shard int, ended *fork) (*fork, error) {
 	for {
-		r := c.srv.shards.routes()
+		r := sr.shards.routes()
 		if f := r.forks[shard]; f != nil && f != ended && !f.eng.Closed() {
 			return f, nil
 		}
-		if err := r.moved(shard, c.routing.slot); err != nil {
+		if err := r.moved(shard, sr.c.routing.slot); err != nil {
 			return nil, err
 		}
 		if down := r.Shards[shard].Down; down != "" {
 			return nil, errNoLeader(shard, down)
 		}
-		if err := c.awaitView(r, shard); err != nil {
+		if err := sr.awaitView(r, shard); err != nil {
 			return nil, err
 		}
 	}
@@ -231,7 +270,8 @@ func errNoLeader(shard int, reason string) error {
 
 // awaitView sends the earlier replies, and waits until r is replaced or the shard's deadline passes. It does not read
 // from the connection, so the command's arguments stay valid.
-func (c *conn) awaitView(r *routes, shard int) error {
+func (sr *shardRouter) awaitView(r *routes, shard int) error {
+	c := sr.c
 	left := time.Until(r.deadlines[shard]())
 	if left <= 0 {
 		return errNoLeader(shard, "none was elected in time")
@@ -254,46 +294,45 @@ func (c *conn) awaitView(r *routes, shard int) error {
 	return nil
 }
 
-// lostFork reports whether err means that the running command had no effect because its fork has ended.
-func (c *conn) lostFork(err error) bool {
-	return err != nil && c.shard != nil && c.shard.fork != nil && !c.commitPoint.Wrote &&
-		(errors.Is(err, engine.ErrClosed) || errors.Is(err, engine.ErrNotLeader))
-}
-
 // readmit moves a command whose fork has ended to the next fork, and checks that it may start there.
-func (c *conn) readmit(cmd *command.Named) error {
-	if err := c.enterShard(c.shard.fork.shard); err != nil {
+func (sr *shardRouter) readmit(cmd *command.Named) error {
+	if err := sr.enterShard(sr.fork.shard); err != nil {
 		return err
 	}
-	return c.mayStart(cmd)
+	return sr.c.mayStart(cmd)
 }
 
-// runSharded is like run on a sharded server.
-func (c *conn) runSharded(cmd *command.Named, argv [][]byte) (err error) {
-	if c.shard.fork == nil && c.srv.shards.scopes[cmd.ID] >= scopeLibraries {
-		err = c.runOnNode(cmd, argv)
+func (sr *shardRouter) run(cmd *command.Named, argv [][]byte) (err error) {
+	if sr.fork == nil && cmd.Scope >= command.ScopeLibraries {
+		err = sr.runOnNode(cmd, argv)
 	} else {
-		err = c.runRouted(cmd, argv)
+		err = sr.runRouted(cmd, argv)
 	}
 	if err == errDisconnected {
-		c.closeSilently()
+		sr.c.closeSilently()
 		return nil
 	}
 	return err
 }
 
 // runRouted runs a command on the chosen engine, and routes it again if that is a fork that has ended.
-func (c *conn) runRouted(cmd *command.Named, argv [][]byte) error {
+func (sr *shardRouter) runRouted(cmd *command.Named, argv [][]byte) error {
+	c := sr.c
 	for {
-		err := c.run(cmd, argv, argv[cmd.Meta().NameLen():])
+		var err error
+		if c.multi != nil && !c.aborted && cmd.Meta().Flags.Has(command.RunsQueue) && sr.watchesOtherForks() {
+			err = sr.execAcrossForks(cmd, argv)
+		} else {
+			err = c.run(cmd, argv, argv[cmd.Meta().NameLen():])
+		}
 		if !c.lostFork(err) {
 			return err
 		}
 		c.out.Truncate(c.mark)
-		if c.shard.parkedArgs != nil {
-			argv = c.shard.parkedArgs
+		if sr.parkedArgs != nil {
+			argv = sr.parkedArgs
 		}
-		if err = c.readmit(cmd); err == nil {
+		if err = sr.readmit(cmd); err == nil {
 			continue
 		}
 		if err != errDisconnected && cmd.Meta().Flags.Has(command.RunsQueue) {

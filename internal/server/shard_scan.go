@@ -22,8 +22,8 @@ import (
 // A cursor of another fork restarts the scan of the shard or key. That repeats elements, which scans are allowed to do.
 type scanCall struct {
 	command.Keyed
-	c  *conn
-	at int // index of the cursor in the arguments: 0 for SCAN, otherwise 1
+	router *shardRouter
+	at     int // index of the cursor in the arguments: 0 for SCAN, otherwise 1
 }
 
 // cursorTags returns the number of tags. Two forks have the same tag with the inverse probability. An engine's cursor
@@ -34,12 +34,12 @@ func (r *routes) cursorTags() uint64 { return uint64(max(1<<15/len(r.Shards), 1<
 func (r *routes) newCursorTag() uint64 { return 1 + rand.Uint64N(r.cursorTags()-1) }
 
 // wrapScan returns a scanCall for a command that has a cursor, and otherwise call.
-func (c *conn) wrapScan(cmd *command.Named, call command.Call) command.Call {
+func (sr *shardRouter) wrapScan(cmd *command.Named, call command.Call) command.Call {
 	switch cmd.Meta().Name {
 	case "scan":
-		return &scanCall{call.(command.Keyed), c, 0}
+		return &scanCall{call.(command.Keyed), sr, 0}
 	case "hscan", "sscan", "zscan":
-		return &scanCall{call.(command.Keyed), c, 1}
+		return &scanCall{call.(command.Keyed), sr, 1}
 	}
 	return call
 }
@@ -55,8 +55,8 @@ func (r *routes) cursorShard(text []byte) int {
 // Decode decodes the arguments with the engine's cursor in place of the client's.
 func (s *scanCall) Decode(w *arg.Walker, args [][]byte, db int) error {
 	cursor, err := strconv.ParseUint(string(args[s.at]), 10, 64)
-	if f := s.c.shard.fork; f != nil && err == nil {
-		r := s.c.srv.shards.routes()
+	if f := s.router.fork; f != nil && err == nil {
+		r := s.router.shards.routes()
 		inner := cursor / r.cursorTags() / uint64(len(r.Shards))
 		args = slices.Clone(args)
 		args[s.at] = strconv.AppendUint(nil, orElse(cursor%r.cursorTags() == f.cursorTag, inner, 0), 10)
@@ -81,15 +81,15 @@ func (s *scanCall) Run(tx *engine.Tx, out *wire.Writer) error {
 // next returns the client's cursor for the engine's cursor inner. At the end of a shard, a SCAN that covers the node
 // moves on to the next shard.
 func (s *scanCall) next(inner uint64) uint64 {
-	c := s.c
-	f, r := c.shard.fork, c.srv.shards.routes()
+	sr := s.router
+	f, r := sr.fork, sr.shards.routes()
 	if f == nil {
 		return 0
 	}
 	shard := f.shard
 	if inner == 0 {
 		shard = r.nextLed(shard + 1)
-		if shard == noShard || s.at != 0 || c.tx != nil || c.shard.addressed != noShard {
+		if shard == noShard || s.at != 0 || sr.c.tx != nil || sr.addressed != noShard {
 			return 0
 		}
 	}

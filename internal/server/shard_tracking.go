@@ -62,19 +62,23 @@ func (f *fork) track(c *conn) {
 }
 
 // trackForks applies a change of the client's tracking options to the forks.
-func (c *conn) trackForks() {
-	for _, f := range c.srv.shards.routes().led {
-		if c.tracking.bcast || f.lookupTracker(c) != nil {
-			f.track(c)
+func (sr *shardRouter) trackForks() {
+	for _, f := range sr.shards.routes().led {
+		if sr.c.tracking.bcast || f.lookupTracker(sr.c) != nil {
+			f.track(sr.c)
 		}
 	}
 }
 
 // untrackForks removes the trackers of a client that is disconnecting.
-func (c *conn) untrackForks() {
-	c.leaveFork() // in case a command has panicked
+func (sr *shardRouter) untrackForks() {
+	c := sr.c
+	if c.tracker == nil {
+		return
+	}
+	sr.leaveFork() // in case a command has panicked
 	c.update(func() { c.tracking.on = false })
-	for _, f := range c.srv.shards.routes().led {
+	for _, f := range sr.shards.routes().led {
 		f.mu.Lock()
 		t := f.trackers[c]
 		delete(f.trackers, c)
@@ -104,12 +108,5 @@ func (s *shards) serveTrackers(f *fork) {
 	f.mu.RUnlock()
 	for _, c := range clients {
 		c.invalidateAll()
-	}
-}
-
-// invalidateAll tells a tracking client that all keys may have changed. It may be called from any goroutine.
-func (c *conn) invalidateAll() {
-	if t := c.trackingOptions(); t.on {
-		c.invalidate(t.target, nil, false, false)
 	}
 }
