@@ -32,6 +32,7 @@ type kind uint8
 const (
 	pipelined  kind = iota // shared by the calls of all goroutines
 	replica                // the same, for reads from a replica
+	publisher              // the same, for the messages of an embedded store, which must not wait for a shard
 	tracking               // shared by the near cache's fetches; receives invalidations
 	sentinel               // shared by questions to a sentinel
 	exclusive              // used by one caller at a time: see dedicated

@@ -14,7 +14,9 @@ const probeAfter = time.Second
 // and writes with Wait need one. It is not safe for concurrent use.
 type dedicated struct {
 	attemptConn
-	cluster bool // the keys of a command or a transaction must be in one slot
+	cluster bool  // the keys of a command or a transaction must be in one slot
+	shard   int   // see route
+	gate    *gate // see route
 }
 
 // acquire returns a connection for the caller's exclusive use, to the primary that serves keys[0]. prev is the
@@ -42,7 +44,7 @@ func (s *servers) acquireAt(ctx context.Context, db int, r route) (_ *dedicated,
 			return nil, err
 		}
 	}
-	return &dedicated{attemptConn{conn: c, asking: r.asking}, r.cluster}, nil
+	return &dedicated{attemptConn{conn: c, asking: r.asking}, r.cluster, r.shard, r.gate}, nil
 }
 
 // release returns the connection to the pool, after UNWATCH if it watches keys. Further calls do nothing.

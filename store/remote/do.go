@@ -80,6 +80,11 @@ func consumes(q *command.Request) bool {
 
 // attempt sends the request q to the node chosen by r and returns the reply. It does not retry.
 func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (reply.Value, error) {
+	if q.Info.Flags.Has(command.Write) {
+		if err := r.gate.admit(ctx, r.shard); err != nil {
+			return reply.Value{}, err
+		}
+	}
 	if q.Blocking || s.o.Wait > 0 && q.Info.Flags.Has(command.Write) {
 		return s.attemptDedicated(ctx, q, r)
 	}
@@ -104,7 +109,10 @@ func (s *servers) attemptShared(ctx context.Context, q *command.Request, e endpo
 		return reply.Value{}, err
 	}
 	defer s.calls.leave()
-	return attemptConn{conn: c, asking: r.asking, prefix: r.prefix}.run(ctx, q)
+	sent := r.gate.begin()
+	v, err := attemptConn{conn: c, asking: r.asking, prefix: r.prefix}.run(ctx, q)
+	r.gate.end(sent, q.Info.Flags.Has(command.Write), err)
+	return v, err
 }
 
 // attemptDedicated sends q once on a connection of its own, because q blocks or must wait for replicas, and would

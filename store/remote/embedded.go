@@ -38,6 +38,7 @@ type view struct {
 // A peer is a node during one period in which it is reachable.
 type peer struct {
 	addr      string
+	gate      *gate
 	reachable context.Context // ends shortly after the node has left the view
 	cancel    context.CancelFunc
 }
@@ -97,7 +98,7 @@ func (e *embedded) view() *view {
 		addr := net.JoinHostPort(n.Host, strconv.Itoa(n.Port))
 		p := old.peer(addr)
 		if p == nil {
-			p = &peer{addr: addr}
+			p = &peer{addr: addr, gate: newGate(e, addr)}
 			p.reachable, p.cancel = context.WithCancel(context.Background())
 		}
 		v.peers = append(v.peers, p)

@@ -47,7 +47,7 @@ func (e *embedded) shardOf(keys []engine.Key) int {
 // route chooses the leader of a shard, or the reachable node that prev, the previous failure, redirects to.
 func (e *embedded) route(db, shard int, prev *failure) (route, error) {
 	v := e.view()
-	r := route{addr: v.leader(shard), cluster: e.shards > 1}
+	r := route{addr: v.leader(shard), cluster: e.shards > 1, shard: shard}
 	switch {
 	case db != 0:
 		return r, e.servers.noDatabase(db)
@@ -56,6 +56,7 @@ func (e *embedded) route(db, shard int, prev *failure) (route, error) {
 	case r.addr == "":
 		return r, unavailable(v.noLeader(shard))
 	}
+	r.gate = v.peer(r.addr).gate
 	return r, nil
 }
 
@@ -95,9 +96,12 @@ func (s *servers) explain(err error, keys []engine.Key) error {
 	return s.embedded.explain(err, s.embedded.shardOf(keys))
 }
 
+// shardPrefix returns the arguments that direct a command without keys to a shard.
+func shardPrefix(shard int) [][]byte { return stringArgs("SHARD", strconv.Itoa(shard)) }
+
 // onShard runs a request without keys on one shard, with retries.
 func (e *embedded) onShard(ctx context.Context, q *command.Request, shard int) (v reply.Value, err error) {
-	prefix := stringArgs("SHARD", strconv.Itoa(shard))
+	prefix := shardPrefix(shard)
 	err = e.servers.retry(ctx, policy{writes: writes(q)}, func(prev *failure) error {
 		r, err := e.route(q.DB, shard, prev)
 		if v = (reply.Value{}); err != nil {

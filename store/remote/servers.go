@@ -25,6 +25,7 @@ import (
 //
 //	retry        repeats an attempt as its outcome allows, with back-off, within Patience   retry.go, outcome.go
 //	route        chooses the server, from the layout or from the last redirect              topology.go
+//	gate         holds a write back while a node of an embedded cluster is silent           embedded_gate.go
 //	sharedConn,  take a connection from the pool, or open one                               pool.go, conn.go,
 //	acquire                                                                                 dedicated.go
 //	attemptConn  sends commands, and classifies their replies                               attempt_conn.go

@@ -66,6 +66,9 @@ func (s *servers) attemptChannel(ctx context.Context, q *command.Request, prev *
 	if err != nil {
 		return reply.Value{}, err
 	}
+	if s.embedded != nil {
+		return s.attemptShared(ctx, q, endpoint{r.addr, 0, publisher}, r)
+	}
 	v, err := s.attempt(ctx, q, r)
 	s.avoidIfUnreachable(ctx, r, err)
 	return v, err

@@ -53,6 +53,8 @@ type route struct {
 	asking   bool
 	cluster  bool
 	prefix   [][]byte // see attemptConn
+	shard    int      // of an embedded store
+	gate     *gate    // of the node, if the store is embedded and the call is for a shard; otherwise nil
 }
 
 // route chooses the node for a command: the primary that serves keys[0], or the node that prev, the failure of the

@@ -138,7 +138,14 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 	if err := c.connect(ctx); err != nil {
 		return err
 	}
+	if writes {
+		if err := c.conn.gate.admit(ctx, c.conn.shard); err != nil {
+			return err
+		}
+	}
+	sent := c.conn.gate.begin()
 	v, err := c.conn.exec(ctx, commands)
+	c.conn.gate.end(sent, writes, err)
 	if err == nil {
 		if !t.Committed(v) {
 			return store.ErrChanged

@@ -30,8 +30,8 @@ var (
 	dead     = sharding.Route{Leader: 2}
 )
 
-// A fakeNode has a real server, and views that the test controls. The second node in its views never replies, and the
-// third refuses connections.
+// A fakeNode has a real server, and views that the test controls. The second node in its views never replies, the
+// third refuses connections, and the fourth is another address of the same server, behind a link with faults.
 type fakeNode struct {
 	store, local *store.Store
 
@@ -40,6 +40,7 @@ type fakeNode struct {
 	forks   []*fakeFork // the latest of each shard
 	view    atomic.Pointer[sharding.View]
 	changed chan struct{}
+	link    link
 }
 
 func (n *fakeNode) View() *sharding.View          { return n.view.Load() }
@@ -53,6 +54,7 @@ func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
 		{ID: strings.Repeat("a", 40), Host: "self", Port: 1, Primary: cluster.None},
 		{ID: strings.Repeat("b", 40), Host: "silent", Port: 1, Primary: cluster.None},
 		{ID: strings.Repeat("c", 40), Host: "dead", Port: 1, Primary: cluster.None},
+		{ID: strings.Repeat("d", 40), Host: "linked", Port: 1, Primary: cluster.None},
 	}})
 	for shard := range shards {
 		n.copies = append(n.copies, engine.New(engine.Options{Databases: 1, Stripes: 4, Replica: true}))
@@ -66,8 +68,12 @@ func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
 		}
 		addr := &net.TCPAddr{IP: net.IPv6loopback}
 		here, there := bufconn.New(bufconn.Options{Client: addr, Server: addr})
-		if to == "self:1" {
+		switch to {
+		case "self:1":
 			srv.ServePeer(there)
+		case "linked:1":
+			srv.ServePeer(there)
+			return linkConn{here, &n.link}, nil
 		}
 		return here, nil
 	}})
@@ -81,6 +87,48 @@ func newNode(t testing.TB, shards int, patience time.Duration) *fakeNode {
 		n.front.Close()
 	})
 	return n
+}
+
+// A link drops or delays requests.
+type link struct {
+	cut   atomic.Bool
+	delay atomic.Int64 // in nanoseconds
+}
+
+type linkConn struct {
+	net.Conn
+	*link
+}
+
+func (c linkConn) Write(b []byte) (int, error) {
+	switch delay := time.Duration(c.delay.Load()); {
+	case c.cut.Load():
+	case delay == 0:
+		return c.Conn.Write(b)
+	default:
+		b := slices.Clone(b)
+		time.AfterFunc(delay, func() { _, _ = c.Conn.Write(b) })
+	}
+	return len(b), nil
+}
+
+// useLink routes the calls of all shards through n.link.
+func (n *fakeNode) useLink() {
+	n.change(func(v *sharding.View) {
+		for i := range v.Shards {
+			v.Shards[i].Leader = 3
+		}
+	})
+}
+
+// failOver undoes useLink, and makes the node behind the link unreachable.
+func (n *fakeNode) failOver() {
+	n.change(func(v *sharding.View) {
+		v.Nodes = v.Nodes[:3]
+		for i := range v.Shards {
+			v.Shards[i].Leader = 0
+		}
+	})
 }
 
 // change publishes a modified view.
