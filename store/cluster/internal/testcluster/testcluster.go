@@ -1,4 +1,4 @@
-// Package testcluster runs clusters on loopback inside a test's process.
+// Package testcluster runs clusters on loopback inside a test's process. Package clustertest is its public form.
 package testcluster
 
 import (
@@ -36,11 +36,11 @@ type Cluster struct {
 func Start(t testing.TB, n int, configure func(*cluster.Options)) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, configure: configure}
-	t.Cleanup(c.Close)
 	indexes := make([]int, n)
 	for i := range indexes {
 		indexes[i] = c.reserve(n)
 	}
+	t.Cleanup(c.Close) // runs before the removal of the temporary directories that configure has created
 	c.Open(indexes...)
 	c.AwaitReady()
 	return c
@@ -102,14 +102,23 @@ func (c *Cluster) TryOpen(indexes ...int) error {
 	errs := make([]error, len(c.Nodes))
 	for _, i := range indexes {
 		o, l := c.Options[i], c.listeners[i]
-		o.Addr, o.Listener, o.Dial = l.Addr().String(), l, l.dial
+		o.Addr, o.Listener, o.Dial = l.Addr().String(), l, c.dialer(l)
 		opens.Go(func() {
 			node, err := cluster.Open(ctx, o)
+			c.mu.Lock()
+			defer c.mu.Unlock()
 			c.Nodes[i], errs[i] = cmp.Or(node, c.Nodes[i]), err
 		})
 	}
 	opens.Wait()
 	return errors.Join(errs...)
+}
+
+// Node returns c.Nodes[i]. It may be called concurrently with Open.
+func (c *Cluster) Node(i int) *cluster.Node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.Nodes[i]
 }
 
 // Kill stops a node without notice to its peers.
@@ -135,11 +144,18 @@ func (c *Cluster) Running() []*cluster.Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *cluster.Node) bool { return n == nil || n.Err() != nil })
 }
 
-// Await waits until the status of every running node satisfies ok.
+// connected returns the running nodes that are not isolated.
+func (c *Cluster) connected() []*cluster.Node {
+	return slices.DeleteFunc(c.Running(), func(n *cluster.Node) bool {
+		return c.listeners[slices.Index(c.Nodes, n)].isolated.Load()
+	})
+}
+
+// Await waits until the status of every running node that is not isolated satisfies ok.
 func (c *Cluster) Await(ok func(cluster.Status) bool) {
 	c.t.Helper()
 	deadline := time.Now().Add(timeout)
-	for _, node := range c.Running() {
+	for _, node := range c.connected() {
 		for !ok(node.Status()) {
 			if time.Now().After(deadline) || node.Err() != nil {
 				c.t.Fatalf("the cluster did not reach the expected state: %+v", node.Status())
@@ -155,51 +171,33 @@ func (c *Cluster) AwaitReady() {
 	c.Await(func(s cluster.Status) bool { return s.Ready })
 }
 
-// Leader waits until a running node leads the shard, and returns its index.
+// AwaitHealthy waits until the running nodes that are not isolated are ready, and hold all voters, which have caught up.
+func (c *Cluster) AwaitHealthy() {
+	c.t.Helper()
+	up := map[string]bool{}
+	for _, node := range c.connected() {
+		up[node.Status().Self] = true
+	}
+	c.Await(func(s cluster.Status) bool {
+		return s.Ready && !slices.ContainsFunc(s.Shards, func(shard cluster.ShardStatus) bool {
+			missing := func(m cluster.MemberStatus) bool { return m.Voter && (!m.CaughtUp || !up[m.Node]) }
+			return !up[shard.Leader] || shard.MovingTo != "" || slices.ContainsFunc(shard.Members, missing)
+		})
+	})
+}
+
+// Leader waits until a running node that is not isolated leads the shard, and returns its index.
 func (c *Cluster) Leader(shard int) (i int) {
 	c.t.Helper()
+	candidates := c.connected()
+	if len(candidates) == 0 {
+		c.t.Fatal("the cluster has no leader: all nodes are stopped or isolated")
+	}
 	c.Await(func(s cluster.Status) bool {
 		i = slices.IndexFunc(c.Nodes, func(n *cluster.Node) bool {
-			return n != nil && n.Err() == nil && n.Status().Self == s.Shards[shard].Leader
+			return slices.Contains(candidates, n) && n.Err() == nil && n.Status().Self == s.Shards[shard].Leader
 		})
 		return i >= 0
 	})
 	return i
-}
-
-// A listener tracks all connections of a node, so that they can be cut together.
-type listener struct {
-	net.Listener
-	mu      sync.Mutex
-	conns   []net.Conn
-	severed bool
-}
-
-func (l *listener) Accept() (net.Conn, error) { return l.track(l.Listener.Accept()) }
-
-func (l *listener) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	return l.track(new(net.Dialer).DialContext(ctx, network, addr))
-}
-
-func (l *listener) track(conn net.Conn, err error) (net.Conn, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err != nil {
-		return nil, err
-	}
-	if l.conns = append(l.conns, conn); l.severed {
-		_ = conn.Close()
-	}
-	return conn, nil
-}
-
-// sever closes the connections and the listener. A node stops when its listener fails.
-func (l *listener) sever() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.severed = true
-	for _, conn := range l.conns {
-		_ = conn.Close()
-	}
-	_ = l.Close()
 }
