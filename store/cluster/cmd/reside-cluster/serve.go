@@ -38,10 +38,13 @@ func (a *app) serve() *cli.Command {
 		&cli.IntFlag{Name: "shards", Usage: "the parts of the keyspace; fixed at founding", Value: 1, Destination: &o.Shards},
 		&cli.IntFlag{Name: "copies", Usage: "the voters per shard; fixed at founding", Value: 3, Destination: &o.Copies},
 		&cli.BoolFlag{Name: "everywhere", Usage: "keep non-voting copies of all other shards", Destination: &o.Everywhere},
+		&cli.BoolFlag{Name: "non-voter", Usage: "never vote or lead, so that the node can stop at any time", Destination: &o.NonVoter},
 		&cli.StringFlag{Name: "dir", Usage: "store the data in `DIR`", DefaultText: "memory only", Destination: &o.Dir},
 		&cli.DurationFlag{Name: "timeout", Usage: "the election timeout", Value: time.Second, Destination: &o.Timeout},
 		&cli.DurationFlag{Name: "replace-after", Usage: "how long a node may be unreachable before its copies are replaced",
 			DefaultText: "10s, or 10m with --dir", Destination: &o.ReplaceAfter},
+		&cli.BoolFlag{Name: "auto-recover", Usage: "recover a shard that has had no majority for --replace-after; " +
+			"can lose writes, so only for caches", Destination: &o.AutoRecover},
 		&cli.StringFlag{Name: "maxmemory", Usage: "limit the keyspace to `BYTES`, such as 2gb", Destination: &s.maxMemory},
 		&cli.StringFlag{Name: "maxmemory-policy", Usage: "the eviction `POLICY`", Value: "noeviction", Destination: &s.policy},
 		&cli.StringFlag{Name: "password-file", Usage: "read the password of Redis clients from `FILE` instead of $" + passwordEnv,
