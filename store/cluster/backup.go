@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strconv"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store/cluster/internal/backup"
 	"github.com/residedb/reside/store/cluster/internal/rpc"
+	"github.com/residedb/reside/store/cluster/internal/transport"
 )
 
 // Backup writes the whole keyspace to w while the cluster keeps serving. The backup has every write that was
@@ -22,70 +24,158 @@ import (
 // points. Backup fails if w accepts no data for a minute.
 //
 // The format is that of store.Store.Backup, so a single store or a cluster with any number of shards can restore it.
+//
+// If a shard has no leader, the error matches [ErrUnavailable], and [Node.BackupStale] may still succeed.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // closes the connections
-	defer context.AfterFunc(n.core.Context(), cancel)()
+	ctx, cancel := n.backupContext(ctx)
+	defer cancel()
 	shards := make([]io.Reader, n.opts.Shards)
 	for shard := range shards {
 		var err error
-		if shards[shard], err = n.openShard(ctx, shard); err != nil {
+		deadline := time.Now().Add(cmp.Or(n.opts.RetryTimeout, 30*time.Second))
+		shards[shard], err = n.openLeader(ctx, shard, deadline, idleTimeout)
+		if errors.Is(err, ErrUnavailable) && n.core.Topology().BestCopy(shard) != "" {
+			err = fmt.Errorf("%w; to save a copy that may be stale, use Node.BackupStale", err)
+		}
+		if err != nil {
 			return fmt.Errorf("cluster: cannot back up shard %d: %w", shard, err)
 		}
 	}
+	return n.merge(w, shards)
+}
+
+// BackupStale is like [Node.Backup], but needs no majority and no free disk space. If the leader of a shard does not
+// answer within a few election timeouts, it saves the shard's most advanced reachable copy instead. It returns the
+// indexes of those shards in Status.Shards. They may lack any number of acknowledged writes, which the backup itself
+// does not record.
+//
+// BackupStale never omits a shard. If one has no reachable copy, it writes nothing, and the error matches
+// [ErrUnavailable].
+func (n *Node) BackupStale(ctx context.Context, w io.Writer) (stale []int, err error) {
+	if err := n.backupStale(ctx, w, func(shards []int) error { stale = shards; return nil }); err != nil {
+		return nil, err
+	}
+	return stale, nil
+}
+
+// backupStale implements BackupStale. It calls report before it writes to w.
+func (n *Node) backupStale(ctx context.Context, w io.Writer, report func(stale []int) error) (err error) {
+	ctx, cancel := n.backupContext(ctx)
+	defer cancel()
+	var stale []int
+	shards, deadline := make([]io.Reader, n.opts.Shards), time.Now().Add(n.failoverTime())
+	for shard := range shards {
+		if shards[shard], err = n.openLeader(ctx, shard, deadline, n.failoverTime()); err != nil && ctx.Err() == nil {
+			stale = append(stale, shard)
+			shards[shard], err = n.openBestCopy(ctx, shard)
+		}
+		if err != nil {
+			return fmt.Errorf("cluster: cannot back up shard %d: %w", shard, cmp.Or(n.Err(), err))
+		}
+	}
+	if err := report(stale); err != nil {
+		return err
+	}
+	return n.merge(w, shards)
+}
+
+// failoverTime returns a time that usually suffices to detect the failure of a node and to elect a leader.
+func (n *Node) failoverTime() time.Duration { return 4 * n.opts.Timeout }
+
+// backupContext returns a context that also ends when the node stops. Canceling it closes the backup's connections.
+func (n *Node) backupContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(n.core.Context(), cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+func (n *Node) merge(w io.Writer, shards []io.Reader) error {
 	if err := backup.Merge(w, shards, n.front.Log()); err != nil {
 		return fmt.Errorf("cluster: backup failed: %w", err)
 	}
 	return nil
 }
 
-// openShard returns a snapshot of a shard from its leader, which can be read until ctx is done. It retries during an
-// election.
-func (n *Node) openShard(ctx context.Context, shard int) (io.Reader, error) {
-	for deadline := time.Now().Add(cmp.Or(n.opts.RetryTimeout, 30*time.Second)); ; {
+// openLeader returns a snapshot of a shard from its leader, which can be read until ctx is done. It retries until the
+// deadline, as during an election. timeout limits each attempt.
+func (n *Node) openLeader(ctx context.Context, shard int, deadline time.Time, timeout time.Duration) (io.Reader, error) {
+	for {
 		v, err := n.core.View(), ErrUnavailable
 		switch route := v.Shards[shard]; {
 		case route.Down != "":
 			return nil, cmp.Or(n.Err(), fmt.Errorf("%w: %s", ErrUnavailable, route.Down))
 		case route.Leader != cluster.None:
+			leader := v.Nodes[route.Leader]
+			addr := net.JoinHostPort(leader.Host, strconv.Itoa(leader.Port))
 			var r io.Reader
-			if r, err = n.requestShard(ctx, v.Nodes[route.Leader], shard); err == nil {
+			if r, err = n.requestShard(ctx, addr, rpc.ShardData, shard, timeout); err == nil {
 				return r, nil
 			}
 		}
-		if time.Now().After(deadline) {
+		if err := n.awaitRetry(ctx, deadline, err); err != nil {
 			return nil, err
-		}
-		select {
-		case <-time.After(n.opts.tick()):
-		case <-ctx.Done():
-			return nil, errors.Join(ctx.Err(), err)
 		}
 	}
 }
 
-func (n *Node) requestShard(ctx context.Context, leader cluster.Node, shard int) (io.Reader, error) {
-	addr := net.JoinHostPort(leader.Host, strconv.Itoa(leader.Port))
-	response, err := n.network.client().Open(ctx, addr, rpc.ShardData, func(w io.Writer) error {
+// openBestCopy is like openLeader for the most advanced reachable copy. It retries for long enough to find another copy
+// if that node has just failed.
+func (n *Node) openBestCopy(ctx context.Context, shard int) (io.Reader, error) {
+	best := func() string { return n.core.Topology().BestCopy(shard) }
+	deadline := time.Now().Add(n.failoverTime())
+	for addr := best(); addr != ""; addr = best() {
+		r, err := n.requestShard(ctx, addr, rpc.ShardCopy, shard, idleTimeout)
+		if err == nil {
+			return r, nil
+		}
+		if best() != addr {
+			continue
+		}
+		if err := n.awaitRetry(ctx, deadline, err); err != nil {
+			return nil, fmt.Errorf("cannot read the copy at %s: %w", addr, err)
+		}
+	}
+	return nil, fmt.Errorf("%w: no reachable node has a copy; start a node that has one, or recover the cluster, "+
+		"which leaves this shard empty", ErrUnavailable)
+}
+
+// awaitRetry pauses after an attempt that has failed with err. It returns nil if another attempt may follow.
+func (n *Node) awaitRetry(ctx context.Context, deadline time.Time, err error) error {
+	if time.Now().After(deadline) {
+		return errors.Join(ctx.Err(), err)
+	}
+	select {
+	case <-time.After(n.opts.tick()):
+		return nil
+	case <-ctx.Done():
+		return errors.Join(ctx.Err(), err)
+	}
+}
+
+// requestShard requests a snapshot from a node. timeout limits the wait for its first byte.
+func (n *Node) requestShard(ctx context.Context, addr string, s transport.Service, shard int, timeout time.Duration) (io.Reader, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(os.ErrDeadlineExceeded) })
+	response, err := n.network.client().Open(ctx, addr, s, func(w io.Writer) error {
 		_, err := w.Write([]byte{byte(shard)})
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
 	r := bufio.NewReader(response)
-	if _, err := r.Peek(1); err != nil {
-		_ = response.Close()
+	if err == nil {
+		_, err = r.Peek(1)
+	}
+	if !timer.Stop() {
+		err = os.ErrDeadlineExceeded
+	}
+	if err != nil {
+		cancel(err)
 		return nil, err
 	}
 	return r, nil
 }
 
-// writeShard writes a current snapshot of a shard that this node leads.
-func (n *Node) writeShard(ctx context.Context, shard int, w io.Writer) error {
-	if err := n.core.Barrier(ctx, shard); err != nil {
-		return err
-	}
+// writeCopy writes a snapshot of this node's copy of a shard.
+func (n *Node) writeCopy(ctx context.Context, shard int, w io.Writer) error {
 	var discarded bool
 	data := n.core.Copy(shard)
 	snap, err := data.SnapshotWith(ctx, func(*engine.Tx) { discarded = data.Partial() })
@@ -94,7 +184,7 @@ func (n *Node) writeShard(ctx context.Context, shard int, w io.Writer) error {
 	}
 	defer snap.Close()
 	if discarded {
-		return engine.ErrNotLeader
+		return errors.New("the node has no copy of the shard")
 	}
 	return n.core.WriteSnapshot(w, snap)
 }

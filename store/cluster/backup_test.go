@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
@@ -55,6 +56,53 @@ func TestBackupAndRestore(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 1000, fields)
 	}
+}
+
+// requireBackupStale checks the stale shards of a backup, and that it has the given number of keys from writeKeys.
+func requireBackupStale(t *testing.T, node *cluster.Node, keys int, want ...int) {
+	t.Helper()
+	var backup bytes.Buffer
+	stale, err := node.BackupStale(t.Context(), &backup)
+	require.NoError(t, err)
+	require.Equal(t, want, stale)
+	single := store.New(store.Options{})
+	defer func() { require.NoError(t, single.Close()) }()
+	require.NoError(t, single.Restore(t.Context(), &backup))
+	requireKeys(t, single, keys)
+}
+
+func TestBackupStaleWithoutMajority(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 3, func(o *cluster.Options) { steady(o); o.Copies = 2 })
+	c.Await(func(s cluster.Status) bool { return len(s.Shards[0].Members) == 2 })
+	leader := c.Leader(0)
+	follower, spare := (leader+1)%3, (leader+2)%3
+	if s := c.Nodes[spare].Status(); s.Shards[0].Members[0].Node == s.Self || s.Shards[0].Members[1].Node == s.Self {
+		follower, spare = spare, follower
+	}
+	node := c.Nodes[spare]
+	writeKeys(t, node.Store(), 100)
+	requireBackupStale(t, node, 100)
+	require.Eventually(t, func() bool { return succeeded(c.Nodes[follower].Local().Len(t.Context())) == 100 },
+		testenv.HangTimeout, time.Millisecond)
+
+	c.Kill(leader)
+	requireBackupStale(t, node, 100, 0)
+	requireBackupStale(t, c.Nodes[follower], 100, 0)
+	var backup bytes.Buffer
+	err := node.Backup(t.Context(), &backup)
+	require.ErrorIs(t, err, cluster.ErrUnavailable)
+	require.ErrorContains(t, err, "BackupStale")
+
+	c.Kill(follower)
+	_, err = node.BackupStale(t.Context(), &backup)
+	require.ErrorIs(t, err, cluster.ErrUnavailable)
+	require.ErrorContains(t, err, "no reachable node has a copy")
+	require.Zero(t, backup.Len())
+
+	c.Kill(spare)
+	_, err = node.BackupStale(t.Context(), &backup)
+	require.ErrorIs(t, err, node.Err())
 }
 
 func TestRestoreRejectsOtherDatabases(t *testing.T) {

@@ -71,17 +71,25 @@ func (n *Node) receiveSnapshot(from uint64, in io.Reader) error {
 
 func (n *Node) answer(ctx context.Context, s transport.Service, request []byte, out io.Writer) error {
 	switch s {
-	case rpc.ShardData:
+	case rpc.ShardData, rpc.ShardCopy:
 		if len(request) != 1 || int(request[0]) >= n.opts.Shards {
 			return protocol.ErrMalformed
 		}
-		return n.writeShard(ctx, int(request[0]), out)
+		shard := int(request[0])
+		if s == rpc.ShardData {
+			if err := n.core.Barrier(ctx, shard); err != nil {
+				return err
+			}
+		}
+		return n.writeCopy(ctx, shard, out)
 	case rpc.Status:
 		return json.NewEncoder(out).Encode(n.Status())
 	case rpc.Leave:
 		return n.Leave(ctx)
 	case rpc.Backup:
 		return n.Backup(ctx, out)
+	case rpc.BackupStale:
+		return n.backupStale(ctx, out, func(stale []int) error { return json.NewEncoder(out).Encode(stale) })
 	case rpc.Recover:
 		shards, err := n.Recover(ctx)
 		if err != nil {

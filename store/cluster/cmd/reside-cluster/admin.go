@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -75,32 +78,61 @@ type keyCount struct{ Keys int64 }
 
 func (k keyCount) String() string { return fmt.Sprint(k.Keys, " keys") }
 
+type backupResult struct {
+	keyCount
+	Stale []int `json:",omitempty"` // the shards that may lack acknowledged writes
+}
+
 func (a *app) backup() *cli.Command {
+	var allowStale bool
 	return a.admin("backup FILE", "save all shards to a file", func(ctx context.Context, s *session) error {
 		switch ext := strings.ToLower(filepath.Ext(file.TrimCompressionExt(s.arg))); ext {
 		case ".rdb", ".json", ".jsonl", ".ndjson":
 			return console.Usagef("cannot back up to %s: backups are in Reside's format; "+
 				"write a .backup file, and use reside convert to create a %s file from it", s.arg, ext)
 		}
-		s.Idle = 2 * time.Minute
-		in, err := s.Open(ctx, a.addr, rpc.Backup, nil)
-		if err != nil {
-			return a.requestError("backup", err)
-		}
-		defer func() { _ = in.Close() }()
-		var report snapshot.Report
-		err = file.Save(s.arg, a.Console, func(w io.Writer) (err error) {
-			report, err = snapshot.Verify(ctx, io.TeeReader(in, w), snapshot.Options{Name: "the backup"})
-			return err
-		})
+		result, err := a.saveBackup(ctx, s, allowStale)
 		if err != nil && ctx.Err() != nil {
 			return errors.New("interrupted; no backup was written")
 		}
-		if err != nil || s.arg == "-" {
+		if err != nil {
 			return err
 		}
-		return a.Print(keyCount{report.About.Keys})
+		for _, shard := range result.Stale {
+			a.Notef("warning: shard %d was saved from a copy that may lack acknowledged writes", shard)
+		}
+		if s.arg == "-" {
+			return nil
+		}
+		return a.Print(result)
+	}, &cli.BoolFlag{Name: "allow-stale", Usage: "save a shard that has no leader from its best reachable copy", Destination: &allowStale})
+}
+
+// saveBackup requests a backup, and verifies it while it writes the file.
+func (a *app) saveBackup(ctx context.Context, s *session, allowStale bool) (result backupResult, err error) {
+	service := rpc.Backup
+	if allowStale {
+		service = rpc.BackupStale
+	}
+	s.Idle = 2 * time.Minute
+	response, err := s.Open(ctx, a.addr, service, nil)
+	if err != nil {
+		return result, a.requestError("backup", err)
+	}
+	defer func() { _ = response.Close() }()
+	in := bufio.NewReader(response)
+	if allowStale {
+		line, err := in.ReadSlice('\n')
+		if err = cmp.Or(err, json.Unmarshal(line, &result.Stale)); err != nil {
+			return result, a.requestError("backup", err)
+		}
+	}
+	err = file.Save(s.arg, a.Console, func(w io.Writer) error {
+		report, err := snapshot.Verify(ctx, io.TeeReader(in, w), snapshot.Options{Name: "the backup"})
+		result.Keys = report.About.Keys
+		return err
 	})
+	return result, err
 }
 
 func (a *app) restore() *cli.Command {

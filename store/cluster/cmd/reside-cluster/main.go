@@ -59,12 +59,19 @@ func run(ctx context.Context, c *console.Console, args []string) int {
 	return exitFailure
 }
 
-// optionName matches the options in the errors of package cluster that have a flag.
-var optionName = regexp.MustCompile(`\b(Options\.(Addr|Peers|Timeout|MaxMemory|ReplaceAfter|Secret)|(Options\.)?(Size|Shards|Copies))\b`)
+// optionName matches the options and methods in the errors of package cluster that have a flag.
+var optionName = regexp.MustCompile(`\b(Options\.(Addr|Peers|Timeout|MaxMemory|ReplaceAfter|Secret|Dir)|` +
+	`(Options\.)?(Size|Shards|Copies|NonVoter|AutoRecover)|Node\.BackupStale)\b`)
+
+// irregularFlags has the replacements that are not just the option's name in lower case.
+var irregularFlags = map[string]string{
+	"ReplaceAfter": "--replace-after", "Secret": "the secret", "NonVoter": "--non-voter", "AutoRecover": "--auto-recover",
+	"Node.BackupStale": "--allow-stale",
+}
 
 func flagOf(option string) string {
-	name := strings.ToLower(strings.TrimPrefix(option, "Options."))
-	return cmp.Or(map[string]string{"replaceafter": "--replace-after", "secret": "the secret"}[name], "--"+name)
+	name := strings.TrimPrefix(option, "Options.")
+	return cmp.Or(irregularFlags[name], "--"+strings.ToLower(name))
 }
 
 func (a *app) root() *cli.Command {

@@ -103,9 +103,13 @@ func TestAdministration(t *testing.T) {
 	backup := filepath.Join(dir, "backup.zst")
 	expect(t, exitNo, "is unreachable", "status")
 	expect(t, exitFailure, "no majority", "backup", backup)
+	expect(t, exitFailure, "use --allow-stale", "backup", backup)
 	require.NoFileExists(t, backup)
+	expect(t, 0, "warning: shard 0", "backup", "--allow-stale", backup)
+	expect(t, 0, `{"Keys":1,"Stale":[0]}`, "backup", "--allow-stale", "--json", backup)
 	expect(t, exitUsage, "--accept-data-loss", "recover")
 	expect(t, 0, "recovered from node "+node.Status().Self, "recover", "--accept-data-loss")
+	expect(t, 0, `{"Keys":1}`, "backup", "--allow-stale", "--json", backup)
 	expect(t, 0, "1 keys", "backup", backup)
 
 	other := startServer(t, "--size", "1", "--shards", "2", "--dir", t.TempDir(), "--debug-page", ":0")
