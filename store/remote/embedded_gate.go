@@ -31,6 +31,7 @@ type gate struct {
 	addr     string
 	created  time.Time
 
+	cached  atomic.Int64 // a recent value of now, or 0
 	pending atomic.Int64 // the number of tracked calls in progress
 	since   atomic.Int64 // the value of now when the wait for the next reply began, or 0 if none is expected
 	latency atomic.Int64 // the moving average for writes, in nanoseconds
@@ -51,8 +52,18 @@ func newGate(e *embedded, addr string) *gate {
 	return &gate{embedded: e, addr: addr, created: time.Now(), holds: map[int]hold{}}
 }
 
-// now returns a positive monotonic time in nanoseconds.
-func (g *gate) now() int64 { return int64(time.Since(g.created)) + 1 }
+// now returns a positive monotonic time in nanoseconds. Under load, it reads the clock only once per millisecond.
+func (g *gate) now() int64 {
+	const many = 4
+	now := g.cached.Load()
+	if now == 0 {
+		now = int64(time.Since(g.created)) + 1
+		if g.pending.Load() >= many && g.cached.CompareAndSwap(0, now) {
+			time.AfterFunc(time.Millisecond, func() { g.cached.Store(0) })
+		}
+	}
+	return now
+}
 
 // begin records that a call is being sent. The caller must pass the result to end. Both do nothing if g is nil.
 func (g *gate) begin() (sent int64) {
