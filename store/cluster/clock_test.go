@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -72,7 +73,8 @@ func (c clockedStore) queue(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	q, done := queue.New[int](c.store, t.Name(), queue.Options{}), make(chan error, 1)
-	succeeded(q.AddAfter(ctx, 1, time.Hour))
+	id := succeeded(q.AddAfter(ctx, 1, time.Hour))
+	require.Contains(t, id, fmt.Sprintf("%x", c.clock.Now().UnixMilli()), "a job's ID starts with the time")
 	go func() { done <- q.Run(ctx, 1, func(context.Context, queue.Job[int]) error { cancel(); return nil }) }()
 	require.Eventually(t, func() bool {
 		c.clock.Advance(time.Minute)

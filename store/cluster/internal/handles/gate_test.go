@@ -125,9 +125,10 @@ func TestHeldWriteGivesUpWithoutEffect(t *testing.T) {
 
 func TestCanceledCallStillHoldsWrites(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *fakeNode) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-		defer cancel()
+		ctx, cancel := context.WithCancel(t.Context())
 		n.silence(ctx)
+		cancel()
+		synctest.Wait()
 		time.AfterFunc(time.Second, n.failOver)
 		require.NoError(t, <-incr(t.Context(), n.store, "b"))
 	})
