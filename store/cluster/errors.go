@@ -27,6 +27,8 @@ var (
 	ErrOtherCluster = node.ErrOtherCluster
 	// ErrNoSpare is returned by Leave if too few nodes would remain for the copies of a shard.
 	ErrNoSpare = errors.New("cluster: no other node can take over this node's copies")
+	// ErrHandover is returned by Close and Shutdown if they gave up a handover, and so left a shard without a majority.
+	ErrHandover = node.ErrHandover
 	// ErrNotEmpty is returned by Restore if the cluster has keys.
 	ErrNotEmpty = backup.ErrNotEmpty
 )

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/server"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store"
@@ -27,6 +29,7 @@ import (
 func Open(ctx context.Context, o Options) (*Node, error) {
 	o.setDefaults()
 	n := &Node{opts: o}
+	n.handover, n.giveUp = context.WithCancelCause(context.Background())
 	n.onClose(func() {
 		if l := n.opts.Listener; l != nil {
 			_ = l.Close()
@@ -50,6 +53,7 @@ func (n *Node) prepare(ctx context.Context) error {
 	front := store.New(store.Options{Databases: 1, MaxMemory: o.MaxMemory, Eviction: o.Eviction, Clock: o.Clock, Logger: o.Logger})
 	n.front, n.network.node = bridge.Engine(front), n
 	n.onClose(func() { _ = front.Close() })
+	n.newAddr = o.Listener == nil && strings.HasSuffix(o.Addr, ":0")
 	if err := o.listen(); err != nil {
 		return err
 	}
@@ -66,7 +70,9 @@ func (n *Node) load(ctx context.Context) (err error) {
 	o := &n.opts
 	cfg := node.Config{
 		Addr: o.Addr, Size: o.Size, Shards: o.Shards, Copies: o.Copies, Everywhere: o.Everywhere,
-		ReplaceAfter: o.replaceAfter, RetainBytes: max(16<<20/int64(o.Shards), 1<<20), CheckpointBytes: 64 << 20,
+		NonVoter: o.NonVoter, AutoRecover: o.AutoRecover, NewAddr: n.newAddr, MaxLevel: uint64(effect.MaxLevel),
+		HandoverTimeout: max(node.Ticks(handoverTimeout/o.tick()), 5*node.ElectionTimeout),
+		ReplaceAfter:    o.replaceAfter, RetainBytes: max(16<<20/int64(o.Shards), 1<<20), CheckpointBytes: 64 << 20,
 		Front: n.front, Network: &n.network, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		Go: n.tasks.Go, OnGap: func() { n.server.DropSubscribers() },
 	}

@@ -122,6 +122,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("cluster: Options.Timeout is %v, but must be at least %v", o.Timeout, minTimeout)
 	case o.ReplaceAfter < 0 || o.MaxMemory < 0:
 		return errors.New("cluster: Options.ReplaceAfter and Options.MaxMemory must not be negative")
+	case o.AutoRecover && o.Dir != "":
+		return errors.New("cluster: Options.AutoRecover can lose acknowledged writes, so it cannot be combined with Options.Dir")
 	case o.Server.ReplicaOf != "" || o.Server.Cluster != nil || o.Server.ConfigFile != "":
 		return errors.New("cluster: Options.Server must not have ReplicaOf, Cluster or ConfigFile")
 	case o.PeerTLS != nil && o.Server.TLS == nil:

@@ -60,8 +60,8 @@ func (b *broker) broadcast() {
 	b.mu.Unlock()
 	for _, m := range queue {
 		for _, p := range b.node.peers.list {
-			if b.node.inCluster(p) {
-				b.node.send(p, transport.Bulk, &protocol.Message{Kind: protocol.KindPublish, Seq: m.seq, Published: m.Message})
+			if b.node.inCluster(p) && p.report.State != protocol.Closed {
+				b.node.send(p, transport.Messages, &protocol.Message{Kind: protocol.KindPublish, Seq: m.seq, Published: m.Message})
 			}
 		}
 	}
@@ -70,7 +70,7 @@ func (b *broker) broadcast() {
 // sendSeq sends p the number of the last broadcast message.
 func (b *broker) sendSeq(p *peer) {
 	if b.sent > 0 {
-		b.node.send(p, transport.Bulk, &protocol.Message{Kind: protocol.KindPublished, Seq: b.sent})
+		b.node.send(p, transport.Messages, &protocol.Message{Kind: protocol.KindPublished, Seq: b.sent})
 	}
 }
 
@@ -83,5 +83,13 @@ func (b *broker) receive(from *peer, m *protocol.Message) {
 	}
 	if from.published = m.Seq; m.Kind == protocol.KindPublish {
 		b.hub.Publish(m.Published)
+	}
+}
+
+// checkLast reports a gap unless all messages of a peer that has closed have arrived.
+func (b *broker) checkLast(p *peer) {
+	if r := p.report; b.node.inCluster(p) && r.State == protocol.Closed && p.published < r.Published {
+		p.published = r.Published
+		b.node.cfg.OnGap()
 	}
 }

@@ -64,7 +64,7 @@ func (n *Node) mustAwaitCheckpoint(bytes int64) bool {
 }
 
 // checkpointing reports whether a snapshot is due and expected to succeed.
-func (g *group) checkpointing() bool { return g.snapshots.due && !g.recovering && !g.saveFails() }
+func (g *group) checkpointing() bool { return g.snapshots.due && !g.suspended() && !g.saveFails() }
 
 // checkpoint saves a snapshot if one is due.
 func (g *group) checkpoint() {

@@ -23,6 +23,8 @@ const (
 	forgetAfter    = 60 * ElectionTimeout    // after this silence, a node that has no copy is forgotten
 	stallTimeout   = 10 * ElectionTimeout    // limits a round, a write to the disk, and an attempt to found a cluster
 	balanceDelay   = ElectionTimeout / 2     // how long the cluster must be healthy before each step of balancing
+	probation      = 30 * ElectionTimeout    // how long a node must be up before balancing lets a majority depend on it
+	foundingDelay  = ElectionTimeout * 4 / 5 // how long the nodes of an existing cluster may take to connect to a known address
 )
 
 const (
@@ -33,10 +35,17 @@ const (
 
 // Config configures a Node. The options that package cluster exports are documented there.
 type Config struct {
-	Addr                 string
-	Size, Shards, Copies int
-	Everywhere           bool
+	Addr                  string
+	Size, Shards, Copies  int
+	Everywhere            bool
+	NonVoter, AutoRecover bool
 
+	// NewAddr means that the system has chosen Addr, so that no cluster can be trying to connect to it.
+	NewAddr bool
+	// MaxLevel is the highest feature level that the node supports.
+	MaxLevel uint64
+	// HandoverTimeout is how long a closing node waits for progress.
+	HandoverTimeout Ticks
 	// ReplaceAfter returns how long a node may be unreachable before its copies are replaced.
 	ReplaceAfter func(durable bool) Ticks
 	// RetainBytes is the size of the applied entries that each shard keeps in memory for lagging followers.
@@ -64,6 +73,8 @@ type Network interface {
 	SetAddrs(addrs []string)
 	// Probe returns the state of the connection to an address.
 	Probe(addr string) transport.Probe
+	// RequireVersion refuses peers that do not have the given protocol version.
+	RequireVersion(version int)
 	// Send queues a copy of frame for the Receive method of a node, and reports false if it was dropped.
 	Send(to uint64, lane transport.Lane, frame []byte) bool
 	// SendShared is like Send for a frame in two parts, and retains tail.

@@ -10,7 +10,7 @@ func (g *group) tickElection(t *Topology) {
 		g.learnCommits(t)
 		must(g.raft.ForgetLeader()) // from now on, the member grants votes
 	}
-	if n.now >= g.campaignAt && g.writes == 0 && n.writer.fault == "" && isVoter(&g.config, g.member) {
+	if n.now >= max(g.campaignAt, g.abstainUntil, g.voteAt) && g.writes == 0 && n.writer.fault == "" && isVoter(&g.config, g.member) {
 		must(g.raft.Campaign())
 		g.campaignAt = n.now + ElectionTimeout/3 + n.jitter() // a pre-vote disturbs no leader, so it is repeated soon
 	}
@@ -38,8 +38,10 @@ func (g *group) learnCommits(t *Topology) {
 			continue
 		}
 		if term, err := g.log.Term(c.ConfigIndex); err == nil && term == c.ConfigTerm {
-			noMember := g.node.id.FirstMember() - 1 // send drops the response to it
-			g.step(&pb.Message{Type: pb.MsgHeartbeat, From: noMember, To: g.member, Term: g.state.Term, Commit: c.ConfigIndex})
+			g.step(&pb.Message{Type: pb.MsgHeartbeat, From: g.node.noMember(), To: g.member, Term: g.state.Term, Commit: c.ConfigIndex})
 		}
 	}
 }
+
+// noMember returns a sender for the messages that a node makes up for its own members. Responses to it are dropped.
+func (n *Node) noMember() uint64 { return n.id.FirstMember() - 1 }

@@ -2,7 +2,9 @@ package node
 
 import (
 	"encoding/binary"
+	"io"
 	"maps"
+	"sync/atomic"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -18,6 +20,7 @@ type follower struct {
 
 	failures   int // consecutive snapshots that failed
 	snapshotAt Ticks
+	sent       atomic.Uint64 // the most bytes that an attempt to send a snapshot has written
 }
 
 // maxFailures is the number of failed snapshots after which a leader prefers another node for a move.
@@ -76,4 +79,32 @@ func (f *follower) snapshotFailed(now Ticks) {
 func (l *leadership) failing(member uint64) bool {
 	f := l.followers[member]
 	return f != nil && f.failures >= maxFailures
+}
+
+// sentBytes returns the value of protocol.CopyExtension.Sent.
+func (l *leadership) sentBytes() (sum uint64) {
+	for _, f := range l.followers {
+		sum += f.sent.Load()
+	}
+	return sum
+}
+
+// A progressWriter updates follower.sent while it writes a snapshot.
+type progressWriter struct {
+	to       io.Writer
+	follower *follower
+	written  uint64
+}
+
+func (w *progressWriter) Write(p []byte) (n int, err error) {
+	const step = 64 << 10 // a chunk of a snapshot can be very large
+	for n < len(p) && err == nil {
+		var written int
+		written, err = w.to.Write(p[n:min(n+step, len(p))])
+		n, w.written = n+written, w.written+uint64(written)
+		if w.written > w.follower.sent.Load() {
+			w.follower.sent.Store(w.written)
+		}
+	}
+	return n, err
 }

@@ -25,7 +25,7 @@ var (
 )
 
 type founding struct {
-	since     Ticks  // the time of the last change of phase
+	since     Ticks  // the time of the last change of phase, or 0 if there was none
 	abandoned uint64 // the last proposal that timed out
 	saving    bool   // a new identity is being written
 	joining   bool   // see protocol.Report
@@ -34,7 +34,7 @@ type founding struct {
 // loadIdentity sets the node's identity from its stored form, or creates one if stored is empty.
 func (n *Node) loadIdentity(stored []byte) (err error) {
 	if len(stored) == 0 {
-		n.identity = n.cfg.searching(1 + protocol.NodeID(n.cfg.Rand.Uint64N(uint64(protocol.MaxNodeID))))
+		n.identity = n.cfg.searching(protocol.NewNodeID(n.cfg.Rand, n.cfg.Dir != nil))
 		if n.cfg.Dir == nil {
 			return nil
 		}
@@ -65,6 +65,7 @@ func (n *Node) found() {
 	case n.founding.saving:
 	case best != nil && best.Phase == protocol.Active:
 		n.enter(protocol.Active, best.Cluster)
+	case n.cfg.NonVoter:
 	case own.Phase != protocol.Searching && n.countInPhase(own.Phase) >= own.Cluster.Size:
 		n.enter(own.Phase+1, own.Cluster)
 	case own.Phase == protocol.Committed:
@@ -112,18 +113,47 @@ func (n *Node) countInPhase(phase protocol.Phase) int {
 	return count
 }
 
+// propose founds a cluster if this node is the one to do so. If a member of a cluster has connected to it, the founders
+// have restarted without their data, and it joins that cluster instead.
 func (n *Node) propose() {
-	if founders, err := n.founders(); err == nil && founders[0] == n.id {
-		c := n.identity.Cluster
-		c.ID, c.Founders = n.cfg.Rand.Uint64()|1, founders[:min(len(founders), protocol.MaxNodes)]
-		n.enter(protocol.Proposed, c)
+	founders, err := n.founders()
+	if err != nil {
+		return
 	}
+	for _, p := range n.peers.list {
+		if p.reachable {
+			if r, err := n.checkSeed(p.probe()); err == nil && r.Phase == protocol.Active {
+				n.enter(protocol.Active, r.Cluster)
+				return
+			}
+		}
+	}
+	if founders[0] != n.id || n.now < foundingDelay && !n.cfg.NewAddr {
+		return
+	}
+	durable := slices.DeleteFunc(slices.Clone(founders), func(id protocol.NodeID) bool {
+		return id == n.id && n.cfg.Dir == nil || id != n.id && !n.peer(id).report.Durable
+	})
+	if len(durable) >= n.cfg.Copies {
+		founders = durable
+	}
+	c := n.identity.Cluster
+	c.ID, c.Founders = n.cfg.Rand.Uint64()|1, founders[:min(len(founders), protocol.MaxNodes)]
+	n.enter(protocol.Proposed, c)
+}
+
+// probe describes a peer that has reported as if it were a seed.
+func (p *peer) probe() transport.Probe {
+	return transport.Probe{Addr: p.report.Addr, Node: uint64(p.id)}
 }
 
 var errFounding = errors.New("waiting for the other nodes to accept the new cluster")
 
 // founders returns the sorted IDs of the nodes that can found a cluster, or the reason why they cannot yet.
 func (n *Node) founders() ([]protocol.NodeID, error) {
+	if n.cfg.NonVoter {
+		return nil, n.awaitingVoters()
+	}
 	ids, errs := []protocol.NodeID{n.id}, []error{n.peers.seedsErr}
 	for _, seed := range n.peers.seeds {
 		switch r, err := n.checkSeed(seed); {
@@ -131,7 +161,7 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 			errs = append(errs, err)
 		case r.Phase != protocol.Searching:
 			return nil, errFounding
-		case !slices.Contains(ids, r.Node):
+		case !r.NonVoter && !slices.Contains(ids, r.Node):
 			ids = append(ids, r.Node)
 		}
 	}
@@ -139,11 +169,21 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 		return nil, fmt.Errorf("a new cluster needs an answer from every peer: %w", err)
 	}
 	if len(ids) < n.cfg.Size || n.now == 0 { // the seeds are read at the first tick
-		return nil, fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d, including this one",
+		return nil, fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d that may vote, including this one",
 			n.cfg.Size, len(ids))
 	}
 	slices.Sort(ids)
 	return ids, nil
+}
+
+// awaitingVoters returns the reason why a node that must not vote has not joined a cluster.
+func (n *Node) awaitingVoters() error {
+	errs := []error{errors.New("no peer is in a cluster yet, and a node with NonVoter does not found one"), n.peers.seedsErr}
+	for _, seed := range n.peers.seeds {
+		_, err := n.checkSeed(seed)
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }
 
 var errNoAnswer = errors.New("no answer yet")
@@ -166,7 +206,7 @@ func (n *Node) checkSeed(seed transport.Probe) (*protocol.Report, error) {
 			"stop all nodes with the unwanted data, and then start them with empty directories",
 			ErrOtherCluster, seed.Addr, n.divergedShard(p.report))
 	}
-	return p.report, n.checkOptions("peer "+seed.Addr, p.report.Cluster)
+	return p.report, cmp.Or(n.checkOptions("peer "+seed.Addr, p.report.Cluster), n.checkLevel(p.report))
 }
 
 // misconfigured reports whether err, a result of checkSeed, lasts until an operator corrects one of the two nodes.
@@ -201,6 +241,13 @@ func (n *Node) admission() (a Admission) {
 	case pending && n.now < 3*ElectionTimeout: // a restarted node does not depend on its peers, but they may reject it
 		a.Waiting = errNoAnswer
 	}
+	for _, p := range n.peers.list {
+		if len(n.peers.seeds) == 0 && p.reachable && !n.inCluster(p) {
+			if _, err := n.checkSeed(p.probe()); misconfigured(err) {
+				a.conflicts = append(a.conflicts, err)
+			}
+		}
+	}
 	return a
 }
 
@@ -228,7 +275,7 @@ func (n *Node) enter(phase protocol.Phase, c protocol.Cluster) {
 
 func (n *Node) setIdentity(id protocol.Identity) {
 	n.identity, n.stale, n.changed = id, true, true
-	n.founding.saving, n.founding.since = false, n.now
+	n.founding.saving, n.founding.since = false, max(n.now, 1)
 	if id.Phase == protocol.Active {
 		n.founding.joining = true
 		n.log(slog.LevelInfo, "joined the cluster", "cluster", fmt.Sprintf("%016x", id.Cluster.ID), "node", n.id.String())

@@ -1,12 +1,9 @@
 package node
 
 import (
-	"fmt"
-
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/store/cluster/internal/transport"
 )
@@ -31,15 +28,21 @@ type group struct {
 	configEntry entryID      // the entry or snapshot that config comes from
 	rounds      uint64       // the number of rounds started
 	writes      int          // writes that wait for the disk
-	unsynced    int          // applied membership changes whose commit is not on disk yet
+	unsynced    int          // calls of storeCommit whose write is not on disk yet
 
-	leaderSeen Ticks
-	campaignAt Ticks
-	snapshots  snapshots
+	leaderSeen   Ticks
+	campaignAt   Ticks
+	abstainUntil Ticks // the member does not campaign before this time
+	voteAt       Ticks // nor does it vote before this one
+	snapshots    snapshots
 
-	touched    bool // Raft may have output
-	recovering bool // see beginRecovery; Raft no longer runs
-	replaced   bool // the node has a newer member of the shard
+	unchallenged Ticks  // the last time at which the group had a majority, or no node was in another epoch
+	refused      uint64 // the latest epoch beside which the group has had a majority
+
+	corruption string // see quarantine
+	touched    bool   // Raft may have output
+	recovering bool   // see beginRecovery
+	replaced   bool   // the node has a newer member of the shard
 }
 
 type entryID struct{ term, index uint64 }
@@ -54,14 +57,15 @@ func (id *entryID) advance(entries []pb.Entry) {
 // CorruptionRemedy ends the message of an error about a corrupt directory.
 const CorruptionRemedy = "if the other nodes are healthy, move the directory away and start this node again"
 
+// suspended reports whether Raft no longer runs.
+func (g *group) suspended() bool { return g.recovering || g.corruption != "" }
+
 // receive handles a message from another member.
 func (g *group) receive(m *pb.Message) {
-	if m.To != g.member || g.recovering || !g.accepts(m) {
+	if m.To != g.member || g.suspended() || !g.accepts(m) {
 		return
 	}
-	if m.Type == pb.MsgHeartbeat && m.Commit > g.last.index { // a leader sends only indexes that this member has acknowledged
-		g.node.Fail(fmt.Errorf("%w: shard %d lacks log entries that this node has acknowledged; %s",
-			persist.ErrCorrupt, g.shard, CorruptionRemedy))
+	if g.checkLog(m); g.suspended() {
 		return
 	}
 	if m.Type == pb.MsgHeartbeatResp && g.lead != nil {
@@ -70,6 +74,7 @@ func (g *group) receive(m *pb.Message) {
 	g.step(m)
 	if m.Type == pb.MsgApp || m.Type == pb.MsgHeartbeat || m.Type == pb.MsgSnap {
 		if s := g.raft.BasicStatus(); s.Lead == m.From && s.Term == m.Term {
+			g.voteAt = 0
 			g.resetElectionTimer()
 		}
 	}
@@ -84,6 +89,8 @@ func (g *group) accepts(m *pb.Message) bool {
 		return m.Index <= g.last.index
 	case pb.MsgApp:
 		return g.node.writer.fault == "" && !g.congested()
+	case pb.MsgPreVote, pb.MsgVote:
+		return g.node.writer.fault == "" && g.node.now >= g.voteAt
 	}
 	return g.node.writer.fault == ""
 }
@@ -100,7 +107,7 @@ func (g *group) step(m *pb.Message) {
 
 // advance handles Raft's output until there is none.
 func (g *group) advance() {
-	if g.recovering || !g.touched && !g.lead.wantsRound() {
+	if g.suspended() || !g.touched && !g.lead.wantsRound() {
 		return
 	}
 	for {
@@ -185,11 +192,15 @@ func (g *group) reportUnreachable(id protocol.NodeID) {
 func (g *group) tick(t *Topology) {
 	g.touched = true
 	switch s := &t.shards[g.shard]; {
+	case g.yield(t):
+		return
 	case g.obsolete(s):
 		g.discard(s.epoch)
 		return
 	case g.recovering:
 		g.continueRecovery()
+		return
+	case g.suspended():
 		return
 	case g.lead != nil:
 		g.lead.tick(t)
@@ -210,8 +221,9 @@ func (g *group) report() protocol.Copy {
 		ConfigTerm: g.configEntry.term, ConfigIndex: g.configEntry.index,
 		Busy: g.unsynced > 0 || g.data.backlog.Load() > maxBacklog/4,
 	}
+	c.Corruption = g.corruption
 	if l := g.lead; l != nil {
-		c.Serving, c.Incoming, c.Progress = l.phase == serving, l.incoming, l.progress
+		c.Serving, c.Incoming, c.Progress, c.Sent = l.phase == serving, l.incoming, l.progress, l.sentBytes()
 	}
 	return c
 }

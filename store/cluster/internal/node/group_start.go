@@ -33,10 +33,13 @@ func (n *Node) startGroups(ctx context.Context, stored map[int]*disk.Shard) erro
 		g := n.newGroup(shard, s)
 		if n.groups = append(n.groups, g); stored[shard] == nil {
 			n.persist(write{group: g, update: resetTo(shard, s)})
-		} else { // the end of a log that was not closed may not be durable yet, so acknowledgements wait for a sync
-			n.persist(write{group: g, update: &disk.Update{Shard: shard, State: s.State}})
+		} else {
+			g.storeCommit() // the end of a log that was not closed may not be durable yet, so acknowledgements wait for a sync
+			if len(g.config.Voters) > 1 || n.identity.Cluster.Size > 1 {
+				g.voteAt = ElectionTimeout // a peer may know that the directory has been rolled back
+			}
 		}
-		if initial.Leader == n.id {
+		if g.campaignAt += g.voteAt; initial.Leader == n.id {
 			g.campaignAt = n.now
 		}
 	}
@@ -99,7 +102,7 @@ var raftLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 func (n *Node) newGroup(shard int, s *disk.Shard) *group {
 	g := &group{node: n, shard: shard, member: s.Member, epoch: s.Epoch, data: n.copies[shard], state: s.State, touched: true}
 	g.log = raftLog{MemoryStorage: raft.NewMemoryStorage(), group: g}
-	g.stored = s.State
+	g.stored, g.unchallenged = s.State, n.now
 	g.campaignAt = n.now + ElectionTimeout/2 + n.jitter()
 	if meta := s.Snapshot.Meta; meta.Index > 0 {
 		g.restore(meta)
@@ -127,17 +130,33 @@ func must(err error) {
 	}
 }
 
-// nextMember returns the ID of the member that will replace g on this node.
-func (g *group) nextMember() uint64 {
-	if protocol.NodeOf(g.member+1) != g.node.id {
-		panic("cluster: the node has used all of its member IDs")
+// lastMember returns the highest member ID of this node that g or config has. It exceeds g's own if the directory has
+// been rolled back.
+func (g *group) lastMember(config *pb.ConfState) uint64 {
+	last := g.member
+	for member := range members(config) {
+		if protocol.NodeOf(member) == g.node.id {
+			last = max(last, member)
+		}
 	}
-	return g.member + 1
+	return last
 }
 
-// obsolete reports whether the removal of g from its shard is committed, or the shard has been recovered without it.
+// nextMember returns the ID of the member that will replace g on this node.
+func (g *group) nextMember() uint64 {
+	next := g.lastMember(&g.node.Topology().shards[g.shard].config) + 1
+	if protocol.NodeOf(next) != g.node.id {
+		panic("cluster: the node has used all of its member IDs")
+	}
+	return next
+}
+
+// obsolete reports whether the removal of g from its shard is committed.
 func (g *group) obsolete(s *shardInfo) bool {
-	return s.epoch > g.epoch || g.applied.index > 0 && !isMember(&s.config, g.member)
+	if g.corruption != "" { // its own log says nothing about the age of another's
+		return s.leader != nil && s.leader.Term >= g.state.Term && !isMember(&s.leader.Config, g.member)
+	}
+	return !isMember(&s.config, g.member) && (g.applied.index > 0 || g.lastMember(&s.config) > g.member)
 }
 
 // discard deletes the copy, and replaces g with an empty member in the given epoch.
@@ -158,6 +177,9 @@ func (g *group) discard(epoch uint64) {
 // replace ends g, and starts a member with the state s in its place.
 func (g *group) replace(s *disk.Shard) {
 	g.endLeadership()
+	if s.Epoch != g.epoch {
+		g.node.cfg.OnGap() // caches may hold values that the new epoch lacks
+	}
 	g.replaced, g.node.changed = true, true
 	g.node.groups[g.shard] = g.node.newGroup(g.shard, s)
 }

@@ -23,6 +23,9 @@ type leadership struct {
 	journal *journal.Journal // nil before serving and after sealing
 	options *engine.Config   // the configuration that fork has inherited
 
+	levelLimit uint64 // see limitLevel
+	watchdog   watchdog
+
 	roundIndex uint64 // the entry of the round in flight; 0 if it has none, or none yet
 	roundStart Ticks
 	lastRead   uint64 // the last read-only round that was confirmed
@@ -67,7 +70,8 @@ func (g *group) checkLeadership() {
 		return
 	}
 	if g.lead == nil {
-		g.lead = &leadership{group: g, term: s.Term, followers: map[uint64]*follower{}}
+		now := g.node.now
+		g.lead = &leadership{group: g, term: s.Term, followers: map[uint64]*follower{}, watchdog: watchdog{s.Commit, now, now, now}}
 		for i := range g.lead.commits {
 			g.lead.commits[i] = s.Commit
 		}
@@ -139,6 +143,7 @@ func (l *leadership) startFork() {
 			}
 			l.fork, l.journal = fork, journal.New(front.Clock(), &n.broker, n.signal)
 			l.inheritOptions()
+			l.limitLevel(n.Topology())
 			fork.Lead(l.journal, l.journal, front.Log())
 			l.phase, n.changed = serving, true
 		})
@@ -224,12 +229,16 @@ func (l *leadership) transfer() {
 }
 
 func (l *leadership) tick(t *Topology) {
+	if l.checkProgress(t) {
+		return
+	}
 	if l.journal != nil {
 		if reason := l.failure(t); reason != "" {
 			l.abandon(reason)
 			return
 		}
 		l.inheritOptions()
+		l.limitLevel(t)
 		l.journal.Flush()
 	}
 	if l.measureProgress(t); l.phase <= serving {

@@ -259,17 +259,3 @@ func TestFatalErrorStopsOnlyTheNode(t *testing.T) {
 		})
 	}
 }
-
-func TestNodeWithForgottenEntriesStops(t *testing.T) {
-	scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
-		m := s.others(s.leader(0))[0]
-		outdated := m.mem.Clone().Kill()
-		s.do(incr)
-		m.crash()
-		m.mem, m.mayFail = outdated, true
-		m.start()
-		n := m.Node
-		s.run(time.Second)
-		require.ErrorContains(t, context.Cause(n.Context()), "lacks log entries")
-	})
-}

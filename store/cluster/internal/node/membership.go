@@ -47,6 +47,14 @@ func knowsVoters(c *protocol.Copy, config *pb.ConfState) bool {
 	return !c.Busy && slices.Equal(c.Config.Voters, config.Voters) && slices.Equal(c.Config.VotersOutgoing, config.VotersOutgoing)
 }
 
+// votersAgree reports whether all healthy voters of config know it.
+func (t *Topology) votersAgree(shard int, config *pb.ConfState) bool {
+	return !slices.ContainsFunc(config.Voters, func(member uint64) bool {
+		node, c := t.copyOf(shard, member)
+		return c != nil && node.healthy() && !knowsVoters(c, config)
+	})
+}
+
 // measureProgress records how far each member has followed the log. A member is caught up if it knows the current
 // voters, and has the entries that were committed half an election timeout ago.
 func (l *leadership) measureProgress(t *Topology) {
@@ -74,11 +82,12 @@ func (l *leadership) reconcile(t *Topology) {
 	if !t.node(l.node.id).eligible() && l.resign(t) {
 		return
 	}
-	if l.phase != serving || l.changing() {
+	if l.phase != serving || l.changing() || !slices.Equal(l.config.Voters, t.shards[l.shard].config.Voters) {
 		return
 	}
 	switch l.chooseIncoming(t); {
-	case l.incoming == 0 && (len(l.config.Voters) > l.node.cfg.Copies || t.mustShrink(l.shard)):
+	case l.demote(l.expendable(t)...):
+	case l.incoming == 0 && len(l.config.Voters) > l.node.cfg.Copies:
 		l.shrink(t)
 	case l.incoming != 0 && !isMember(&l.config, l.incoming):
 		l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: l.incoming})
@@ -160,22 +169,31 @@ func (l *leadership) target(t *Topology) protocol.NodeID {
 // canAdd reports whether member is empty and outside the group. One that has data is about to be discarded.
 func (l *leadership) canAdd(t *Topology, member uint64) bool {
 	node, c := t.copyOf(l.shard, member)
-	return c != nil && c.Applied == 0 && node.eligible() && !isMember(&l.config, member)
+	return c != nil && c.Applied == 0 && node.up() && !isMember(&l.config, member) && node.Effects >= uint64(l.fork.FeatureLevel())
 }
 
-// surplus returns the voter that the shard can best do without.
-func (l *leadership) surplus(t *Topology) uint64 {
+// surplus returns the voter that the shard can best do without. If keepDisks is set, it returns one in memory if there
+// is any.
+func (l *leadership) surplus(t *Topology, keepDisks bool) uint64 {
 	planned := t.placement().Surplus(l.shard)
-	rank := func(member uint64) int {
-		switch lost := t.lost(l.shard, member); {
-		case lost && !l.caughtUp(member):
-			return 3
-		case lost:
-			return 2
-		case protocol.NodeOf(member) == planned:
-			return 1
+	rank := func(member uint64) (rank int) {
+		node := t.node(protocol.NodeOf(member))
+		if keepDisks && !node.Durable {
+			rank = 10
 		}
-		return 0
+		switch lost := t.lost(l.shard, member); {
+		case lost && node.State == protocol.Closed: // less likely to return than one that has crashed
+			return rank + 5
+		case lost && !l.caughtUp(member):
+			return rank + 4
+		case lost && member != l.member:
+			return rank + 3
+		case lost:
+			return rank + 2
+		case node.Node == planned:
+			return rank + 1
+		}
+		return rank
 	}
 	return slices.MaxFunc(l.config.Voters, func(a, b uint64) int { return rank(a) - rank(b) })
 }
@@ -185,7 +203,13 @@ func (l *leadership) surplus(t *Topology) uint64 {
 func (l *leadership) promote(t *Topology) {
 	changes := []pb.ConfChangeSingle{{Type: pb.ConfChangeAddNode, NodeID: l.incoming}}
 	args := []any{"shard", l.shard, "node", protocol.NodeOf(l.incoming).String()}
-	if out := l.surplus(t); out != l.member && len(l.config.Voters) >= l.node.cfg.Copies {
+	inMemory := !t.node(protocol.NodeOf(l.incoming)).Durable
+	switch out := l.surplus(t, inMemory); {
+	case len(l.config.Voters) < l.node.cfg.Copies:
+	case inMemory && t.node(protocol.NodeOf(out)).Durable:
+		l.incoming, l.node.changed = 0, true
+		return
+	case out != l.member:
 		changes = append(changes, pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: out})
 		args = append(args, "replaces", protocol.NodeOf(out).String())
 	}
@@ -195,11 +219,40 @@ func (l *leadership) promote(t *Topology) {
 
 // shrink demotes one voter of a shard that has too many.
 func (l *leadership) shrink(t *Topology) {
-	if out := l.surplus(t); out == l.member {
+	// The former leader is still a voter if it was the one to be replaced. Only then may a disk lose its vote.
+	diskDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool { return n.Durable && n.reachable && !n.eligible() }) > 0
+	memoryDeparts := t.count(l.shard, l.config.Voters, func(n *nodeInfo) bool { return !n.Durable && !n.eligible() }) > 0
+	if out := l.surplus(t, memoryDeparts || !diskDeparts); out == l.member {
 		l.resign(t)
 	} else {
-		l.change(pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: out})
+		l.demote(out)
 	}
+}
+
+// expendable returns the voters to demote without replacing them first: a quarantined one, whose node gets a new
+// member only after that, or those that would take the majority with them while no spare node works.
+func (l *leadership) expendable(t *Topology) []uint64 {
+	if i := slices.IndexFunc(l.config.Voters, func(member uint64) bool { return t.corruption(l.shard, member) != "" }); i >= 0 {
+		return l.config.Voters[i : i+1]
+	}
+	if t.shards[l.shard].atRisk && (t.placement().Spare(l.shard) == 0 || l.failing(l.incoming)) {
+		return t.dispensable(l.shard)
+	}
+	return nil
+}
+
+// demote turns voters into learners in one step. It reports false, and does nothing, if there are none or the leader is
+// among them.
+func (l *leadership) demote(voters ...uint64) bool {
+	if len(voters) == 0 || slices.Contains(voters, l.member) {
+		return false
+	}
+	changes := make([]pb.ConfChangeSingle, len(voters))
+	for i, member := range voters {
+		changes[i] = pb.ConfChangeSingle{Type: pb.ConfChangeAddLearnerNode, NodeID: member}
+	}
+	l.change(changes...)
+	return true
 }
 
 // adjustLearners adds a learner on a node that wants a copy of every shard, or removes one that is no longer needed.
@@ -211,10 +264,8 @@ func (l *leadership) adjustLearners(t *Topology) bool {
 			return true
 		}
 	}
-	for _, member := range l.config.Voters {
-		if node, c := t.copyOf(l.shard, member); c != nil && node.healthy() && !knowsVoters(c, &l.config) {
-			return false
-		}
+	if !t.votersAgree(l.shard, &l.config) {
+		return false
 	}
 	for _, member := range l.config.Learners {
 		if member != l.incoming && (!t.node(protocol.NodeOf(member)).Everywhere || t.lost(l.shard, member)) {

@@ -17,6 +17,7 @@ import (
 
 func (s *sim) requireBalanced() {
 	s.t.Helper()
+	s.await("the end of probation", func() bool { return s.find(func(m *machine) bool { return m.Topology().self.Young }) == nil })
 	s.settle()
 	nodes := s.running()[0].Status().Nodes
 	require.Len(s.t, nodes, len(s.running()))
@@ -36,11 +37,7 @@ func TestRollingRestart(t *testing.T) {
 		scenario(t, o, func(_ *testing.T, s *sim) {
 			s.startLoad()
 			s.each(func(m *machine) {
-				if s.durable {
-					m.close(protocol.Closing)
-				} else {
-					m.close(protocol.Leaving)
-				}
+				m.close()
 				m.addr = "new-" + m.addr
 				m.start()
 				s.await("readiness", func() bool { return m.Topology().Ready() })
@@ -125,7 +122,7 @@ func TestGrowAndShrink(t *testing.T) {
 				require.Equal(t, copies, m.Topology().Copies(), "former copies are deleted")
 			}
 			for _, m := range s.machines[:3] {
-				m.close(protocol.Leaving)
+				m.close()
 			}
 			s.verify()
 			s.requireNoUnknown()
@@ -257,8 +254,8 @@ func TestNewNodesDoNotFoundWhilePeerIsSilent(t *testing.T) {
 func TestGracefulDeparturesKeepMajority(t *testing.T) {
 	scenario(t, simOptions{}, func(t *testing.T, s *sim) {
 		s.do(incr)
-		s.leader(0).close(protocol.Leaving)
-		s.leader(0).close(protocol.Leaving)
+		s.leader(0).close()
+		s.leader(0).close()
 		require.Equal(t, "2", s.do(incr))
 		require.Contains(t, s.leader(0).Status().Problems, "shard 0 has only 1 of 3 voters")
 		s.each((*machine).start)

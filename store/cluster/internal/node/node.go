@@ -32,21 +32,25 @@ type Node struct {
 	inboxBytes int
 
 	// The remaining fields belong to the loop.
-	now         Ticks
-	identity    protocol.Identity
-	state       protocol.State
-	groups      []*group // indexed by shard; empty until the node is Active
-	spareInbox  []event
-	stale       bool // the topology must be rebuilt
-	changed     bool // the node's own report must also be sent
-	stopped     bool
-	exports     int
-	viewChanged chan struct{}
-	counters    counters
-	founding    founding
-	peers       peers
-	writer      writer
-	checkpoints checkpoints
+	now             Ticks
+	identity        protocol.Identity
+	state           protocol.State
+	groups          []*group // indexed by shard; empty until the node is Active
+	spareInbox      []event
+	stale           bool // the topology must be rebuilt
+	changed         bool // the node's own report must also be sent
+	stopped         bool
+	wasReady        bool
+	refusesVersion1 bool
+	exports         int
+	viewChanged     chan struct{}
+	counters        counters
+	founding        founding
+	handover        handover
+	stall           stall
+	peers           peers
+	writer          writer
+	checkpoints     checkpoints
 }
 
 // An event is a frame from a peer, or a function to call in the loop.
@@ -202,6 +206,8 @@ func (n *Node) tick() {
 	for _, g := range n.groups {
 		g.tick(n.Topology())
 	}
+	n.enforceLevel(n.Topology())
+	n.autoRecover(n.Topology())
 	if n.identity.Phase != protocol.Active {
 		n.found()
 		n.logWaiting()
@@ -223,9 +229,6 @@ func (n *Node) flush() {
 	}
 	n.sendFrames()
 }
-
-// SetState announces that the node is closing or leaving, or that it stays after all.
-func (n *Node) SetState(s protocol.State) { n.post(func() { n.state, n.changed = s, true }) }
 
 // Stop makes the loop fail the calls in progress, notify the peers and end. The caller should then wait for the
 // background tasks, and close the copies.

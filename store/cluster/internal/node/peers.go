@@ -21,15 +21,18 @@ type peers struct {
 }
 
 type peer struct {
-	id        protocol.NodeID
-	run       uint64
-	report    *protocol.Report // nil until one arrives
-	reachable bool
-	connected bool   // frames can be sent to it
-	seen      Ticks  // the time of its last report, or of its discovery
-	healthy   Ticks  // the same, for a report without a fault
-	published uint64 // the sequence number of its last published message
-	out       [transport.Lanes][]byte
+	id         protocol.NodeID
+	run        uint64
+	report     *protocol.Report // nil until one arrives
+	reachable  bool
+	connected  bool        // frames can be sent to it
+	seen       Ticks       // the time of its last report, or of its discovery
+	healthy    Ticks       // the same, for a report without a fault
+	published  uint64      // the sequence number of its last published message
+	version    int         // of the protocol on the link to it, while it is connected
+	readyFirst bool        // its run was ready before it first reported to this node
+	applied    []highWater // indexed by shard
+	out        [transport.Lanes][]byte
 }
 
 // peer returns the peer with the given ID, and adds it if it is unknown.
@@ -60,7 +63,7 @@ func (n *Node) handleFrame(from protocol.NodeID, frame []byte) {
 
 func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 	switch {
-	case m.Kind == protocol.KindReport:
+	case m.Report != nil:
 		n.handleReport(p, h.Run, m.Report)
 	case h.Cluster != n.identity.Cluster.ID:
 	case m.Kind == protocol.KindPublish, m.Kind == protocol.KindPublished:
@@ -70,7 +73,9 @@ func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 	case m.Shard >= len(n.groups) || m.Epoch != n.groups[m.Shard].epoch:
 	case m.Kind == protocol.KindRecover:
 		n.groups[m.Shard].beginRecovery()
-	case m.Raft.Type != pb.MsgSnap: // a snapshot arrives together with its data
+	case m.Kind == protocol.KindApplied:
+		n.groups[m.Shard].checkHighWater(&m.Raft)
+	case m.Raft.Type != pb.MsgSnap && p.trusts(h.Run, m): // a snapshot arrives together with its data
 		n.groups[m.Shard].receive(&m.Raft)
 	}
 }
@@ -78,14 +83,20 @@ func (n *Node) handleMessage(p *peer, h protocol.Header, m *protocol.Message) {
 func (n *Node) handleReport(p *peer, run uint64, r *protocol.Report) {
 	if run != p.run {
 		n.setReachable(p, false) // it has restarted
-		p.run, p.published = run, 0
+		n.broker.checkLast(p)
+		p.run, p.published, p.readyFirst = run, 0, r.WasReady || !r.Extended
 	} else if p.report != nil && r.Seq <= p.report.Seq {
 		return
+	}
+	if p.report != nil && r.State != p.report.State {
+		n.changed = true // a closing node waits for an acknowledgement
 	}
 	if p.report, p.seen, n.stale = r, n.now, true; r.Fault == "" {
 		p.healthy = n.now
 	}
+	p.recordApplied()
 	n.setReachable(p, r.State != protocol.Closed)
+	n.sendHighWater(p)
 }
 
 func (n *Node) setReachable(p *peer, reachable bool) {
@@ -101,7 +112,9 @@ func (n *Node) setReachable(p *peer, reachable bool) {
 	case !n.inCluster(p):
 	case p.report.State == protocol.Closed:
 		n.log(slog.LevelInfo, "node has closed", args...)
-		n.cfg.OnGap()
+		if !p.report.Extended { // otherwise see checkLast
+			n.cfg.OnGap()
+		}
 	default:
 		n.log(slog.LevelWarn, "node is unreachable", args...)
 		n.cfg.OnGap()
@@ -112,6 +125,9 @@ func (n *Node) tickPeers() {
 	for _, p := range n.peers.list {
 		if n.now-p.seen > peerTimeout {
 			n.setReachable(p, false)
+		}
+		if n.now-p.seen > reportInterval { // messages have a lane of their own, which may be slower
+			n.broker.checkLast(p)
 		}
 	}
 	n.peers.list = slices.DeleteFunc(n.peers.list, func(p *peer) bool {
@@ -137,7 +153,7 @@ func (n *Node) connect() {
 			ps.seeds = append(ps.seeds, probe)
 		}
 		if id != n.id && id != 0 {
-			reached = append(reached, n.peer(id))
+			n.peer(id).version, reached = probe.Version, append(reached, n.peer(id))
 		}
 	}
 	for _, p := range ps.list {
@@ -160,34 +176,6 @@ func (n *Node) knownAddrs(seeds []string) []string {
 	}
 	slices.Sort(addrs)
 	return slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == n.cfg.Addr })
-}
-
-// report returns the current state of this node.
-func (n *Node) report() *protocol.Report {
-	n.peers.reportSeq++
-	r := &protocol.Report{
-		Identity: n.identity, Seq: n.peers.reportSeq, Addr: n.cfg.Addr, State: n.state, Durable: n.cfg.Dir != nil,
-		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
-		Effects: protocol.EffectsVersion, Joining: n.founding.joining,
-	}
-	for _, p := range n.peers.list {
-		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {
-			r.Peers = append(r.Peers, p.report.Addr)
-		}
-	}
-	for i, g := range n.groups {
-		r.Copies[i] = g.report()
-	}
-	return r
-}
-
-func (n *Node) sendReport() {
-	for _, p := range n.peers.list {
-		if p.connected || p.reachable {
-			n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindReport, Report: n.Topology().self})
-			n.broker.sendSeq(p)
-		}
-	}
 }
 
 func (n *Node) header() protocol.Header {

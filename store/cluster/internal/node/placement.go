@@ -20,7 +20,7 @@ func (t *Topology) complete() bool {
 		s := &t.shards[shard]
 		voters := s.config.Voters
 		if s.leader == nil || len(s.config.VotersOutgoing) > 0 || len(voters) < wanted ||
-			t.count(shard, voters, (*nodeInfo).eligible) < len(voters) {
+			t.count(shard, voters, (*nodeInfo).up) < len(voters) {
 			return false
 		}
 		for _, member := range voters {
@@ -35,23 +35,44 @@ func (t *Topology) complete() bool {
 // settled reports whether the cluster is complete, no move is in progress, and all nodes reach each other. Balancing
 // waits for that, so that all leaders plan from the same facts.
 func (t *Topology) settled() bool {
-	return t.complete() &&
-		!slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool { return n.reachable && len(n.Peers) != len(t.self.Peers) }) &&
+	return t.complete() && t.fullMesh() &&
 		!slices.ContainsFunc(t.shards, func(s shardInfo) bool {
 			return s.leader.Incoming != 0 || len(s.config.Voters) > t.self.Cluster.Copies
 		})
 }
 
-func (t *Topology) newPlacement() *plan.Placement {
-	p := &plan.Placement{Copies: t.self.Cluster.Copies, Shards: make([]plan.Shard, len(t.shards))}
+// fullMesh reports whether the reachable nodes seem to reach each other.
+func (t *Topology) fullMesh() bool {
+	return !slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool { return n.reachable && len(n.Peers) != len(t.self.Peers) })
+}
+
+// selectNodes returns the sorted IDs of the nodes that satisfy ok.
+func (t *Topology) selectNodes(ok func(*nodeInfo) bool) (ids []protocol.NodeID) {
 	for _, node := range t.nodes {
-		if node.eligible() {
-			p.Nodes = append(p.Nodes, node.Node)
+		if ok(node) {
+			ids = append(ids, node.Node)
 		}
+	}
+	return ids
+}
+
+func (t *Topology) newPlacement() *plan.Placement {
+	p := &plan.Placement{
+		Copies: t.self.Cluster.Copies, Shards: make([]plan.Shard, len(t.shards)),
+		Nodes:      t.selectNodes((*nodeInfo).eligible),
+		InMemory:   t.selectNodes(func(n *nodeInfo) bool { return !n.Durable }),
+		Young:      t.selectNodes(func(n *nodeInfo) bool { return n.Young }),
+		Unreliable: t.selectNodes(func(n *nodeInfo) bool { return n.Unreliable }),
 	}
 	for shard := range t.shards {
 		s, placed := &t.shards[shard], &p.Shards[shard]
 		placed.Voters, placed.Learners = t.staying(shard, s.config.Voters), t.staying(shard, s.config.Learners)
+		placed.Excluded = t.selectNodes(func(n *nodeInfo) bool { return n.reachable && t.memberOn(shard, n.Node) == 0 })
+		for _, member := range s.config.Voters {
+			if t.node(protocol.NodeOf(member)).Durable {
+				placed.Disks++
+			}
+		}
 		if s.leader == nil {
 			continue
 		}
@@ -85,52 +106,4 @@ func (t *Topology) nextTransfer() plan.Step {
 		return plan.Step{}
 	}
 	return t.placement().NextTransfer()
-}
-
-// Ready reports whether the node is up, and the cluster has been complete at some time since the node started.
-func (t *Topology) Ready() bool { return t.wasReady && t.self.State == protocol.Up }
-
-// State returns the state that the node has announced.
-func (t *Topology) State() protocol.State { return t.self.State }
-
-// Copies returns the number of shards of which the node is a member or still has data.
-func (t *Topology) Copies() (count int) {
-	for shard, c := range t.self.Copies {
-		if c.Applied > 0 || isMember(&t.shards[shard].config, c.Member) {
-			count++
-		}
-	}
-	return count
-}
-
-// Others returns the number of other nodes that can take copies.
-func (t *Topology) Others() int {
-	return t.countNodes(func(n *nodeInfo) bool { return n.eligible() && n.Report != t.self })
-}
-
-// mustShrink reports whether a shard would lose its majority to voters that have announced their departure.
-func (t *Topology) mustShrink(shard int) bool {
-	voters := t.shards[shard].config.Voters
-	staying := t.count(shard, voters, (*nodeInfo).eligible)
-	departing := t.count(shard, voters, func(n *nodeInfo) bool {
-		return n.reachable && n.State == protocol.Leaving || n.State == protocol.Closed && !n.Durable
-	})
-	return staying > 0 && departing >= staying && staying+departing == len(voters)
-}
-
-// HandingOver reports whether a node that is closing or leaving still has a role that another node can take.
-func (t *Topology) HandingOver() bool {
-	for shard := range t.shards {
-		s, own := &t.shards[shard], t.self.Copies[shard].Member
-		successors := t.count(shard, s.config.Voters, (*nodeInfo).eligible)
-		switch {
-		case !isMember(&s.config, own) || !t.hasMajority(shard, (*nodeInfo).healthy) || t.Others() == 0:
-		case successors > 0 && (s.leader == nil || s.leader.Member == own), len(s.config.VotersOutgoing) > 0:
-			return true
-		case t.self.State == protocol.Leaving &&
-			(t.Others() > successors || successors >= t.self.Cluster.Copies || !isVoter(&s.config, own) || t.mustShrink(shard)):
-			return true
-		}
-	}
-	return false
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"log/slog"
+	"slices"
 
 	"github.com/residedb/reside/store/cluster/internal/disk"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -10,23 +11,8 @@ import (
 )
 
 // A shard that has lost its majority is recovered by founding a new Raft group, in a higher epoch, whose only voter
-// has the most advanced surviving copy. All other nodes discard their copies when they learn of the epoch, and the new
-// leader adds voters as usual.
-//
-// The high half of an epoch counts the recoveries, and the low half is random. Two epochs that differ only in the low
-// half come from recoveries that did not know of each other. Either group may have acknowledged writes, so their nodes
-// keep their data and treat each other as different clusters.
-const epochRandomBits = 32
-
-// divergedShard returns the first shard that this node and the sender of r have recovered separately, or -1.
-func (n *Node) divergedShard(r *protocol.Report) int {
-	for shard := range min(len(n.groups), len(r.Copies)) {
-		if own, other := n.groups[shard].epoch, r.Copies[shard].Epoch; own != other && own>>epochRandomBits == other>>epochRandomBits {
-			return shard
-		}
-	}
-	return -1
-}
+// has the most advanced surviving copy. The other nodes yield to that epoch (see epoch.go), and the new leader adds
+// voters as usual.
 
 // A Loss describes a shard that has lost its majority.
 type Loss struct {
@@ -37,29 +23,66 @@ type Loss struct {
 }
 
 func (t *Topology) majorityLost(shard int) bool {
-	return !t.starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable)
+	return !t.starting() && t.shards[shard].leader == nil && !t.hasMajority(shard, isReachable) &&
+		!t.servedElsewhere(shard) && !t.superseded(shard)
 }
 
 // Losses returns the shards that have lost their majority.
 func (t *Topology) Losses() (losses []Loss) {
 	for shard := range t.shards {
+		if !t.majorityLost(shard) {
+			continue
+		}
 		var best *protocol.Copy
 		for _, node := range t.nodes {
-			if _, c := t.copyOf(shard, t.memberOn(shard, node.Node)); c != nil && node.reachable &&
-				(best == nil || cmp.Or(cmp.Compare(c.LastTerm, best.LastTerm), cmp.Compare(c.LastIndex, best.LastIndex)) > 0) {
+			if !node.reachable || t.memberOn(shard, node.Node) == 0 {
+				continue
+			}
+			c, order := &node.Copies[shard], 1
+			if best != nil {
+				order = cmp.Or(cmp.Compare(c.LastTerm, best.LastTerm), cmp.Compare(c.LastIndex, best.LastIndex))
+			}
+			if order > 0 || order == 0 && node.eligible() && !t.node(protocol.NodeOf(best.Member)).eligible() {
 				best = c
 			}
 		}
-		if best != nil && t.majorityLost(shard) {
+		if best != nil {
 			losses = append(losses, Loss{shard, protocol.NodeOf(best.Member), best.LastIndex == 0, best.Epoch})
 		}
 	}
 	return losses
 }
 
+// autoRecover reports whether all reachable nodes have the option AutoRecover.
+func (t *Topology) autoRecover() bool {
+	return !slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool { return n.reachable && !n.AutoRecover })
+}
+
+// autoRecover restarts the shards that have been without a majority for too long, and whose best copy is on this node.
+func (n *Node) autoRecover(t *Topology) {
+	if !t.autoRecover() || t.countNodes((*nodeInfo).eligible) == 0 {
+		return
+	}
+	for _, l := range t.Losses() {
+		g := n.groups[l.Shard]
+		if l.Survivor == n.id && g.epoch == l.epoch && t.now-t.shards[l.Shard].quorate > n.cfg.ReplaceAfter(false) {
+			g.beginRecovery()
+		}
+	}
+}
+
+// superseded reports whether a reachable node is in an epoch of the shard that this node should join instead of
+// starting another.
+func (t *Topology) superseded(shard int) bool {
+	return slices.ContainsFunc(t.otherEpochs(shard), func(epoch uint64) bool { return t.alive(shard, epoch) })
+}
+
 // Recovered reports whether the shard of a loss is being served again, and whether that is due to a recovery.
 func (t *Topology) Recovered(l Loss) (serving, recovered bool) {
 	s := &t.shards[l.Shard]
+	if other := t.conflicting(l.Shard); other != nil && t.now-s.united > stallTimeout+yieldDelay { // this node does not yield
+		return true, true
+	}
 	return s.leader != nil, s.epoch > l.epoch
 }
 
@@ -97,6 +120,9 @@ func (g *group) beginRecovery() {
 		return
 	}
 	g.endLeadership()
+	if g.corruption != "" {
+		g.data.unhide()
+	}
 	if g.recovering = true; g.applied.index == 0 {
 		g.data.install(g.data.eng.NewTemp())
 	}
@@ -111,8 +137,7 @@ func (g *group) continueRecovery() {
 			n.discardFile(saved.File)
 			return
 		}
-		epoch := (g.epoch>>epochRandomBits+1)<<epochRandomBits | uint64(n.cfg.Rand.Uint32())
-		s := &disk.Shard{Member: g.nextMember(), Epoch: epoch, Snapshot: saved}
+		s := &disk.Shard{Member: g.nextMember(), Epoch: g.nextEpoch(), Snapshot: saved}
 		bootstrap(s, s.Member)
 		n.persist(write{group: g, update: resetTo(g.shard, s), then: func() {
 			n.log(slog.LevelWarn, "shard recovered from this node's copy", "shard", g.shard)

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
@@ -31,7 +33,9 @@ func TestRecoverUsesMostAdvancedLog(t *testing.T) {
 			if durable {
 				s.each((*machine).crash)
 			}
-			s.each((*machine).start) // with disks, the old majority returns
+			others[2].wipe()
+			others[3].wipe()
+			s.each((*machine).start) // with disks, a minority returns with its old copies
 			s.verify()
 		})
 	}
@@ -87,4 +91,122 @@ func TestReturningMajorityCancelsRecovery(t *testing.T) {
 		s.run(30 * time.Second)
 		s.verify()
 	})
+}
+
+func TestMajorityDoesNotYieldToRecovery(t *testing.T) {
+	for _, role := range []int{2, 3} { // a voter, or a node without a copy
+		scenario(t, simOptions{nodes: 4, durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
+			roles := s.byRole()
+			alone := roles[role]
+			s.isolate(alone)
+			s.do(incr)
+			s.run(15 * time.Second)
+			alone.Recover(alone.Topology().Losses())
+			s.filter = func(_, _ *machine, m *protocol.Message) bool { return m.Kind != protocol.KindRaft } // an endless election
+			s.run(5 * time.Second)
+			clear(s.cut)
+			s.run(15 * time.Second)
+			s.each(func(m *machine) { require.Contains(t, m.problems(), "conflicting data") })
+
+			s.filter = nil
+			s.isolate(roles[0], alone) // the conflict outlasts the majority
+			s.run(15 * time.Second)
+			require.Zero(t, roles[0].groups[0].epoch)
+			clear(s.cut)
+			alone.wipe()
+			s.found()
+			s.verify()
+		})
+	}
+}
+
+func TestCopyDoesNotYieldToEmptyRecovery(t *testing.T) {
+	scenario(t, simOptions{nodes: 4, durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
+		s.do(incr)
+		roles := s.byRole()
+		for _, m := range roles[:3] {
+			m.crash()
+		}
+		s.run(5 * time.Second)
+		roles[3].Recover(roles[3].Topology().Losses())
+		for _, m := range roles[:3] {
+			s.run(20 * time.Second)
+			m.start()
+		}
+		require.Equal(t, "2", s.do(incr, roles[3]))
+	})
+}
+
+func TestAutoRecoverUsesSurvivorOrStartsEmpty(t *testing.T) {
+	for want, crashes := range map[string]int{"1": 2, "0": 3} {
+		scenario(t, simOptions{nodes: 4, autoRecover: true, replaceAfter: 10 * ElectionTimeout}, func(t *testing.T, s *sim) {
+			s.do(incr)
+			for _, m := range s.byRole()[:crashes] {
+				m.crash()
+				m.start()
+			}
+			start := s.now
+			require.Equal(t, want, s.do(get))
+			require.InDelta(t, 13, (s.now - start).Seconds(), 3)
+			s.history = nil
+			s.verify()
+		})
+	}
+}
+
+func TestAutoRecoverNeedsEveryNode(t *testing.T) {
+	scenario(t, simOptions{autoRecover: true}, func(t *testing.T, s *sim) {
+		s.autoRecover = false
+		for _, m := range s.machines[:2] {
+			m.crash()
+			m.start()
+		}
+		s.run(30 * time.Second)
+		require.Contains(t, s.machines[2].problems(), "lacks AutoRecover")
+		require.Contains(t, s.machines[2].problems(), "no majority")
+	})
+}
+
+func TestOriginalMajorityWinsOverAutoRecovery(t *testing.T) {
+	scenario(t, simOptions{nodes: 5, autoRecover: true}, func(t *testing.T, s *sim) {
+		roles := s.byRole()
+		s.isolate(roles[2:]...)
+		s.leader(0, roles[:2]...)
+		s.do(incr, roles[2:]...)
+		s.run(10 * time.Second)
+		gaps := roles[2].gaps
+		clear(s.cut)
+		s.verify()
+		require.Zero(t, roles[2].groups[0].epoch)
+		require.Greater(t, roles[2].gaps, gaps, "caches must drop the values of the side that lost")
+	})
+}
+
+func TestAutoRecoveryConverges(t *testing.T) {
+	first := testenv.Seed(t)
+	for i := range uint64(cmp.Or(*runs, testenv.Short(10, 1))) {
+		simulate(t, first+i, simOptions{nodes: 5, shards: 2, autoRecover: true}, func(s *sim) {
+			s.found()
+			s.loss = 0.02
+			for range 12 {
+				s.rng.Shuffle(s.nodes, func(i, j int) { s.machines[i], s.machines[j] = s.machines[j], s.machines[i] })
+				switch some := s.machines[:1+s.rng.IntN(3)]; s.rng.IntN(4) {
+				case 0:
+					clear(s.cut)
+				case 1:
+					for _, m := range some {
+						m.crash()
+						m.start()
+					}
+				default:
+					s.isolate(some...)
+				}
+				s.run(s.upTo(8 * time.Second))
+			}
+			clear(s.cut)
+			s.loss = 0
+			s.run(25 * time.Second)
+			s.verify()
+		})
+	}
 }

@@ -18,7 +18,8 @@ type replica struct {
 	shard   int
 	eng     *engine.Engine
 	applier *engine.Applier
-	backlog atomic.Int64 // bytes of the entries that have been submitted but not applied
+	backlog atomic.Int64   // bytes of the entries that have been submitted but not applied
+	hidden  *engine.Engine // the data of a quarantined copy, or nil; belongs to the jobs
 
 	mu      sync.Mutex
 	jobs    []func() error
@@ -54,6 +55,7 @@ func (r *replica) run() error {
 		}
 		for _, job := range jobs {
 			if err := job(); err != nil {
+				_ = r.clear() // the data may be half changed
 				return fmt.Errorf("cluster: shard %d: %w", r.shard, err)
 			}
 		}
@@ -93,15 +95,31 @@ func (r *replica) applyEntry(e *pb.Entry) error {
 // install submits the replacement of all data with that of temp, a result of NewTemp.
 func (r *replica) install(temp *engine.Engine) {
 	r.submit(func() error {
-		defer r.eng.SetKeyFilter(nil)
-		return r.eng.SwapData(temp)
+		if r.hidden != nil {
+			r.hidden = temp
+			return nil
+		}
+		return r.serve(temp)
 	})
 }
 
-// discard submits the deletion of all data.
-func (r *replica) discard() {
-	r.submit(func() error {
-		r.eng.SetKeyFilter(noKeys)
-		return r.eng.SwapData(r.eng.NewTemp())
-	})
+func (r *replica) serve(data *engine.Engine) error {
+	defer r.eng.SetKeyFilter(nil)
+	r.hidden = nil
+	return r.eng.SwapData(data)
 }
+
+// discard submits the deletion of all data.
+func (r *replica) discard() { r.submit(func() error { r.hidden = nil; return r.clear() }) }
+
+func (r *replica) clear() error {
+	r.eng.SetKeyFilter(noKeys)
+	return r.eng.SwapData(r.eng.NewTemp())
+}
+
+// hide is like discard, but keeps the data for unhide.
+func (r *replica) hide() {
+	r.submit(func() error { r.hidden = r.eng.Fork(r.eng.Clock()); return r.clear() })
+}
+
+func (r *replica) unhide() { r.submit(func() error { return r.serve(r.hidden) }) }

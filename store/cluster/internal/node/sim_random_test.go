@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
 
-var runs = flag.Int("runs", 0, "the number of seeds that TestSimulation tries")
+var runs = flag.Int("runs", 0, "the number of seeds that TestSimulation and TestDeployments try")
 
 // TestSimulation injects random faults from the founding on. To repeat a run, set RESIDE_SEED to its name and pass
 // -runs 1.
@@ -120,7 +120,7 @@ func (f *faults) inject() {
 		f.loss = []float64{0.001, 0.02, 0.15}[f.rng.IntN(3)]
 	case 5:
 		state := protocol.Closing
-		if leaver := f.machines[0].Node; leaver != nil && f.rng.IntN(2) == 0 { // only one, so that shards keep three voters
+		if leaver := f.machines[0].Node; leaver != nil && f.rng.IntN(2) == 0 {
 			node, state = leaver, protocol.Leaving
 		}
 		node.SetState(state)
@@ -159,12 +159,17 @@ func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
 	return func() { disk.Inject(nil); m.start() }
 }
 
-// wipe destroys a node's state, unless the last destroyed node has not been replaced yet.
+// wipe destroys a node's state, unless the last destroyed node has not been replaced yet, or a shard has shrunk.
 func (f *faults) wipe(m *machine) {
 	remembers := func(m *machine) bool {
 		return m.Node == nil || len(m.groups) == 0 || slices.ContainsFunc(m.groups, func(g *group) bool {
 			return slices.ContainsFunc(slices.Collect(members(&g.config)), func(id uint64) bool { return protocol.NodeOf(id) == f.wiped })
 		})
+	}
+	for shard := range f.shards {
+		if slices.ContainsFunc(f.electorates(shard), func(voters []uint64) bool { return len(voters) == 1 || len(voters) == 2 }) {
+			return
+		}
 	}
 	if f.wiped == 0 || !slices.ContainsFunc(f.machines, remembers) {
 		f.wiped = m.id

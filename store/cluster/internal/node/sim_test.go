@@ -33,6 +33,7 @@ const simTick = 100 * time.Millisecond
 type simOptions struct {
 	nodes, shards, copies int
 	durable, everywhere   bool
+	autoRecover           bool
 	replaceAfter          Ticks
 	diskSize              int64 // 0 for no limit
 	checkpointBytes       int64
@@ -45,7 +46,11 @@ type sim struct {
 	now      time.Duration
 	events   []simEvent // the next one is last
 	machines []*machine
+	added    int // the number of machines that have ever existed
 	trace    hash.Hash64
+
+	exportTime time.Duration // how long it takes to send or save a snapshot
+	inTask     bool
 
 	loss   float64 // the probability that a frame is lost, and that it is duplicated or delayed
 	cut    map[[2]*machine]bool
@@ -73,7 +78,13 @@ type machine struct {
 	slow    time.Duration // an additional delay of background tasks
 	gaps    int
 	mayFail bool
-	*Node   // nil while the machine is down
+
+	durable, nonVoter bool
+	maxLevel          uint64
+	minVersion        int
+	stopAt            time.Duration // when a closing node plans to stop, or 0
+
+	*Node // nil while the machine is down
 }
 
 // simulate runs a test with stopped machines, and checks the history of its calls. It returns a hash of all frames.
@@ -95,8 +106,8 @@ func simulate(t *testing.T, seed uint64, o simOptions, test func(*sim)) (trace u
 }
 
 func (s *sim) addMachine() *machine {
-	m := &machine{sim: s, addr: fmt.Sprintf("node%d:1", len(s.machines)), mem: vfs.NewMem()}
-	s.machines = append(s.machines, m)
+	m := &machine{sim: s, addr: fmt.Sprintf("node%d:1", s.added), mem: vfs.NewMem(), durable: s.durable, maxLevel: 1}
+	s.machines, s.added = append(s.machines, m), s.added+1
 	return m
 }
 
@@ -164,7 +175,7 @@ func (s *sim) found() {
 func (s *sim) String() string {
 	var b strings.Builder
 	for _, m := range s.running() {
-		fmt.Fprintf(&b, "%s %v %v %v\n", m.addr, m.identity, m.state, m.Status().Problems)
+		fmt.Fprintf(&b, "%s %v %v %v ready=%t %v\n", m.addr, m.id, m.identity.Phase, m.state, m.Topology().Ready(), m.Status().Problems)
 		for _, g := range m.groups {
 			fmt.Fprintf(&b, "\t%x %v %+v last %v applied %v %x\n", g.member, g.raft.BasicStatus().RaftState, g.state, g.last, g.applied,
 				[][]uint64{g.config.Voters, g.config.VotersOutgoing, g.config.Learners})
@@ -198,17 +209,18 @@ func (m *machine) start() {
 		ReplaceAfter: func(bool) Ticks { return s.replaceAfter }, RetainBytes: 2000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
 		Front: engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p}), Network: p, Go: p.spawn,
 		Rand: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), OnGap: func() { m.gaps++ },
+		NonVoter: m.nonVoter, AutoRecover: s.autoRecover, MaxLevel: m.maxLevel, HandoverTimeout: 20 * ElectionTimeout,
 	}
 	var stored disk.Contents
 	var err error
 	m.setFull(m.full)
-	if m.faults = vfs.NewFaults(m.mem); s.durable {
+	if m.faults = vfs.NewFaults(m.mem); m.durable {
 		cfg.Dir, stored, err = disk.Open(s.t.Context(), m.faults, disk.Options{SegmentSize: cfg.CheckpointBytes / 2})
 		require.NoError(s.t, err)
 	}
 	p.node, err = New(s.t.Context(), cfg, stored)
 	require.NoError(s.t, err)
-	m.Node, m.paused = p.node, false
+	m.Node, m.paused, m.stopAt = p.node, false, 0
 	p.schedule(s.upTo(simTick), p.tick)
 }
 
@@ -236,14 +248,50 @@ func (m *machine) wipe() {
 	m.mem, m.full = vfs.NewMem(), false
 }
 
-// close stops the node as the Close method of package cluster does.
-func (m *machine) close(state protocol.State) {
-	m.SetState(state)
-	m.sim.await("a handover", func() bool { return m.Topology().State() == state && !m.Topology().HandingOver() })
-	m.Stop()
-	m.Process()
-	m.crash()
+// beginClose stops the node as the Close method of package cluster does, and passes the result to done. If the node
+// crashes first, the result is nil.
+func (m *machine) beginClose(done func(error)) {
+	s, n, state := m.sim, m.Node, protocol.Leaving
+	if m.durable {
+		state = protocol.Closing
+	}
+	if n != nil {
+		n.SetState(state)
+	}
+	var poll func()
+	poll = func() {
+		switch {
+		case n == nil || m.Node != n:
+			done(nil)
+			return
+		case !n.Topology().MayStop():
+		case m.stopAt == 0:
+			m.stopAt = s.now + 2*simTick + s.upTo(s.upTo(2*time.Second)+1)
+		case s.now >= m.stopAt:
+			err := n.CheckHandover(n.Topology())
+			n.Stop()
+			n.Process()
+			m.crash()
+			done(err)
+			return
+		}
+		s.after(simTick/10, poll)
+	}
+	poll()
 }
+
+// close closes the machines concurrently, and returns their errors.
+func (s *sim) close(machines ...*machine) error {
+	s.t.Helper()
+	var errs []error
+	for _, m := range machines {
+		m.beginClose(func(err error) { errs = append(errs, err) })
+	}
+	s.await("a handover", func() bool { return len(errs) == len(machines) })
+	return errors.Join(errs...)
+}
+
+func (m *machine) close() { require.NoError(m.sim.t, m.sim.close(m)) }
 
 func (m *machine) process() {
 	for m.Node != nil && !m.paused && len(m.wake) > 0 {
@@ -270,7 +318,17 @@ func (p *process) schedule(d time.Duration, f func()) {
 	})
 }
 
-func (p *process) spawn(task func()) { p.schedule(p.slow+p.sim.delay(), task) }
+func (p *process) spawn(task func()) {
+	s, delay := p.sim, p.slow+p.sim.delay()
+	if s.inTask { // only an export begins in another task
+		delay += s.exportTime
+	}
+	p.schedule(delay, func() {
+		s.inTask = true
+		task()
+		s.inTask = false
+	})
+}
 
 func (s *sim) delay() time.Duration {
 	switch {
@@ -294,7 +352,7 @@ func (m *machine) compareCopies() {
 	s := m.sim
 	for _, g := range m.groups {
 		at := [3]uint64{uint64(g.shard), g.epoch, g.applied.index}
-		if g.recovering || g.applied.index == 0 {
+		if g.suspended() || g.applied.index == 0 {
 			continue
 		}
 		g.data.submit(func() error {
@@ -340,6 +398,8 @@ func (p *process) Seeds() (addrs []string, err error) {
 
 func (*process) SetAddrs([]string) {}
 
+func (p *process) RequireVersion(v int) { p.minVersion = v }
+
 var errUnreachable = errors.New("unreachable")
 
 // reach returns the matching machine, or nil if the process cannot send to it.
@@ -352,7 +412,7 @@ func (p *process) reach(match func(*machine) bool) *machine {
 
 func (p *process) Probe(addr string) transport.Probe {
 	if to := p.reach(func(m *machine) bool { return m.addr == addr }); to != nil {
-		return transport.Probe{Addr: addr, Node: uint64(to.id)}
+		return transport.Probe{Addr: addr, Node: uint64(to.id), Version: transport.Version}
 	}
 	return transport.Probe{Addr: addr, Err: errUnreachable}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing/synctest"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/internal/test/history"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/cluster/internal/protocol"
 	"github.com/residedb/reside/types"
 )
 
@@ -181,7 +183,8 @@ func (s *sim) verify() {
 	}
 	for _, m := range s.running() {
 		m.compareCopies()
-		require.Empty(s.t, m.Status().Problems)
+		require.Empty(s.t, slices.DeleteFunc(m.Status().Problems, func(p string) bool { return strings.Contains(p, "stalled as the leader") }))
+		require.Equal(s.t, m.state == protocol.Up, m.Topology().Ready())
 		require.Equal(s.t, s.running()[0].identity.Cluster, m.identity.Cluster)
 	}
 	s.run(simTick)

@@ -38,13 +38,14 @@ func (g *group) sendSnapshot(m pb.Message) {
 			if _, err := w.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(frame))), frame...)); err != nil {
 				return err
 			}
-			return n.WriteSnapshot(w, snap)
+			return n.WriteSnapshot(&progressWriter{to: w, follower: f}, snap)
 		})
 	}, func(err error) {
 		status := raft.SnapshotFailure
 		switch err {
 		case nil:
 			status, f.failures = raft.SnapshotFinish, 0
+			f.sent.Store(0)
 			n.counters.snapshotsSent++
 		case engine.ErrSnapshotInProgress:
 			f.snapshotAt = n.now + ElectionTimeout

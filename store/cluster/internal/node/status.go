@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -75,67 +74,3 @@ func (t *Topology) shardStatus(shard int) sharding.ShardStatus {
 	}
 	return s
 }
-
-func (t *Topology) problems() (list []string) {
-	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
-	if t.stopped != nil {
-		return []string{"this node has stopped: " + t.stopped.Error()}
-	}
-	if len(t.shards) == 0 {
-		return []string{"this node has not joined a cluster yet: " + cmp.Or(t.Rejected, t.Waiting).Error()}
-	}
-	for _, err := range t.conflicts {
-		add("%v", err)
-	}
-	someDurable := t.countNodes(func(n *nodeInfo) bool { return n.reachable && n.Durable }) > 0
-	for _, node := range t.nodes {
-		switch addr := cmp.Or(node.Addr, "an unknown address"); {
-		case node.reachable && node.Fault != "":
-			add("node %s at %s cannot write to its disk: %s", node.Node, addr, node.Fault)
-		case t.copiesOn(node.Node) == 0:
-		case !node.reachable:
-			add("node %s at %s is %s, and its copies have not been replaced", node.Node, addr, node.state())
-		case someDurable && !node.Durable:
-			add("node %s at %s has no directory, unlike other nodes", node.Node, addr)
-		}
-	}
-	for shard, s := range t.shards {
-		switch outage := t.Outage(shard); {
-		case outage != "":
-			add("shard %d is unavailable: %s", shard, outage)
-		case t.now-s.served > stallTimeout:
-			add("shard %d has had no reachable leader for ten election timeouts", shard)
-		case t.now-s.inSync > stallTimeout:
-			add("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
-		case s.leader != nil && len(s.config.Voters) < t.wantedVoters():
-			add("shard %d has only %d of %d voters", shard, len(s.config.Voters), t.wantedVoters())
-		}
-	}
-	return append(list, t.failures...)
-}
-
-// Outage returns the reason why a shard cannot get a leader, or the empty string if it has one or one is expected.
-func (t *Topology) Outage(shard int) string {
-	switch {
-	case t.stopped != nil:
-		return "this node has stopped"
-	case len(t.shards) == 0:
-		return "this node has not joined a cluster yet"
-	case t.shards[shard].leader != nil || t.starting() || t.hasMajority(shard, (*nodeInfo).healthy):
-		return ""
-	case t.shards[shard].applied == 0:
-		return "no reachable node has a copy"
-	}
-	config := &t.shards[shard].config
-	for member := range members(config) {
-		if node := t.node(protocol.NodeOf(member)); node.reachable && node.Fault != "" && isVoter(config, member) {
-			return fmt.Sprintf("no majority: the node at %s cannot write to its disk: %s", node.Addr, node.Fault)
-		}
-	}
-	voters := slices.Concat(config.Voters, config.LearnersNext)
-	return fmt.Sprintf("no majority: %d of %d voters are reachable; start the missing nodes or, if their data is lost, "+
-		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
-}
-
-// starting reports whether the node has joined so recently that running peers may not have reported to it yet.
-func (t *Topology) starting() bool { return len(t.shards) == 0 || t.now-t.joined < 2*ElectionTimeout }

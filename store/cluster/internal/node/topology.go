@@ -25,10 +25,14 @@ type Topology struct {
 	nodes     []*nodeInfo // sorted by ID
 	shards    []shardInfo // empty until the node is Active
 	stopped   error       // the reason why the node has stopped, or nil
-	wasReady  bool
-	unsettled Ticks // the last time at which the cluster was not settled
+	unsettled Ticks       // the last time at which the cluster was not settled
+	meshed    Ticks       // the last time at which all nodes reached each other
+	attached  Ticks       // the last time at which the node was not cut off
 	counters  counters
 	failures  []string // of this node's snapshots
+
+	stateSince      Ticks // when the node announced its state
+	handoverStalled bool
 
 	// These are computed on first use.
 	placement      func() *plan.Placement
@@ -38,24 +42,35 @@ type Topology struct {
 type counters struct{ leaderChanges, snapshotsSent, snapshotsReceived int64 }
 
 type nodeInfo struct {
-	*protocol.Report // has only the ID if the node has never reported
+	*protocol.Report // has only the ID and Durable if the node has never reported
 	reachable        bool
-	gone             bool // its copies should be replaced
+	connected        bool  // this node can send to it
+	seen             Ticks // the time of its last report
+	gone             bool  // its copies should be replaced
 }
 
 // healthy reports whether the node can store entries.
 func (n *nodeInfo) healthy() bool { return n.reachable && n.Fault == "" }
 
-// eligible reports whether the node may be given copies and leadership.
-func (n *nodeInfo) eligible() bool { return n.healthy() && n.State == protocol.Up }
+// up reports whether the node is healthy and stays.
+func (n *nodeInfo) up() bool { return n.healthy() && n.State == protocol.Up }
+
+// departing reports whether the node runs, but is closing or leaving.
+func (n *nodeInfo) departing() bool { return n.reachable && n.State != protocol.Up }
+
+// eligible reports whether the node may be given votes and leadership.
+func (n *nodeInfo) eligible() bool { return n.up() && !n.NonVoter }
 
 type shardInfo struct {
-	epoch   uint64
+	epoch   uint64         // that of this node's member
 	applied uint64         // the highest index that any member has applied
 	config  pb.ConfState   // the members as of applied
 	leader  *protocol.Copy // nil if no reachable node serves the shard
 	served  Ticks          // the last time at which it had a leader
 	inSync  Ticks          // the last time at which it had no straggler
+	quorate Ticks          // the last time at which it had not lost its majority
+	united  Ticks          // the last time at which no node had data from another epoch
+	atRisk  bool           // see Topology.atRisk
 }
 
 // Topology returns the node's current knowledge of the cluster.
@@ -74,43 +89,64 @@ func (n *Node) refresh() {
 	old := cmp.Or(n.Topology(), &Topology{Changed: make(chan struct{})})
 	t := &Topology{
 		Admission: n.admission(), Changed: make(chan struct{}), now: n.now, joined: n.founding.since, self: n.report(),
-		stopped: context.Cause(n.ctx), unsettled: old.unsettled, shards: make([]shardInfo, len(n.groups)),
+		stopped: context.Cause(n.ctx), shards: make([]shardInfo, len(n.groups)),
+		unsettled: old.unsettled, meshed: max(old.meshed, n.founding.since), attached: old.attached,
 	}
-	t.addNode(&nodeInfo{Report: t.self, reachable: !n.stopped, gone: n.state == protocol.Leaving})
-	for _, p := range n.peers.list {
-		if n.inCluster(p) && p.report.Phase == protocol.Active {
-			t.addNode(&nodeInfo{Report: p.report, reachable: p.reachable && !n.stopped, gone: n.gone(p)})
-		}
-	}
+	t.placement, t.move, t.transfer = sync.OnceValue(t.newPlacement), sync.OnceValue(t.nextMove), sync.OnceValue(t.nextTransfer)
+	n.addNodes(t)
 	for shard, g := range n.groups {
-		t.shards[shard] = t.summarize(shard)
+		t.shards[shard] = t.summarize(shard, g.epoch)
+		t.shards[shard].atRisk = t.atRisk(shard)
 		t.updateTimes(shard, old)
 		if failure := g.snapshots.failure; failure != "" && n.now < g.snapshots.failedAt+2*stallTimeout {
 			t.failures = append(t.failures, fmt.Sprintf("shard %d: %s", shard, failure))
 		}
 	}
 	n.addSilentMembers(t)
-	if t.wasReady = old.wasReady || t.complete(); !t.settled() {
+	if t.fullMesh() {
+		t.meshed = n.now
+	}
+	if !t.settled() {
 		t.unsettled = n.now
 	}
-	if t.wasReady && n.founding.joining {
-		n.founding.joining, t.self.Joining, n.changed = false, false, true
-	}
-	t.placement, t.move, t.transfer = sync.OnceValue(t.newPlacement), sync.OnceValue(t.nextMove), sync.OnceValue(t.nextTransfer)
+	n.updateReadiness(t)
+	n.trackHandover(t)
 	n.updateView(t)
 	t.counters, n.stale = n.counters, false
 	n.topology.Store(t)
 	close(old.Changed)
 }
 
+// addNodes adds this node and the active members that have reported to it.
+func (n *Node) addNodes(t *Topology) {
+	t.addNode(&nodeInfo{Report: t.self, reachable: !n.stopped, connected: true, seen: n.now, gone: n.state == protocol.Leaving})
+	for _, p := range n.peers.list {
+		if n.inCluster(p) && p.report.Phase == protocol.Active {
+			t.addNode(&nodeInfo{Report: p.report, reachable: p.reachable && !n.stopped, connected: p.connected, seen: p.seen, gone: n.gone(p)})
+		}
+	}
+	for _, node := range t.nodes {
+		node.gone = node.gone || !node.reachable && t.hasReplacement(node.Report)
+	}
+}
+
 func (t *Topology) updateTimes(shard int, old *Topology) {
 	s := &t.shards[shard]
-	switch s.served, s.inSync = t.now, t.now; {
-	case shard >= len(old.shards):
-	case s.leader == nil:
-		s.served = old.shards[shard].served
-	case t.straggler(shard) != nil:
-		s.inSync = old.shards[shard].inSync
+	s.served, s.inSync, s.quorate, s.united = t.now, t.now, t.now, t.now
+	if shard >= len(old.shards) || old.shards[shard].epoch != s.epoch {
+		return
+	}
+	was := &old.shards[shard]
+	if s.leader == nil {
+		s.served = was.served
+	} else if t.straggler(shard) != nil {
+		s.inSync = was.inSync
+	}
+	if t.majorityLost(shard) {
+		s.quorate = was.quorate
+	}
+	if t.conflicting(shard) != nil {
+		s.united = was.united
 	}
 }
 
@@ -118,7 +154,7 @@ func (t *Topology) updateTimes(shard int, old *Topology) {
 func (t *Topology) straggler(shard int) *nodeInfo {
 	s := &t.shards[shard]
 	for _, member := range s.config.Voters {
-		if node := t.node(protocol.NodeOf(member)); node.healthy() && !s.leader.ProgressOf(member).CaughtUp {
+		if node := t.node(protocol.NodeOf(member)); node.healthy() && !t.defunct(shard, member) && !s.leader.ProgressOf(member).CaughtUp {
 			return node
 		}
 	}
@@ -128,15 +164,17 @@ func (t *Topology) straggler(shard int) *nodeInfo {
 // gone reports whether a peer that has reported is not expected to keep its copies.
 func (n *Node) gone(p *peer) bool {
 	r := p.report
-	return r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable || !p.reachable && n.hasReplacement() ||
+	return r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable ||
 		(!p.reachable || r.Fault != "") && n.now-p.healthy > n.cfg.ReplaceAfter(r.Durable)
 }
 
-// hasReplacement reports whether a new node is waiting for the cluster to become complete. Unreachable nodes are then
-// replaced without delay. Their addresses do not matter, because those can change and are forgotten at a restart.
-func (n *Node) hasReplacement() bool {
-	return n.founding.joining ||
-		slices.ContainsFunc(n.peers.list, func(p *peer) bool { return p.reachable && p.report.Joining && n.inCluster(p) })
+// hasReplacement reports whether a new node seems to have been started in place of an unreachable one, which is then
+// replaced without delay. The new node either joined while a voter was missing, or shortly before the other closed.
+// Addresses do not matter, because those can change and are forgotten at a restart.
+func (t *Topology) hasReplacement(missing *protocol.Report) bool {
+	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
+		return n.eligible() && (n.Durable || !missing.Durable) && (n.Joining || n.Added && missing.State == protocol.Closed)
+	})
 }
 
 // addSilentMembers adds the nodes that have copies but have never reported to this node.
@@ -145,25 +183,30 @@ func (n *Node) addSilentMembers(t *Topology) {
 		for member := range members(&t.shards[i].config) {
 			if id := protocol.NodeOf(member); t.node(id) == unknownNode {
 				silence := n.now - n.peer(id).healthy
-				gone := silence > peerTimeout && (silence > n.cfg.ReplaceAfter(t.self.Durable) || n.hasReplacement())
-				t.addNode(&nodeInfo{Report: &protocol.Report{Identity: protocol.Identity{Node: id}}, gone: gone})
+				r := &protocol.Report{Identity: protocol.Identity{Node: id}}
+				r.Durable = id.MaybeDurable() && t.countNodes(func(n *nodeInfo) bool { return n.Durable }) > 0
+				gone := silence > peerTimeout && (silence > n.cfg.ReplaceAfter(r.Durable) || t.hasReplacement(r))
+				t.addNode(&nodeInfo{Report: r, gone: gone})
 			}
 		}
 	}
 }
 
-// summarize combines the reports about a shard.
-func (t *Topology) summarize(shard int) (s shardInfo) {
+// summarize combines the reports about one epoch of a shard. It uses those of quarantined members only if there are no
+// others.
+func (t *Topology) summarize(shard int, epoch uint64) shardInfo {
+	s := shardInfo{epoch: epoch}
 	for _, node := range t.nodes {
-		switch c := &node.Copies[shard]; {
-		case c.Epoch < s.epoch:
+		if len(node.Copies) == 0 || node.Copies[shard].Epoch != epoch {
 			continue
-		case c.Epoch > s.epoch:
-			s = shardInfo{epoch: c.Epoch, applied: c.Applied, config: c.Config}
-		case c.Applied > s.applied:
-			s.applied, s.config = c.Applied, c.Config
 		}
-		if c := &node.Copies[shard]; c.Serving && node.reachable && (s.leader == nil || c.Term > s.leader.Term) {
+		c := &node.Copies[shard]
+		if c.Corruption == "" && c.Applied > s.applied {
+			s.applied, s.config = c.Applied, c.Config
+		} else if s.applied == 0 && c.Applied > 0 {
+			s.config = c.Config
+		}
+		if c.Serving && node.reachable && (s.leader == nil || c.Term > s.leader.Term) {
 			s.leader = c
 		}
 	}
@@ -198,10 +241,10 @@ func (t *Topology) memberOn(shard int, id protocol.NodeID) uint64 {
 }
 
 // copyOf returns the node of a member, and the member's last report. The report is nil if there is none, or if the
-// member no longer exists.
+// member no longer exists or is quarantined.
 func (t *Topology) copyOf(shard int, member uint64) (*nodeInfo, *protocol.Copy) {
 	node := t.node(protocol.NodeOf(member))
-	if member == 0 || t.memberOn(shard, node.Node) != member {
+	if member == 0 || t.memberOn(shard, node.Node) != member || node.Copies[shard].Corruption != "" {
 		return node, nil
 	}
 	return node, &node.Copies[shard]
@@ -210,7 +253,14 @@ func (t *Topology) copyOf(shard int, member uint64) (*nodeInfo, *protocol.Copy) 
 // lost reports whether a member should be replaced.
 func (t *Topology) lost(shard int, member uint64) bool {
 	id := protocol.NodeOf(member)
-	return t.node(id).gone || t.memberOn(shard, id) > member
+	node, s := t.node(id), &t.shards[shard]
+	return node.gone || t.defunct(shard, member) || (s.atRisk && !node.up() || node.NonVoter) && isVoter(&s.config, member)
+}
+
+// defunct reports whether a member will never vote again, because it is quarantined or its node has a newer one.
+func (t *Topology) defunct(shard int, member uint64) bool {
+	copies := t.node(protocol.NodeOf(member)).Copies
+	return len(copies) > 0 && copies[shard].Member > member || t.corruption(shard, member) != ""
 }
 
 // copiesOn returns the number of shards that have a member on a node.

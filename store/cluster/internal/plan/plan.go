@@ -17,14 +17,20 @@ type Placement struct {
 	Nodes  []protocol.NodeID // the nodes that can take copies and leadership, sorted
 	Shards []Shard
 	Copies int // the wanted number of voters per shard
+
+	InMemory   []protocol.NodeID // the nodes without a directory, including those that are not in Nodes
+	Young      []protocol.NodeID // the nodes that have yet to show that they stay up
+	Unreliable []protocol.NodeID // the nodes that should not be given leadership
 }
 
 // A Shard describes the locations of one shard.
 type Shard struct {
 	Voters   []protocol.NodeID // excludes the voters that must be replaced
 	Learners []protocol.NodeID
-	Incoming protocol.NodeID // the node that is about to become a voter, or 0
-	Leader   protocol.NodeID // 0 if there is none
+	Incoming protocol.NodeID   // the node that is about to become a voter, or 0
+	Leader   protocol.NodeID   // 0 if there is none
+	Disks    int               // the number of voters with a directory, including those that must be replaced
+	Excluded []protocol.NodeID // the nodes that cannot take this shard
 }
 
 // A Step gives a copy or the leadership of a shard to a node. The zero Step does nothing.
@@ -73,18 +79,58 @@ func (p *Placement) leads() load {
 	return l
 }
 
-// spare returns the node with the fewest copies that is not a voter of s, or 0. Among equals it prefers a learner,
-// which has the data already.
-func (p *Placement) spare(s Shard, copies load) (best protocol.NodeID) {
+func (p *Placement) inMemory(id protocol.NodeID) bool { return slices.Contains(p.InMemory, id) }
+
+// common returns the number of ids that are also in set.
+func common(ids, set []protocol.NodeID) (count int) {
+	for _, id := range ids {
+		if slices.Contains(set, id) {
+			count++
+		}
+	}
+	return count
+}
+
+// durable reports whether there are enough nodes with directories for all votes.
+func (p *Placement) durable() bool { return len(p.Nodes)-common(p.Nodes, p.InMemory) >= p.Copies }
+
+// risky reports whether a vote for the node could make the majority of s depend on young nodes.
+func (p *Placement) risky(s Shard, id protocol.NodeID) bool {
+	return slices.Contains(p.Young, id) && 2*(common(s.Voters, p.Young)+1) >= p.Copies
+}
+
+// emptiest returns the node with the fewest copies that satisfies ok and could become a voter of s, or 0. Among equals
+// it prefers a learner, which has the data already.
+func (p *Placement) emptiest(s Shard, copies load, ok func(protocol.NodeID) bool) (best protocol.NodeID) {
 	for _, id := range p.Nodes {
 		switch {
-		case slices.Contains(s.Voters, id):
+		case slices.Contains(s.Voters, id) || slices.Contains(s.Excluded, id) || !ok(id):
 		case best == 0, copies[id] < copies[best], copies[id] == copies[best] && slices.Contains(s.Learners, id):
 			best = id
 		}
 	}
 	return best
 }
+
+// spare returns the best node to repair s, or 0. A vote never moves from a disk to memory. For that reason, a cluster
+// in memory also avoids the few disks that it may have.
+func (p *Placement) spare(s Shard, copies load) protocol.NodeID {
+	choose := func(inMemory bool) protocol.NodeID {
+		return cmp.Or(
+			p.emptiest(s, copies, func(id protocol.NodeID) bool { return p.inMemory(id) == inMemory && !p.risky(s, id) }),
+			p.emptiest(s, copies, func(id protocol.NodeID) bool { return p.inMemory(id) == inMemory }))
+	}
+	switch {
+	case p.durable() || s.Disks+common(s.Voters, p.InMemory) >= p.Copies:
+		return choose(false)
+	case s.Disks > 0:
+		return cmp.Or(choose(false), choose(true))
+	}
+	return cmp.Or(choose(true), choose(false))
+}
+
+// Spare returns a node that could replace a voter of a shard, or 0.
+func (p *Placement) Spare(shard int) protocol.NodeID { return p.spare(p.Shards[shard], nil) }
 
 // Repair returns the node that should become a voter of a shard that has too few, or 0. All shards are repaired
 // concurrently, so it allows for the repairs of the others.
@@ -102,14 +148,27 @@ func (p *Placement) Repair(shard int) (to protocol.NodeID) {
 	return to
 }
 
-// NextMove returns a step that evens out the number of copies per node. The step adds a voter, and Surplus then
-// chooses the one to remove.
-func (p *Placement) NextMove() (step Step) {
-	copies, widest := p.copies(), 1
+// NextMove returns a step that moves a vote from memory to a disk, if there are enough disks, or else evens out the
+// number of copies per node. The step adds a voter, and Surplus then chooses the one to remove.
+func (p *Placement) NextMove() Step { return p.moveTo(p.Nodes) }
+
+// Underloaded reports whether balancing could give the node another copy now.
+func (p *Placement) Underloaded(id protocol.NodeID) bool {
+	return p.moveTo([]protocol.NodeID{id}).To != 0
+}
+
+func (p *Placement) moveTo(targets []protocol.NodeID) (step Step) {
+	copies, durable, widest := p.copies(), p.durable(), 1
 	for i, s := range p.Shards {
-		to := p.spare(s, copies)
+		to := p.emptiest(s, copies, func(id protocol.NodeID) bool {
+			return slices.Contains(targets, id) && p.inMemory(id) != durable && !p.risky(s, id)
+		})
 		for _, from := range s.Voters {
-			if gap := copies[from] - copies[to]; to != 0 && gap > widest {
+			switch gap := copies[from] - copies[to]; {
+			case to == 0:
+			case durable && p.inMemory(from):
+				return Step{i, to}
+			case gap > widest && p.inMemory(from) != durable:
 				step, widest = Step{i, to}, gap
 			}
 		}
@@ -118,11 +177,13 @@ func (p *Placement) NextMove() (step Step) {
 }
 
 // Surplus returns the voter to remove from a shard that has too many: an unavailable one, or else the one with the
-// most copies. Among equals it keeps the leader.
+// most copies. It keeps those with a directory if it can, and among equals the leader.
 func (p *Placement) Surplus(shard int) (worst protocol.NodeID) {
 	s, copies := p.Shards[shard], p.copies()
+	someInMemory := common(s.Voters, p.InMemory) > 0
 	for _, id := range s.Voters {
 		switch {
+		case someInMemory && !p.inMemory(id):
 		case !slices.Contains(p.Nodes, id):
 			return id
 		case worst == 0, copies[id] > copies[worst], copies[id] == copies[worst] && worst == s.Leader:
@@ -170,7 +231,7 @@ func (p *Placement) NextTransfer() Step {
 func (p *Placement) transfersFrom(leader protocol.NodeID) (steps []Step) {
 	for i, s := range p.Shards {
 		for _, id := range s.Voters {
-			if s.Leader == leader && id != leader {
+			if s.Leader == leader && id != leader && slices.Contains(p.Nodes, id) && !slices.Contains(p.Unreliable, id) {
 				steps = append(steps, Step{i, id})
 			}
 		}

@@ -66,6 +66,18 @@ func (c *codec) bytes(p *[]byte) {
 	}
 }
 
+// section visits fields that are encoded as one byte string. Bytes after the fields are ignored.
+func (c *codec) section(walk func(*codec)) {
+	inner := codec{decoding: c.decoding}
+	if !c.decoding {
+		walk(&inner)
+	}
+	if c.bytes(&inner.buf); c.decoding {
+		walk(&inner)
+		c.check(inner.err == nil)
+	}
+}
+
 // text visits a short string. A decoded one is safe to print.
 func (c *codec) text(p *string) {
 	b := []byte(*p)

@@ -10,6 +10,7 @@
 package protocol
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
 	"math"
@@ -43,6 +44,10 @@ const (
 	KindPublish                   // Seq, Published
 	KindPublished                 // Seq: that of the sender's last KindPublish, so that its loss is detected
 	KindRecover                   // Shard, Epoch: asks the receiver to restart the shard from its own copy
+
+	// These need protocol version 2.
+	KindExtendedReport // Report, with its Extension
+	KindApplied        // Shard, Epoch, Raft.To, Raft.Index: the receiver's member has once applied that index
 )
 
 // A Message is one item of a frame.
@@ -81,7 +86,7 @@ func (m *Message) AppendShared(frame []byte) (head, tail []byte) {
 }
 
 // Decode calls handle with each message of a frame from the given node, until it meets a malformed one. The Message
-// is reused, and its byte strings alias the frame.
+// is reused, and its byte strings may alias the frame.
 func Decode(from NodeID, frame []byte, handle func(Header, *Message)) error {
 	var h Header
 	var m Message
@@ -89,25 +94,46 @@ func Decode(from NodeID, frame []byte, handle func(Header, *Message)) error {
 	for c.numbers(&h.Cluster, &h.Run); len(c.buf) > 0; m = (Message{}) {
 		m.walk(&c)
 		c.check(m.Kind != KindRaft || NodeOf(m.Raft.From) == from && validRaft(&m.Raft))
-		if c.check(m.Kind != KindReport || m.Report.Node == from); c.err == nil {
+		if c.check(m.Report == nil || m.Report.Node == from); c.err == nil {
+			detach(m.Raft.Entries, cap(frame))
 			handle(h, &m)
 		}
 	}
 	return c.err
 }
 
+// detach copies the data of entries that are a small part of their frame. The log retains them, and would keep the
+// whole frame alive without accounting for it.
+func detach(entries []pb.Entry, frameSize int) {
+	const headers = 128
+	size := 0
+	for i := range entries {
+		size += len(entries[i].Data)
+	}
+	if frameSize > size+size/2+headers {
+		for i := range entries {
+			entries[i].Data = bytes.Clone(entries[i].Data)
+		}
+	}
+}
+
 func (m *Message) walk(c *codec) {
-	switch bounded(c, &m.Kind, KindRaft, KindRecover); m.Kind {
+	switch bounded(c, &m.Kind, KindRaft, KindApplied); m.Kind {
 	case KindRaft, KindRecover:
 		bounded(c, &m.Shard, 0, MaxShards-1)
 		if c.numbers(&m.Epoch); m.Kind == KindRaft {
 			walkRaft(c, &m.Raft)
 		}
-	case KindReport:
+	case KindApplied:
+		bounded(c, &m.Shard, 0, MaxShards-1)
+		c.numbers(&m.Epoch, &m.Raft.To, &m.Raft.Index)
+	case KindReport, KindExtendedReport:
 		if c.decoding {
 			m.Report = new(Report)
 		}
-		m.Report.walk(c)
+		if m.Report.walk(c); m.Kind == KindExtendedReport {
+			m.Report.walkExtension(c)
+		}
 	case KindPublish:
 		c.numbers(&m.Seq)
 		bounded(c, &m.Published.Kind, pubsub.Channel, pubsub.Shard)

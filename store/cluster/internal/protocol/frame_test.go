@@ -23,7 +23,7 @@ func samples() []Message {
 		{Kind: KindReport, Report: &Report{
 			Identity: Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7, 9}}}, Seq: 2, Addr: "a:1", State: Leaving,
 			Durable: true, Everywhere: true, Fault: "full", Peers: []string{"b:1"},
-			Copies: []Copy{{from, 1, 2, 3, 4, 5, config, 2, 4, 6, 7, true, true, to, []Progress{{to, 8, true}}}},
+			Copies: []Copy{{from, 1, 2, 3, 4, 5, config, 2, 4, 6, 7, true, true, to, []Progress{{to, 8, true}}, CopyExtension{}}},
 		}},
 		{Kind: KindRaft, Raft: pb.Message{
 			Type: pb.MsgSnap, From: from, To: to, Term: 5, Reject: true, RejectHint: 3, Context: []byte("x"),
@@ -32,6 +32,12 @@ func samples() []Message {
 		{Kind: KindPublish, Seq: 1, Published: pubsub.Message{Kind: pubsub.Shard, Channel: []byte("c"), Payload: []byte("p")}},
 		{Kind: KindPublished, Seq: 2},
 		{Kind: KindRecover, Shard: 255, Epoch: 1 << 40},
+		{Kind: KindApplied, Shard: 1, Epoch: 2, Raft: pb.Message{To: to, Index: 3}},
+		{Kind: KindExtendedReport, Report: &Report{
+			Identity:  Identity{sender, Active, Cluster{1, 3, 1, 3, []NodeID{7}}},
+			Extension: Extension{true, true, false, true, false, true, true, "stall", 2, 3, []NodeID{9}},
+			Copies:    []Copy{{Member: from, CopyExtension: CopyExtension{"corrupt", true, 4}}},
+		}},
 	}
 }
 
@@ -52,6 +58,25 @@ func TestRoundTrip(t *testing.T) {
 	got, err := decode(encode(samples()...))
 	require.NoError(t, err)
 	require.Equal(t, samples(), got)
+}
+
+func TestLaterVersionsCanExtendReports(t *testing.T) {
+	m := samples()[7]
+	frame := append(encode(m), 1, 2, 3)
+	frame[len(encode(Message{Kind: KindReport, Report: m.Report}))] += 3 // the length of the extension
+	got, err := decode(samples()[0].Append(frame))
+	require.NoError(t, err)
+	require.Equal(t, []Message{m, samples()[0]}, got)
+}
+
+func TestSmallEntriesDoNotRetainTheFrame(t *testing.T) {
+	published := samples()[3]
+	published.Published.Payload = make([]byte, 1000)
+	frame := encode(samples()[0], published)
+	got, err := decode(frame)
+	require.NoError(t, err)
+	clear(frame)
+	require.Equal(t, samples()[0], got[0])
 }
 
 func TestAppendShared(t *testing.T) {

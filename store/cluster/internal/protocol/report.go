@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -27,6 +28,19 @@ const (
 
 // String returns the ID in hexadecimal.
 func (id NodeID) String() string { return fmt.Sprintf("%011x", uint64(id)) }
+
+// NewNodeID returns a random ID. Its last byte is 0 exactly if the node has no directory, so that even a peer that has
+// never heard from the node can tell.
+func NewNodeID(r *rand.Rand, durable bool) NodeID {
+	id := NodeID(1+r.Uint64N(uint64(MaxNodeID>>8))) << 8
+	if durable {
+		id += NodeID(1 + r.Uint64N(255))
+	}
+	return id
+}
+
+// MaybeDurable reports whether the node may have a directory. Nodes of protocol version 1 draw all bits at random.
+func (id NodeID) MaybeDurable() bool { return id&0xff != 0 }
 
 // FirstMember returns the member ID of the node's first copy of any shard.
 func (id NodeID) FirstMember() uint64 { return uint64(id)<<generationBits | 1 }
@@ -73,23 +87,20 @@ const (
 // String returns the state's name in lower case.
 func (s State) String() string { return [...]string{"up", "closing", "leaving", "closed"}[s] }
 
-// EffectsVersion identifies the set of effects that this version can apply. Nodes report it, so that a later version
-// can withhold new effects until all nodes have been upgraded.
-const EffectsVersion = 1
-
 // A Report is the state of a node, which it sends to all others periodically and after each change.
 type Report struct {
 	Identity
 	Seq        uint64 // orders the reports of one run of the node
-	Effects    uint64 // the node's EffectsVersion
+	Effects    uint64 // the highest feature level that the node supports
 	Addr       string
 	State      State
 	Durable    bool
 	Everywhere bool
-	Joining    bool     // the node has started without data, and has not been ready yet
+	Joining    bool     // the node has started without data, and has not seen the cluster complete yet
 	Fault      string   // the reason why the node cannot write to its disk, or empty
 	Peers      []string // the addresses of the other reachable members
 	Copies     []Copy   // indexed by shard; empty unless the node is Active
+	Extension
 }
 
 // A Copy is the state of a node's member of one shard.
@@ -108,6 +119,8 @@ type Copy struct {
 	Serving  bool
 	Incoming uint64 // the member that is about to become a voter, or 0
 	Progress []Progress
+
+	CopyExtension
 }
 
 // Progress is a leader's knowledge of one member.

@@ -1,0 +1,112 @@
+package node
+
+import (
+	"log/slog"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// Raft assumes that a member keeps what it has synced. A directory that was rolled back breaks that assumption, and
+// looks intact. But a member applies only synced entries, so its log can never end before an index that it has once
+// reported as applied. Peers remember that index, ignore a member that falls short of it, and tell it so.
+//
+// Such a member, and one whose applied entries contradict the leader's log, is quarantined: it stops voting and
+// serving, and keeps its files. The leader removes it, which needs a majority of the others, and adds the node again.
+
+// Reasons for a quarantine.
+const (
+	lostEntries = "it lacks log entries that it has acknowledged"
+	diverged    = "its log has diverged from the leader's"
+)
+
+// A highWater is the highest applied index that a member has reported.
+type highWater struct{ member, epoch, applied uint64 }
+
+// recordApplied raises the peer's high-water marks to its latest report.
+func (p *peer) recordApplied() {
+	if missing := len(p.report.Copies) - len(p.applied); missing > 0 {
+		p.applied = append(p.applied, make([]highWater, missing)...)
+	}
+	for shard, c := range p.report.Copies {
+		// A member that has just restarted is busy until the entries that it found are synced.
+		if mark := &p.applied[shard]; !c.Busy && (c.Member > mark.member || c.Member == mark.member && c.Applied > mark.applied) {
+			*mark = highWater{c.Member, c.Epoch, c.Applied}
+		}
+	}
+}
+
+// rolledBack reports whether the peer's member of a shard has lost entries.
+func (p *peer) rolledBack(shard int) bool {
+	if p.report == nil || shard >= len(p.report.Copies) {
+		return false
+	}
+	c, mark := &p.report.Copies[shard], p.applied[shard]
+	return c.Member == mark.member && c.Epoch == mark.epoch && c.LastIndex < mark.applied
+}
+
+// trusts reports whether a Raft message from the given run of the peer may be used. Votes count only once that run has
+// reported its log.
+func (p *peer) trusts(run uint64, m *protocol.Message) bool {
+	return !p.rolledBack(m.Shard) && (run == p.run || !isElection(m.Raft.Type))
+}
+
+func isElection(t pb.MessageType) bool {
+	return t == pb.MsgPreVote || t == pb.MsgPreVoteResp || t == pb.MsgVote || t == pb.MsgVoteResp
+}
+
+// sendHighWater tells a peer about each of its members that has lost entries.
+func (n *Node) sendHighWater(p *peer) {
+	for shard, mark := range p.applied {
+		if p.report.Extended && p.rolledBack(shard) {
+			n.send(p, transport.Control, &protocol.Message{
+				Kind: protocol.KindApplied, Shard: shard, Epoch: mark.epoch, Raft: pb.Message{To: mark.member, Index: mark.applied},
+			})
+		}
+	}
+}
+
+// checkHighWater handles a KindApplied. The member checks it again, because the peer may have seen an outdated report.
+func (g *group) checkHighWater(m *pb.Message) {
+	if m.To == g.member && m.Index > g.last.index {
+		g.quarantine(lostEntries)
+	}
+}
+
+// checkLog quarantines the member if a leader's message contradicts its log.
+func (g *group) checkLog(m *pb.Message) {
+	if m.Type == pb.MsgHeartbeat && m.Commit > g.last.index { // a leader sends only indexes that this member has acknowledged
+		g.quarantine(lostEntries)
+	}
+	if m.Type != pb.MsgApp || m.Term < g.state.Term || m.Index > g.applied.index {
+		return
+	}
+	at := entryID{m.LogTerm, m.Index} // the last entry of m that the member has applied
+	at.advance(m.Entries[:min(uint64(len(m.Entries)), g.applied.index-m.Index)])
+	if at == g.applied {
+		return
+	}
+	if term, err := g.log.Term(at.index); at.term > g.applied.term || err == nil && term != at.term {
+		g.quarantine(diverged)
+	}
+}
+
+func (g *group) quarantine(reason string) {
+	if g.suspended() {
+		return
+	}
+	g.node.log(slog.LevelError, "copy is corrupt, and neither votes nor serves until it is replaced", "shard", g.shard, "reason", reason)
+	g.endLeadership()
+	g.corruption, g.node.changed = reason, true
+	g.data.hide()
+}
+
+// corruption returns the reason why a member is quarantined, or the empty string.
+func (t *Topology) corruption(shard int, member uint64) string {
+	if id := protocol.NodeOf(member); member != 0 && t.memberOn(shard, id) == member {
+		return t.node(id).Copies[shard].Corruption
+	}
+	return ""
+}

@@ -1,0 +1,124 @@
+package node
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// Each recovery of a shard begins an epoch, with a Raft group of its own:
+//
+//	number of recoveries (32 bits), the group began empty (1 bit), random (31 bits)
+//
+// A node sees only the group of its own epoch. This file decides when it yields: deletes its copy and joins another.
+//
+// A member with data yields only to a later epoch that one of its fellow members is in, and never after it has seen its
+// own group with a majority beside that epoch. Two epochs with the same number come from recoveries that did not know
+// of each other, and their nodes treat each other as different clusters. In all these conflicts either group may have
+// acknowledged writes, so an operator must choose.
+//
+// With AutoRecover, the lowest epoch that has a majority wins instead.
+const (
+	epochCountShift = 32
+	epochEmpty      = 1 << 31
+)
+
+// yieldDelay is how long a member waits for the other voters of its own epoch before it yields.
+const yieldDelay = 2 * ElectionTimeout
+
+// nextEpoch returns the epoch for a recovery from g.
+func (g *group) nextEpoch() uint64 {
+	epoch := (g.epoch>>epochCountShift+1)<<epochCountShift | g.node.cfg.Rand.Uint64N(epochEmpty)
+	if g.last.index == 0 {
+		epoch |= epochEmpty
+	}
+	return epoch
+}
+
+// divergedShard returns the first shard that this node and the sender of r have recovered separately, or -1.
+func (n *Node) divergedShard(r *protocol.Report) int {
+	if n.cfg.AutoRecover && r.AutoRecover {
+		return -1
+	}
+	for shard := range min(len(n.groups), len(r.Copies)) {
+		if own, other := n.groups[shard].epoch, r.Copies[shard].Epoch; own != other && own>>epochCountShift == other>>epochCountShift {
+			return shard
+		}
+	}
+	return -1
+}
+
+// otherEpochs returns the sorted epochs of a shard on reachable nodes, except for this node's.
+func (t *Topology) otherEpochs(shard int) (epochs []uint64) {
+	for _, node := range t.nodes {
+		if node.reachable && t.memberOn(shard, node.Node) == 0 {
+			epochs = append(epochs, node.Copies[shard].Epoch)
+		}
+	}
+	slices.Sort(epochs)
+	return slices.Compact(epochs)
+}
+
+// alive reports whether the group of an epoch has a majority, whether or not it has elected a leader.
+func (t *Topology) alive(shard int, epoch uint64) bool {
+	side := Topology{now: t.now, nodes: t.nodes, shards: make([]shardInfo, shard+1)}
+	side.shards[shard] = t.summarize(shard, epoch)
+	return side.hasMajority(shard, isReachable) || side.servedElsewhere(shard)
+}
+
+// conflicting returns a reachable node that has data of a shard from another epoch, or nil.
+func (t *Topology) conflicting(shard int) *nodeInfo {
+	for _, node := range t.nodes {
+		if node.reachable && node.Copies[shard].Epoch != t.shards[shard].epoch && node.Copies[shard].Applied > 0 {
+			return node
+		}
+	}
+	return nil
+}
+
+// yield moves the node to another epoch if it should. It reports whether it did.
+func (g *group) yield(t *Topology) bool {
+	others := t.otherEpochs(g.shard)
+	if len(others) == 0 {
+		g.unchallenged = t.now
+		return false
+	}
+	latest, lowestAlive := slices.Max(others), slices.IndexFunc(others, func(e uint64) bool { return t.alive(g.shard, e) })
+	alive, auto := t.alive(g.shard, g.epoch), t.autoRecover()
+	if alive {
+		g.unchallenged = t.now
+		g.refuse(latest, auto)
+	}
+	waited := t.now-g.unchallenged > yieldDelay
+	switch empty := g.last.index == 0; {
+	case lowestAlive >= 0 && (auto || empty) && others[lowestAlive] < g.epoch,
+		lowestAlive >= 0 && auto && waited:
+		g.discard(others[lowestAlive])
+	case latest < g.epoch || !waited:
+		return false
+	case empty, latest > g.refused && t.now > stallTimeout && g.hasFellowIn(t, latest):
+		g.discard(latest)
+	default:
+		return false
+	}
+	return true
+}
+
+// refuse records that the member's group has a majority beside the given epoch.
+func (g *group) refuse(epoch uint64, auto bool) {
+	if epoch > max(g.epoch, g.refused) && !auto {
+		g.refused = epoch
+		g.node.log(slog.LevelError, "shard was recovered elsewhere, but still has its majority here; both keep their data", "shard", g.shard)
+	}
+}
+
+// hasFellowIn reports whether the node of another member of g's group is in the given epoch.
+func (g *group) hasFellowIn(t *Topology, epoch uint64) bool {
+	for member := range members(&t.shards[g.shard].config) {
+		if copies := t.node(protocol.NodeOf(member)).Copies; len(copies) > 0 && copies[g.shard].Epoch == epoch {
+			return true
+		}
+	}
+	return false
+}

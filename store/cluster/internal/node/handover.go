@@ -1,0 +1,224 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// A node that stops gracefully first announces it, and waits until the other nodes have seen that. Of two nodes that
+// stop at the same time, at least one therefore knows of the other. It then stays for as long as the leaders can
+// improve a shard by moving its roles:
+//
+//   - Leadership moves to another voter.
+//   - A vote in memory moves to a spare node. If there is none, and the majority is at risk, the shard continues with
+//     fewer voters.
+//   - A vote on a disk moves only if the majority is at risk, and only to another disk. The node may return, and its
+//     shards never shrink, so that a cluster that is stopped node by node keeps all of its copies.
+
+// ErrHandover is the error of a node that stops although a shard still depends on it.
+var ErrHandover = errors.New("cluster: the handover did not finish")
+
+// handover is the state of a node that is closing or leaving.
+type handover struct {
+	began      Ticks
+	progressed Ticks
+	marks      []progressMark // indexed by shard
+}
+
+// A progressMark is the furthest that the move of a copy has come.
+type progressMark struct{ configIndex, sent, lag uint64 }
+
+// SetState announces that the node is closing or leaving, or that it stays after all.
+func (n *Node) SetState(s protocol.State) {
+	n.post(func() {
+		n.state, n.changed = s, true
+		n.handover = handover{began: n.now, progressed: n.now, marks: make([]progressMark, n.cfg.Shards)}
+	})
+}
+
+// trackHandover notes the progress of all shards, because their snapshots wait for each other.
+func (n *Node) trackHandover(t *Topology) {
+	h := &n.handover
+	for shard := range min(len(h.marks), len(t.shards)) {
+		if leader := t.shards[shard].leader; leader != nil && h.marks[shard].advance(leader) {
+			h.progressed = n.now
+		}
+	}
+	t.stateSince, t.handoverStalled = h.began, n.now-h.progressed > n.cfg.HandoverTimeout
+}
+
+// advance updates m from the report of a leader, and reports whether that shows progress.
+func (m *progressMark) advance(leader *protocol.Copy) bool {
+	switch incoming := leader.ProgressOf(leader.Incoming); {
+	case leader.ConfigIndex != m.configIndex, leader.Sent != m.sent:
+		*m = progressMark{leader.ConfigIndex, leader.Sent, math.MaxUint64}
+	case incoming.Member != 0 && incoming.Lag < m.lag:
+		m.lag = incoming.Lag
+	default:
+		return false
+	}
+	return true
+}
+
+// State returns the state that the node has announced.
+func (t *Topology) State() protocol.State { return t.self.State }
+
+// MayStop reports whether a node that is closing or leaving has no role that another node can take, or has waited too
+// long for progress. The result can change back when another node begins to close.
+func (t *Topology) MayStop() bool {
+	if t.self.State == protocol.Up || !t.announced() {
+		return false
+	}
+	if t.handoverStalled {
+		return true
+	}
+	for shard, s := range t.shards {
+		if t.handingOver(shard) || isVoter(&s.config, t.self.Copies[shard].Member) && t.count(shard, s.config.Voters, t.doubtful) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// doubtful reports whether a node that counts as staying may have just crashed.
+func (t *Topology) doubtful(n *nodeInfo) bool {
+	return n.up() && (t.now-n.seen > reportInterval+1 || !n.connected && t.now > n.seen)
+}
+
+// announced reports whether the nodes that stay have seen the state of this one, or have had enough time to.
+func (t *Topology) announced() bool {
+	waited := t.now - t.stateSince
+	return waited > 2*ElectionTimeout || !slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
+		return n.up() && !slices.Contains(n.Departing, t.self.Node) && (n.Extended || waited < 2)
+	})
+}
+
+// handingOver reports whether this node should stay for the sake of a shard.
+func (t *Topology) handingOver(shard int) bool {
+	s, own := &t.shards[shard], t.self.Copies[shard].Member
+	switch {
+	case !isMember(&s.config, own) || t.Others() == 0:
+		return false
+	case t.needed(shard) || s.atRisk && t.expectsSpare(shard):
+		return true
+	case !t.hasMajority(shard, (*nodeInfo).healthy):
+		return false
+	case s.leader == nil || s.leader.Member == own:
+		return t.count(shard, s.config.Voters, (*nodeInfo).eligible) > 0
+	case len(s.config.VotersOutgoing) > 0 || s.leader.Incoming == own || !t.votersAgree(shard, &s.config):
+		return true
+	}
+	return t.self.State == protocol.Leaving &&
+		(!isVoter(&s.config, own) || len(s.config.Voters) > t.self.Cluster.Copies || t.placement().Repair(shard) != 0)
+}
+
+// needed reports whether a shard would have no majority without this node, and other nodes could change that.
+func (t *Topology) needed(shard int) bool {
+	s, own := &t.shards[shard], &t.self.Copies[shard]
+	if !s.atRisk || !isVoter(&s.config, own.Member) || own.Corruption != "" {
+		return false
+	}
+	changing := len(s.config.VotersOutgoing) > 0 || len(s.config.Voters) > t.self.Cluster.Copies
+	return changing && t.count(shard, s.config.Voters, (*nodeInfo).up) > 0 ||
+		t.placement().Spare(shard) != 0 || len(t.dispensable(shard)) > 0
+}
+
+// expectsSpare reports whether a spare node with a directory has just crashed, and so may return.
+func (t *Topology) expectsSpare(shard int) bool {
+	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
+		return !n.reachable && n.State == protocol.Up && n.Durable && !n.NonVoter && t.now-n.seen < stallTimeout &&
+			n.Addr != "" && !isVoter(&t.shards[shard].config, t.memberOn(shard, n.Node))
+	})
+}
+
+// atRisk reports whether a voter of a shard is about to stop, and those that stay are no majority.
+func (t *Topology) atRisk(shard int) bool {
+	c := &t.shards[shard].config
+	departing := t.count(shard, c.Voters, (*nodeInfo).departing) + t.count(shard, c.LearnersNext, (*nodeInfo).departing)
+	return departing > 0 && !t.hasMajority(shard, (*nodeInfo).up)
+}
+
+// dispensable returns the voters in memory that do not stay, if those that stay are a majority without them.
+func (t *Topology) dispensable(shard int) (members []uint64) {
+	voters := t.shards[shard].config.Voters
+	for _, member := range voters {
+		if node, c := t.copyOf(shard, member); !node.Durable && (c == nil || !node.up()) {
+			members = append(members, member)
+		}
+	}
+	if 2*t.count(shard, voters, (*nodeInfo).up) <= len(voters)-len(members) {
+		return nil
+	}
+	return members
+}
+
+// CheckHandover returns ErrHandover if stopping now leaves a shard without a majority that a handover could have saved.
+// It logs that, and also the loss of a majority that no node could prevent.
+func (n *Node) CheckHandover(t *Topology) error {
+	var unfinished, unavoidable []int
+	for shard, s := range t.shards {
+		if t.needed(shard) {
+			unfinished = append(unfinished, shard)
+		} else if s.atRisk && isVoter(&s.config, t.self.Copies[shard].Member) && t.countNodes((*nodeInfo).up) > 0 {
+			unavoidable = append(unavoidable, shard)
+		}
+	}
+	if len(unavoidable) > 0 {
+		n.log(slog.LevelWarn, "shards have no majority without this node, and no node can take over", "shards", fmt.Sprint(unavoidable))
+	}
+	if len(unfinished) == 0 {
+		return nil
+	}
+	remedy := "recover the cluster unless their other voters return"
+	if t.self.Durable {
+		remedy = "start it again with its directory"
+	}
+	n.log(slog.LevelError, "closing before the handover has finished", "shards", fmt.Sprint(unfinished))
+	return fmt.Errorf("%w: shards %v have no majority without this node; %s", ErrHandover, unfinished, remedy)
+}
+
+// legacyReport returns the node's report for peers of protocol version 1, which move only the votes of a leaving node.
+func (t *Topology) legacyReport() *protocol.Report {
+	r := t.self.Version1()
+	for shard := range t.shards {
+		if t.self.State == protocol.Closing && t.needed(shard) {
+			r.State = protocol.Leaving
+		}
+	}
+	return r
+}
+
+// Copies returns the number of shards of which the node is a member or still has data.
+func (t *Topology) Copies() (count int) {
+	for shard, c := range t.self.Copies {
+		if c.Applied > 0 || isMember(&t.shards[shard].config, c.Member) {
+			count++
+		}
+	}
+	return count
+}
+
+// Others returns the number of other nodes that can take votes.
+func (t *Topology) Others() int {
+	return t.countNodes(func(n *nodeInfo) bool { return n.eligible() && n.Report != t.self })
+}
+
+// LacksDisk reports whether this node has a vote on its disk that no other node with a directory can take.
+func (t *Topology) LacksDisk() bool {
+	for shard := range t.shards {
+		voters := t.shards[shard].config.Voters
+		spare := func(n *nodeInfo) bool {
+			return n.eligible() && n.Durable && !slices.Contains(voters, t.memberOn(shard, n.Node))
+		}
+		if t.self.Durable && slices.Contains(voters, t.self.Copies[shard].Member) && len(voters) <= t.self.Cluster.Copies &&
+			!slices.ContainsFunc(t.nodes, spare) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// The feature level of a shard is the highest level of the effects in its data and its log; see package effect. It is
+// not stored, because each engine derives it from the effects that it applies. It rises at the first use of a feature,
+// so a new version can be rolled back until then.
+
+// limitLevel lets the fork use the features that all members and all reachable nodes have reported. A member that has
+// never reported supports only the first level.
+func (l *leadership) limitLevel(t *Topology) {
+	limit := t.self.Effects
+	if l.changing() { // the member that is being added may have become unreachable
+		limit = l.levelLimit
+	}
+	for _, node := range t.nodes {
+		if node.reachable {
+			limit = min(limit, node.Effects)
+		}
+	}
+	for member := range members(&l.config) {
+		limit = min(limit, t.node(protocol.NodeOf(member)).Effects)
+	}
+	l.levelLimit = limit
+	for set := false; !set; { // a command may raise the level meanwhile
+		set = l.fork.LimitFeatureLevel(max(int(limit), l.fork.FeatureLevel()))
+	}
+}
+
+// level returns the highest feature level of the node's copies.
+func (n *Node) level() (level uint64) {
+	for _, r := range n.copies {
+		level = max(level, uint64(r.eng.FeatureLevel()))
+	}
+	return level
+}
+
+// checkLevel returns an error if the sender of r uses features that this node lacks.
+func (n *Node) checkLevel(r *protocol.Report) error {
+	if r.Level <= n.cfg.MaxLevel {
+		return nil
+	}
+	return fmt.Errorf("%w: the data of peer %s needs feature level %d, but this node supports only level %d",
+		transport.ErrVersion, r.Addr, r.Level, n.cfg.MaxLevel)
+}
+
+// enforceLevel stops this node if it is too old for its cluster. Nodes of protocol version 1 do not do that, so the
+// handshake refuses them.
+func (n *Node) enforceLevel(t *Topology) {
+	for _, node := range t.nodes {
+		if err := n.checkLevel(node.Report); err != nil {
+			n.Fail(err)
+		} else if node.Level > 1 && !n.refusesVersion1 {
+			n.refusesVersion1 = true
+			n.cfg.Network.RequireVersion(2)
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package node
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
+)
+
+func inMemory(m *machine) { m.durable = false }
+
+func countVotes(machines []*machine) (count int) {
+	for _, m := range machines {
+		count += m.votes()
+	}
+	return count
+}
+
+func TestVotesStayOnDisks(t *testing.T) {
+	scenario(t, simOptions{shards: 3, durable: true}, func(t *testing.T, s *sim) {
+		added := s.join(3, inMemory)
+		s.run(40 * time.Second)
+		require.Zero(t, countVotes(added), "balancing")
+		require.True(t, s.machines[0].Topology().LacksDisk())
+		s.machines[0].close()
+		s.run(10 * time.Second)
+		require.Zero(t, countVotes(added), "repair")
+		s.each((*machine).crash)
+		for _, m := range s.machines[1:] {
+			m.start()
+		}
+		s.run(10 * time.Second)
+		require.Zero(t, countVotes(added), "repair of a node that has never reported")
+	})
+}
+
+func TestMixedClusterKeepsWorking(t *testing.T) {
+	simulate(t, testenv.Seed(t), simOptions{shards: 2, durable: true}, func(s *sim) {
+		m := s.machines[0]
+		inMemory(m)
+		s.found()
+		s.startLoad()
+		for _, stop := range []func(){m.close, m.crash, func() { s.each((*machine).crash) }} {
+			stop()
+			s.found()
+			require.Equal(s.t, 2, m.votes())
+		}
+		s.join(1, nil)
+		s.run(35 * time.Second)
+		s.verify()
+		require.Zero(s.t, m.votes(), "with enough disks, the votes move there")
+	})
+}
+
+func TestYoungNodesGetNoMajority(t *testing.T) {
+	scenario(t, simOptions{shards: 4}, func(t *testing.T, s *sim) {
+		added := s.join(3, nil)
+		s.run(15 * time.Second)
+		require.Equal(t, s.shards, countVotes(added))
+		s.requireBalanced()
+	})
+}
+
+func TestNonVoterNeverVotes(t *testing.T) {
+	simulate(t, testenv.Seed(t), simOptions{nodes: 5, shards: 3, everywhere: true}, func(s *sim) {
+		nonVoters := s.machines[:2]
+		for _, m := range nonVoters {
+			m.nonVoter = true
+		}
+		s.found()
+		s.do(incr)
+		s.machines[2].crash()
+		s.machines[3].close()
+		s.run(40 * time.Second)
+		require.Zero(s.t, countVotes(nonVoters))
+		require.Equal(s.t, s.shards, nonVoters[0].Topology().Copies())
+		require.Equal(s.t, "2", s.do(incr))
+	})
+}
+
+func TestVoterThatRestartsAsNonVoterIsReplaced(t *testing.T) {
+	scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
+		m := s.machines[0]
+		m.close()
+		m.nonVoter = true
+		s.found()
+		require.Contains(t, m.problems(), "keeps its votes")
+		s.join(1, nil)
+		s.verify()
+		require.Zero(t, m.votes())
+	})
+}
+
+func TestRestartedFounderRejoins(t *testing.T) {
+	scenario(t, simOptions{nodes: 1}, func(t *testing.T, s *sim) {
+		founder := s.machines[0]
+		founder.seeds = []string{}
+		s.do(incr)
+		s.join(2, nil)
+		founder.crash()
+		s.isolate(founder)
+		founder.start()
+		s.run(time.Second / 2) // the others wait this long before they connect again
+		clear(s.cut)
+		s.verify()
+		require.False(t, slices.Contains(founder.identity.Cluster.Founders, founder.id))
+	})
+}

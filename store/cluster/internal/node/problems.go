@@ -1,0 +1,121 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// A problemList holds conditions that need an operator's attention.
+type problemList []string
+
+func (l *problemList) addf(format string, args ...any) { *l = append(*l, fmt.Sprintf(format, args...)) }
+
+func (t *Topology) problems() []string {
+	if t.stopped != nil {
+		return []string{"this node has stopped: " + t.stopped.Error()}
+	}
+	if len(t.shards) == 0 {
+		return []string{"this node has not joined a cluster yet: " + cmp.Or(t.Rejected, t.Waiting).Error()}
+	}
+	var list problemList
+	for _, err := range t.conflicts {
+		list.addf("%v", err)
+	}
+	for _, node := range t.nodes {
+		t.nodeProblems(&list, node)
+	}
+	for shard := range t.shards {
+		t.shardProblems(&list, shard)
+	}
+	return append(list, t.failures...)
+}
+
+func (t *Topology) nodeProblems(list *problemList, node *nodeInfo) {
+	name := fmt.Sprintf("node %s at %s", node.Node, cmp.Or(node.Addr, "an unknown address"))
+	switch {
+	case node.reachable && node.Fault != "":
+		list.addf("%s cannot write to its disk: %s", name, node.Fault)
+	case !node.reachable && t.copiesOn(node.Node) > 0:
+		list.addf("%s is %s, and its copies have not been replaced", name, node.state())
+	case !t.votes(node):
+	case node.NonVoter:
+		list.addf("%s has NonVoter, but keeps its votes until another node takes them", name)
+	case !node.Durable && t.countNodes(func(n *nodeInfo) bool { return n.reachable && n.Durable && !n.NonVoter }) > 0:
+		list.addf("%s has no directory, unlike other nodes", name)
+	}
+	if !node.reachable {
+		return
+	}
+	if node.Stall != "" {
+		list.addf("%s stalled as the leader of %s", name, node.Stall)
+	}
+	if !node.AutoRecover && t.countNodes(func(n *nodeInfo) bool { return n.reachable && n.AutoRecover }) > 0 {
+		list.addf("%s lacks AutoRecover, so the option has no effect on the other nodes", name)
+	}
+	for shard, c := range node.Copies {
+		if c.Corruption != "" {
+			list.addf("%s has a corrupt copy of shard %d, which waits for a majority to replace it: %s", name, shard, c.Corruption)
+		}
+	}
+}
+
+// votes reports whether a node is a voter of any shard.
+func (t *Topology) votes(node *nodeInfo) bool {
+	for shard := range t.shards {
+		if isVoter(&t.shards[shard].config, t.memberOn(shard, node.Node)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *Topology) shardProblems(list *problemList, shard int) {
+	s := &t.shards[shard]
+	if t.now-s.united > yieldDelay+ElectionTimeout {
+		list.addf("shard %d has conflicting data on this node and at %s, because one of them was recovered without the other; "+
+			"stop all nodes with the unwanted data, and then start them with empty directories", shard, t.conflicting(shard).Addr)
+	}
+	switch outage := t.Outage(shard); {
+	case t.now-t.attached > ElectionTimeout && !t.self.Copies[shard].Routed && t.servedElsewhere(shard):
+		list.addf("this node cannot reach the leader of shard %d, although other nodes can; check the network", shard)
+	case outage != "":
+		list.addf("shard %d is unavailable: %s", shard, outage)
+	case t.now-s.served > stallTimeout:
+		list.addf("shard %d has had no reachable leader for ten election timeouts", shard)
+	case t.now-s.inSync > stallTimeout:
+		list.addf("the copy of shard %d at %s has not caught up for ten election timeouts", shard, t.straggler(shard).Addr)
+	case s.leader != nil && len(s.config.Voters) < t.wantedVoters():
+		list.addf("shard %d has only %d of %d voters", shard, len(s.config.Voters), t.wantedVoters())
+	}
+}
+
+// Outage returns the reason why a shard cannot get a leader, or the empty string if it has one or one is expected.
+func (t *Topology) Outage(shard int) string {
+	switch {
+	case t.stopped != nil:
+		return "this node has stopped"
+	case len(t.shards) == 0:
+		return "this node has not joined a cluster yet"
+	case t.shards[shard].leader != nil || t.starting() || t.hasMajority(shard, (*nodeInfo).healthy):
+		return ""
+	case t.superseded(shard):
+		return "it has been recovered without this node"
+	case len(t.shards[shard].config.Voters) == 0:
+		return "no reachable node has a copy"
+	}
+	config := &t.shards[shard].config
+	for member := range members(config) {
+		if node := t.node(protocol.NodeOf(member)); node.reachable && node.Fault != "" && isVoter(config, member) {
+			return fmt.Sprintf("no majority: the node at %s cannot write to its disk: %s", node.Addr, node.Fault)
+		}
+	}
+	voters := slices.Concat(config.Voters, config.LearnersNext)
+	return fmt.Sprintf("no majority: %d of %d voters are reachable; start the missing nodes or, if their data is lost, "+
+		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
+}
+
+// starting reports whether the node has joined so recently that running peers may not have reported to it yet.
+func (t *Topology) starting() bool { return len(t.shards) == 0 || t.now-t.joined < 2*ElectionTimeout }

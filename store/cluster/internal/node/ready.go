@@ -1,0 +1,95 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+)
+
+// Ready reports whether the node is up, has finished starting, and is not cut off from a shard that others can use.
+func (t *Topology) Ready() bool {
+	return t.self.WasReady && t.self.State == protocol.Up && t.now-t.attached <= ElectionTimeout
+}
+
+// updateReadiness completes the parts of t and of the node's own report that Ready depends on.
+func (n *Node) updateReadiness(t *Topology) {
+	for shard, s := range t.shards {
+		t.self.Copies[shard].Routed = s.leader != nil && t.node(protocol.NodeOf(s.leader.Member)).connected
+	}
+	if t.cutOff() < 0 {
+		t.attached = t.now
+	}
+	if n.founding.joining && t.complete() {
+		n.founding.joining, t.self.Joining, n.changed = false, false, true
+	}
+	if !n.wasReady && t.hasOwnCopies() && n.mayBecomeReady(t) {
+		n.wasReady, t.self.WasReady, n.changed = true, true, true
+	}
+}
+
+// mayBecomeReady reports false while readiness would let a rolling restart go on although a voter is missing. If no
+// peer was ready before this node started, the whole cluster has restarted, and its majority must get requests.
+func (n *Node) mayBecomeReady(t *Topology) bool {
+	if n.cfg.NonVoter || t.complete() {
+		return true
+	}
+	rolling := slices.ContainsFunc(n.peers.list, func(p *peer) bool { return p.readyFirst && p.reachable && n.inCluster(p) })
+	if rolling || t.starting() {
+		return false
+	}
+	for shard := range t.shards {
+		if t.straggler(shard) != nil || t.placement().Repair(shard) != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// hasOwnCopies reports whether the node reaches all leaders, and has the copies that it is meant to have.
+func (t *Topology) hasOwnCopies() bool {
+	for shard, own := range t.self.Copies {
+		s := &t.shards[shard]
+		if !own.Routed || own.Corruption != "" || s.leader.Incoming == own.Member {
+			return false
+		}
+		// A leader of protocol version 1 gives no copy to a node that must not vote.
+		everywhere := t.self.Everywhere && (!t.self.NonVoter || t.node(protocol.NodeOf(s.leader.Member)).Extended)
+		if (everywhere || isMember(&s.config, own.Member)) && !s.leader.ProgressOf(own.Member).CaughtUp {
+			return false
+		}
+	}
+	balancing := t.joined > 0 && t.complete() && t.now-t.meshed < stallTimeout
+	return len(t.shards) > 0 && (!balancing || !t.placement().Underloaded(t.self.Node))
+}
+
+// cutOff returns the first shard that this node cannot use although other nodes can, or -1.
+//
+// Silent voters may be dead, or may serve behind a partition. The node assumes the latter unless it reaches most nodes
+// and some shards, so that the loss of one shard does not take the whole service offline.
+func (t *Topology) cutOff() int {
+	silent := func(n *nodeInfo) bool { return !n.reachable && n.State != protocol.Closed }
+	routed := func(c protocol.Copy) bool { return c.Routed }
+	for shard, own := range t.self.Copies {
+		if own.Routed {
+			continue
+		}
+		voters, missing := t.shards[shard].config.Voters, 0
+		for _, member := range voters {
+			if silent(t.node(protocol.NodeOf(member))) {
+				missing++
+			}
+		}
+		minority := t.countNodes(isReachable) < t.countNodes(func(n *nodeInfo) bool { return silent(n) && t.copiesOn(n.Node) > 0 })
+		if t.servedElsewhere(shard) || 2*missing > len(voters) && (minority || !slices.ContainsFunc(t.self.Copies, routed)) {
+			return shard
+		}
+	}
+	return -1
+}
+
+// servedElsewhere reports whether a peer has just reported that it reaches a leader of the shard.
+func (t *Topology) servedElsewhere(shard int) bool {
+	return slices.ContainsFunc(t.nodes, func(n *nodeInfo) bool {
+		return n.reachable && t.now-n.seen <= 2*reportInterval && t.memberOn(shard, n.Node) != 0 && n.Copies[shard].Routed
+	})
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/residedb/reside/store/cluster/internal/protocol"
+	"github.com/residedb/reside/store/cluster/internal/transport"
+)
+
+// report returns the current state of this node.
+func (n *Node) report() *protocol.Report {
+	n.peers.reportSeq++
+	r := &protocol.Report{
+		Identity: n.identity, Seq: n.peers.reportSeq, Addr: n.cfg.Addr, State: n.state, Durable: n.cfg.Dir != nil,
+		Everywhere: n.cfg.Everywhere, Fault: n.writer.fault, Copies: make([]protocol.Copy, len(n.groups)),
+		Effects: n.cfg.MaxLevel, Joining: n.founding.joining, Extension: n.extension(),
+	}
+	for _, p := range n.peers.list {
+		if p.reachable && n.inCluster(p) && p.report.Phase != protocol.Searching && len(r.Peers) < protocol.MaxNodes {
+			if r.Peers = append(r.Peers, p.report.Addr); p.report.State != protocol.Up {
+				r.Departing = append(r.Departing, p.id)
+			}
+		}
+	}
+	for i, g := range n.groups {
+		r.Copies[i] = g.report()
+	}
+	return r
+}
+
+func (n *Node) extension() protocol.Extension {
+	young := n.now-n.founding.since < probation && !slices.Contains(n.identity.Cluster.Founders, n.id)
+	e := protocol.Extension{
+		Extended: true, NonVoter: n.cfg.NonVoter, AutoRecover: n.cfg.AutoRecover, Young: young, Added: young && n.founding.since > 0,
+		WasReady: n.wasReady, Unreliable: n.now < n.stall.unreliableUntil, Level: n.level(), Published: n.broker.sent,
+	}
+	if n.now < n.stall.listedUntil {
+		e.Stall = n.stall.cause
+	}
+	return e
+}
+
+// sendReport sends each peer the node's report, in the newest form that it can read.
+func (n *Node) sendReport() {
+	t := n.Topology()
+	for _, p := range n.peers.list {
+		switch {
+		case p.connected && p.version >= 2, p.reachable && p.report.Extended:
+			n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindExtendedReport, Report: t.self})
+		case p.connected, p.reachable:
+			n.send(p, transport.Control, &protocol.Message{Kind: protocol.KindReport, Report: t.legacyReport()})
+		default:
+			continue
+		}
+		n.broker.sendSeq(p)
+	}
+}

@@ -1,0 +1,79 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// Raft keeps a leader for as long as its heartbeats are answered. This file replaces one that still gets nothing done.
+
+const (
+	abstainFor    = 3 * ElectionTimeout   // a leader that has stepped down lets the others campaign first
+	reportStall   = 60 * ElectionTimeout  // how long the cause is listed as a problem
+	unreliableFor = 600 * ElectionTimeout // how long balancing gives the node no leadership
+)
+
+// stall records the last time that a node gave up a shard.
+type stall struct {
+	cause           string
+	listedUntil     Ticks
+	unreliableUntil Ticks
+}
+
+// watchdog holds the last times at which a leader was known not to be stuck.
+type watchdog struct {
+	commit                     uint64
+	committed, applied, served Ticks
+}
+
+// checkProgress gives up the shard if the leader is stuck, and reports whether it did.
+func (l *leadership) checkProgress(t *Topology) (stuck bool) {
+	n, w := l.node, &l.watchdog
+	// Without a majority, or while a snapshot restores one, another leader would do no better.
+	if l.state.Commit > w.commit || l.state.Commit == l.last.index || !l.replaceable(t) {
+		w.commit, w.committed = l.state.Commit, n.now
+	}
+	if !l.congested() || !l.replaceable(t) || l.roundStart == n.now-1 {
+		w.applied = n.now
+	}
+	if l.fork == nil || !l.fork.ScriptBusy() {
+		w.served = n.now
+	}
+	switch {
+	case n.now-w.committed >= stallTimeout:
+		n.stall.unreliableUntil = n.now + unreliableFor
+		l.stepDown(t, "its log entries did not reach a majority; check its network")
+	case n.now-w.applied >= stallTimeout:
+		n.stall.unreliableUntil = n.now + unreliableFor
+		l.stepDown(t, "it could not store or apply its log entries in time")
+	case n.now-w.served >= stallTimeout:
+		l.stepDown(t, "a script did not end, and its writes were dropped")
+	default:
+		return false
+	}
+	return true
+}
+
+// replaceable reports whether the other voters are a majority that can store entries.
+func (l *leadership) replaceable(t *Topology) bool {
+	first, err := l.log.FirstIndex()
+	must(err)
+	return t.hasMajority(l.shard, func(n *nodeInfo) bool {
+		return n.healthy() && n.Report != t.self && n.Copies[l.shard].LastIndex+1 >= first
+	})
+}
+
+// stepDown drops the fork and, if the other voters can elect a leader, ends the term. A transfer of leadership would not
+// do, because it needs the successor to receive the whole log.
+func (l *leadership) stepDown(t *Topology, cause string) {
+	n := l.node
+	n.log(slog.LevelError, "leader cannot make progress", "shard", l.shard, "reason", cause)
+	n.stall.cause, n.stall.listedUntil = fmt.Sprintf("shard %d, because %s", l.shard, cause), n.now+reportStall
+	if l.endLeadership(); l.replaceable(t) {
+		l.step(&pb.Message{Type: pb.MsgHeartbeat, From: n.noMember(), To: l.member, Term: l.term + 1})
+		must(l.raft.ForgetLeader())
+		l.abstainUntil = n.now + abstainFor
+	}
+}

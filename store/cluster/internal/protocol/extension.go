@@ -1,0 +1,59 @@
+package protocol
+
+import (
+	"math"
+	"slices"
+)
+
+// An Extension holds the fields that protocol version 2 adds to a report. It is encoded as one byte string, whose
+// unknown end is ignored, so later versions can append fields without a new kind of message.
+type Extension struct {
+	Extended    bool // false in a report of version 1, whose other fields here are zero
+	NonVoter    bool
+	AutoRecover bool
+	Young       bool     // the node is not a founder, and has started only recently
+	Added       bool     // it is young, and has started without data
+	WasReady    bool     // it has been ready since it started
+	Unreliable  bool     // it has stalled as a leader, so balancing gives it no leadership
+	Stall       string   // the reason why it has recently given up leadership, or empty
+	Level       uint64   // the highest feature level of its copies
+	Published   uint64   // the sequence number of its last published message
+	Departing   []NodeID // the reachable nodes that it knows to be closing or leaving
+}
+
+// A CopyExtension holds the fields that protocol version 2 adds to a Copy.
+type CopyExtension struct {
+	Corruption string // the reason why the member no longer takes part in Raft, or empty
+	Routed     bool   // the node reaches a leader of the shard
+	Sent       uint64 // on a leader, the bytes of snapshots that it has sent, not counting repetitions
+}
+
+func (r *Report) walkExtension(c *codec) {
+	c.section(func(c *codec) {
+		for _, p := range [...]*bool{&r.Extended, &r.NonVoter, &r.AutoRecover, &r.Young, &r.Added, &r.WasReady, &r.Unreliable} {
+			c.flag(p)
+		}
+		c.text(&r.Stall)
+		bounded(c, &r.Level, 0, math.MaxInt32)
+		c.numbers(&r.Published)
+		list(c, &r.Departing, MaxNodes, func(id *NodeID) { bounded(c, id, 1, MaxNodeID) })
+		for i := range r.Copies {
+			p := &r.Copies[i]
+			c.text(&p.Corruption)
+			c.flag(&p.Routed)
+			c.numbers(&p.Sent)
+		}
+	})
+}
+
+// Version1 returns the report that makes a node of protocol version 1 treat the sender as nearly as possible as r asks.
+func (r *Report) Version1() *Report {
+	old := *r
+	if r.NonVoter && r.State == Up {
+		old.State, old.Joining = Closing, false // it is given no votes
+	}
+	if i := slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Corruption != "" }); i >= 0 && r.Fault == "" {
+		old.Fault = r.Copies[i].Corruption
+	}
+	return &old
+}
