@@ -104,6 +104,26 @@ func TestHandlesThroughHandover(t *testing.T) {
 	})
 }
 
+func TestClosingNodeInvalidatesOnlyItsWrites(t *testing.T) {
+	onTrios(t, func(t *testing.T, c trio) {
+		const keys = 200
+		ctx, o := t.Context(), types.CacheOptions[int, int]{InvalidationTopic: "invalidations"}
+		staying, closing := succeeded(types.NewCache(c.a.Store(), o)), succeeded(types.NewCache(c.leader.Store(), o))
+		set := func(cache *types.Cache[int, int], key int) {
+			require.Eventually(t, func() bool { return cache.Set(ctx, key, 1, 0) == nil }, testenv.HangTimeout, time.Millisecond)
+		}
+		for key := range keys + 1 {
+			set(staying, key)
+		}
+		for key := range keys {
+			set(closing, key)
+		}
+		require.NoError(t, c.leader.Close())
+		require.Eventually(t, func() bool { return staying.Stats().Entries <= 1 }, testenv.HangTimeout, time.Millisecond)
+		require.Never(t, func() bool { return staying.Stats().Entries == 0 }, time.Second, 10*time.Millisecond)
+	})
+}
+
 func (c trio) increments(t *testing.T) func() {
 	const key = "{k}counter"
 	ctx, incr := t.Context(), script.New[int64]("return redis.call('INCR', KEYS[1])")
