@@ -15,6 +15,14 @@ import (
 	"github.com/residedb/reside/types"
 )
 
+// The deployment system kills an instance that has not stopped within gracePeriod. Requests get httpGrace to finish,
+// and the node's handover gets most of the rest. More data needs a longer period.
+const (
+	gracePeriod   = time.Minute
+	httpGrace     = 5 * time.Second
+	handoverGrace = gracePeriod - httpGrace - 5*time.Second
+)
+
 // runInstance runs one instance of the service until ctx is done.
 func runInstance(ctx context.Context, httpAddr, nodeAddr string, peers []string) (err error) {
 	listener, err := net.Listen("tcp", httpAddr)
@@ -28,7 +36,7 @@ func runInstance(ctx context.Context, httpAddr, nodeAddr string, peers []string)
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	defer func() { err = errors.Join(err, node.Close()) }() // after the HTTP server, whose requests need the node
+	defer func() { err = errors.Join(err, stopNode(node)) }() // after the HTTP server, whose requests need the node
 
 	server, failed := &http.Server{Handler: routes(node), ReadHeaderTimeout: 10 * time.Second}, make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
@@ -39,9 +47,17 @@ func runInstance(ctx context.Context, httpAddr, nodeAddr string, peers []string)
 		err = node.Err()
 	case err = <-failed:
 	}
-	grace, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	grace, cancel := context.WithTimeout(context.Background(), httpGrace)
 	defer cancel()
 	return errors.Join(err, server.Shutdown(grace))
+}
+
+// stopNode hands the node's data over to the other instances. Close would wait for as long as that makes progress, so
+// the process could be killed without reporting that the handover has failed.
+func stopNode(node *cluster.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), handoverGrace)
+	defer cancel()
+	return node.Shutdown(ctx)
 }
 
 func routes(node *cluster.Node) http.Handler {

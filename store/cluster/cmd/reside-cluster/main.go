@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/store/cluster"
 )
 
 // Exit codes other than 0. They are those of the program reside.
@@ -27,9 +28,11 @@ const (
 	exitInterrupted = 130
 )
 
+var stopSignals = []os.Signal{os.Interrupt, syscall.SIGTERM}
+
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal kills the process
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals...)
+	context.AfterFunc(ctx, stop) // a second signal kills the process, unless serve handles it
 	os.Exit(run(ctx, &console.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, os.Args))
 }
 
@@ -42,7 +45,11 @@ type app struct {
 
 func run(ctx context.Context, c *console.Console, args []string) int {
 	a := &app{Console: c}
-	err := a.root().Run(ctx, args)
+	return a.report(ctx, a.root().Run(ctx, args))
+}
+
+// report prints the error of a command, and returns the exit code.
+func (a *app) report(ctx context.Context, err error) int {
 	if err == nil {
 		return 0
 	}
@@ -51,7 +58,7 @@ func run(ctx context.Context, c *console.Console, args []string) int {
 	switch {
 	case !a.argsValid || errors.As(err, new(console.UsageError)) || strings.HasPrefix(text, "Options."):
 		return exitUsage
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && !errors.Is(err, cluster.ErrHandover):
 		return exitInterrupted
 	case errors.As(err, new(console.AnswerError)):
 		return exitNo

@@ -61,13 +61,14 @@ func TestUsageErrors(t *testing.T) {
 	expect(t, exitUsage, "no secret", "serve", "--addr", ":0")
 	t.Setenv(secretEnv, "secret")
 	for args, want := range map[string]string{
-		"stat":                           "unknown command",
-		"backup":                         "usage: reside-cluster backup [options] FILE",
-		"serve":                          "--peers is not set; for a single node, set --size to 1",
-		"serve --size 1 --shards 300":    "--shards is 300",
-		"serve --size 1 --maxmemory big": "invalid memory size",
-		"serve --tls":                    "requires --tls-cert-file",
-		"serve --debug-page 0.0.0.0:0":   "requires a password",
+		"stat":                                  "unknown command",
+		"backup":                                "usage: reside-cluster backup [options] FILE",
+		"serve":                                 "--peers is not set; for a single node, set --size to 1",
+		"serve --size 1 --shards 300":           "--shards is 300",
+		"serve --size 1 --maxmemory big":        "invalid memory size",
+		"serve --size 1 --auto-recover --dir d": "--auto-recover can lose acknowledged writes",
+		"serve --tls":                           "requires --tls-cert-file",
+		"serve --debug-page 0.0.0.0:0":          "requires a password",
 	} {
 		expect(t, exitUsage, want, append(strings.Fields(args), "--addr", ":0")...)
 	}

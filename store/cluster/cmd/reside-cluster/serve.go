@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"os/signal"
 	"strings"
 	"time"
 
@@ -101,6 +103,8 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 			return err
 		}
 	}
+	handover, stop := untilSecondSignal()
+	defer stop()
 	node, err := cluster.Open(ctx, s.opts)
 	if err != nil {
 		return err
@@ -117,5 +121,23 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 	case <-node.Done():
 		err = node.Err()
 	}
-	return errors.Join(err, node.Close())
+	return errors.Join(err, node.Shutdown(handover))
+}
+
+// untilSecondSignal returns a context that is canceled by the second of stopSignals. It does not handle further signals.
+func untilSecondSignal() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, stopSignals...)
+	go func() {
+		defer cancel()
+		defer signal.Stop(signals)
+		for range 2 {
+			select {
+			case <-signals:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return ctx, cancel
 }
