@@ -101,7 +101,10 @@ func (c *chaos) faults() []fault {
 }
 
 // hold waits for a random time, which may be too short for an election or long enough for a replacement.
-func (c *chaos) hold() { time.Sleep(time.Duration(c.rng.Int64N(int64(6 * chaosTimeout)))) }
+func (c *chaos) hold() { holdUpTo(c.rng, 6*chaosTimeout) }
+
+// holdUpTo waits for a random time, to vary the timing of a fault.
+func holdUpTo(rng *rand.Rand, d time.Duration) { time.Sleep(time.Duration(rng.Int64N(int64(d)))) }
 
 func (c *chaos) others(i int) []*process { return slices.Delete(slices.Clone(c.nodes), i, i+1) }
 

@@ -11,6 +11,7 @@ import (
 	"net/rpc"
 	"os"
 	"runtime/pprof"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -69,6 +70,7 @@ type child struct {
 type Config struct {
 	Addr, Dir             string
 	Peers                 []string
+	PeersFile             string // if set, lists the current peers, as DNS does
 	Shards                int
 	Timeout, ReplaceAfter time.Duration
 	Faults                bool // enables Partition and SetClock
@@ -80,6 +82,12 @@ func (c *child) Open(cfg Config, id *string) (err error) {
 		Addr: cfg.Addr, Peers: cluster.List(cfg.Peers...), Secret: "the secret of a test cluster", Dir: cfg.Dir,
 		Shards: cfg.Shards, Timeout: cfg.Timeout, ReplaceAfter: cfg.ReplaceAfter,
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)).With("self", cfg.Addr),
+	}
+	if cfg.PeersFile != "" {
+		o.Peers = func(context.Context) ([]string, error) {
+			list, err := os.ReadFile(cfg.PeersFile)
+			return strings.Fields(string(list)), err
+		}
 	}
 	if cfg.Faults {
 		o.Dial, o.Clock = c.network.dial, &c.clock

@@ -3,8 +3,10 @@
 package cluster
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,13 +20,14 @@ import (
 	"github.com/residedb/reside/store/cluster"
 )
 
-var keys = flag.Int("keys", 5000, "number of keys in the tests of restarts and in BenchmarkFailover")
+var keys = flag.Int("keys", 5000, "number of keys in the tests of restarts and deployments, and in BenchmarkFailover")
 
 // A layout describes a cluster.
 type layout struct {
-	Config      // without addresses and directory
-	spares int  // nodes beyond three
-	disk   bool // each node has a directory
+	Config         // without addresses and directory
+	spares  int    // nodes beyond three
+	disk    bool   // each node has a directory
+	program string // the test binary that new processes run; the default is this one
 }
 
 // A fleet is a cluster of processes. A node keeps its index, address and directory when it restarts. The methods must
@@ -78,17 +81,26 @@ func reserveAddr(t testing.TB) string {
 
 // start concurrently opens all nodes that are not running.
 func (f *fleet) start() {
+	f.publishPeers()
 	var opens []func() error
 	for i, old := range f.nodes {
 		if old != nil && !old.ended.Load() {
 			continue
 		}
-		p := spawn(f.t, fmt.Sprintf("%s.%d", strings.ReplaceAll(f.t.Name(), "/", ","), i), &f.log)
+		p := spawn(f.t, cmp.Or(f.program, os.Args[0]), fmt.Sprintf("%s.%d", strings.ReplaceAll(f.t.Name(), "/", ","), i), &f.log)
 		cfg := f.Config
 		cfg.Addr, cfg.Dir, cfg.Peers = f.addrs[i], f.dirs[i], f.addrs
 		f.nodes[i], opens = p, append(opens, func() error { return p.call("Open", cfg, &p.id) })
 	}
 	require.NoError(f.t, forEach(len(opens), func(i int) error { return opens[i]() }))
+}
+
+// publishPeers atomically replaces the contents of PeersFile, if it is set.
+func (f *fleet) publishPeers() {
+	if f.PeersFile != "" {
+		require.NoError(f.t, os.WriteFile(f.PeersFile+".new", []byte(strings.Join(f.addrs, "\n")), 0o600))
+		require.NoError(f.t, os.Rename(f.PeersFile+".new", f.PeersFile))
+	}
 }
 
 func (f *fleet) running() []*process {

@@ -32,9 +32,9 @@ type process struct {
 	ended  atomic.Bool // the test has killed the process or asked it to exit
 }
 
-// spawn starts a child process, which runs at most until the end of the test.
-func spawn(t testing.TB, name string, stderr io.Writer) *process {
-	cmd := exec.Command(os.Args[0])
+// spawn starts a test binary of this package as a child process, which runs at most until the end of the test.
+func spawn(t testing.TB, program, name string, stderr io.Writer) *process {
+	cmd := exec.Command(program)
 	cmd.Env, cmd.Stderr = append(os.Environ(), childVariable+"="+name), stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // also ends a stopped process
 	in, err := cmd.StdinPipe()

@@ -23,10 +23,14 @@ type loadedFleet struct {
 	counters map[*process]counters
 }
 
-func startLoaded(t *testing.T, l layout) *loadedFleet {
+func parallelIfSmall(t *testing.T) {
 	if *keys < 100000 { // a small test mostly waits, but large ones would lengthen each other's pauses
 		t.Parallel()
 	}
+}
+
+func startLoaded(t *testing.T, l layout) *loadedFleet {
+	parallelIfSmall(t)
 	f := &loadedFleet{startFleet(t, l), map[*process]counters{}}
 	f.nodes[0].must("Fill", *keys, nil)
 	f.load()
@@ -57,10 +61,15 @@ func (f *loadedFleet) verify() []error {
 	}
 	errs, repeated := all.verify(f.t, "handles", f.running()[0])
 	require.Zero(f.t, repeated)
+	f.verifyKeys()
+	return errs
+}
+
+// verifyKeys checks that every node has the keys that Fill stored.
+func (f *fleet) verifyKeys() {
 	for _, p := range f.running() {
 		eventually(f.t, func() error { return p.call("Verify", *keys, nil) }) // a copy may lag
 	}
-	return errs
 }
 
 func TestRollingRestartWithoutDisks(t *testing.T) {
