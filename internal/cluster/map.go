@@ -3,6 +3,7 @@ package cluster
 import (
 	"iter"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 )
@@ -21,6 +22,9 @@ type Node struct {
 
 // Addr returns the "host:port" used in redirections. An IPv6 host is not put in brackets.
 func (n Node) Addr() string { return n.Host + ":" + strconv.Itoa(n.Port) }
+
+// DialAddr returns the address of the node in the form that net.Dial takes.
+func (n Node) DialAddr() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.Port)) }
 
 // A Map lists the nodes of a cluster and the owner of each slot. It is immutable: methods that change it return a
 // copy.

@@ -3,9 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/residedb/reside/internal/cluster"
@@ -128,8 +126,7 @@ func (n *member) isReplica() bool { return n.Map().PrimaryOf(n.self) != n.self }
 
 func (n *member) primaryAddress() string {
 	m := n.Map()
-	p := m.Node(m.PrimaryOf(n.self))
-	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
+	return m.Node(m.PrimaryOf(n.self)).DialAddr()
 }
 
 // start makes the server the cluster node that Options.Cluster describes, if that option is set.
@@ -151,7 +148,7 @@ func (a *standalone) start() error {
 }
 
 func (n *member) state() nodeState {
-	return nodeState{clustered: true, partialCoverage: n.partial, replica: n.isReplica(), failed: n.failed()}
+	return nodeState{clustered: true, partialCoverage: n.partial, failed: n.failed()}
 }
 
 // checkKeys returns an error if the store has keys that cluster clients could not reach: keys outside database 0,

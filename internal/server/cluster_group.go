@@ -203,11 +203,19 @@ func (n *member) addLinks(st *repl.Status) {
 	}
 	m := n.Map()
 	if n.isReplica() {
-		st.Link = &repl.LinkState{Address: n.primaryAddress(), Phase: repl.Following, LastRead: time.Now()}
+		setPrimaryLink(st, m.Node(m.PrimaryOf(n.self)))
 	}
 	for _, i := range liveReplicas(m, n.self) {
-		r := repl.ReplicaStatus{State: repl.Online, Offset: st.Offset}
-		r.Host, r.Port = m.Node(i).Host, m.Node(i).Port
-		st.Replicas = append(st.Replicas, r)
+		addReplicaLink(st, m.Node(i))
 	}
+}
+
+func setPrimaryLink(st *repl.Status, primary cluster.Node) {
+	st.Link = &repl.LinkState{Address: primary.DialAddr(), Phase: repl.Following, LastRead: time.Now()}
+}
+
+func addReplicaLink(st *repl.Status, replica cluster.Node) {
+	r := repl.ReplicaStatus{State: repl.Online, Offset: st.Offset}
+	r.Host, r.Port = replica.Host, replica.Port
+	st.Replicas = append(st.Replicas, r)
 }

@@ -53,6 +53,9 @@
 // output came from which fork, and awaitCommit replaces those that the fork cannot confirm. Only diagnostics (INFO,
 // MONITOR and the like) and invalidation messages do not wait.
 //
+// A node that leads no shard appears as a replica of one leader. It answers commands that cover the node from its
+// copies, and forwards the reads of READONLY clients to that leader.
+//
 // A goroutine that holds locks of the front may lock a fork, but not the reverse. Only execAcrossForks locks two forks.
 //
 // # Files

@@ -22,6 +22,8 @@ type membership interface {
 
 	// state describes the node. It takes no locks.
 	state() nodeState
+	// isReplica reports whether the cluster presents the node as a replica.
+	isReplica() bool
 	// view returns the cluster as CLUSTER presents it to a client.
 	view(*conn) view
 	// addLinks adds the replication links that ROLE and INFO report although they do not use PSYNC.
@@ -39,7 +41,6 @@ type nodeState struct {
 	clustered       bool
 	partialCoverage bool // keys are served even if other slots are not
 	quorumCommit    bool // replies and messages wait for a majority of nodes
-	replica         bool
 	failed          bool // the node refuses connections
 }
 
@@ -131,6 +132,7 @@ type standalone struct {
 func (*standalone) newRouter(*conn) router        { return nil }
 func (*standalone) configure()                    {}
 func (*standalone) state() nodeState              { return nodeState{} }
+func (*standalone) isReplica() bool               { return false }
 func (*standalone) addLinks(*repl.Status)         {}
 func (*standalone) guaranteedReplicas() int64     { return 0 }
 func (a *standalone) engines() []*engine.Engine   { return a.own[:] }
@@ -140,7 +142,7 @@ func (a *standalone) catalog() *scripting.Catalog { return a.srv.scripts.Catalog
 func (s *Server) clustered() bool { return s.cluster.state().clustered }
 
 // isReplica reports whether the server presents itself to clients as a replica.
-func (s *Server) isReplica() bool { return s.eng.Replica() || s.cluster.state().replica }
+func (s *Server) isReplica() bool { return s.eng.Replica() || s.cluster.isReplica() }
 
 // mode returns the server mode that HELLO and INFO report: "cluster" or "standalone".
 func (s *Server) mode() string { return orElse(s.clustered(), "cluster", "standalone") }

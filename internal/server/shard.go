@@ -14,9 +14,12 @@ import (
 
 // NewSharded returns a server for a node of a Raft cluster. front is an empty primary engine with one database. It
 // provides the node's log, clock, configuration and subscriptions. The node must have a view when Start is called.
+//
+// The dial function of Start must connect to the ServePeer method of another node. If it is nil, a replica redirects the
+// reads of READONLY clients instead of forwarding them.
 func NewSharded(front *engine.Engine, node sharding.Node, o Options) *Server {
 	s := New(front, nil, o)
-	sh := &shards{srv: s, node: node, gap: make(chan struct{}, 1)}
+	sh := &shards{srv: s, node: node, copies: map[int]*fork{}, gap: make(chan struct{}, 1)}
 	sh.latest.Store(new(routes))
 	s.cluster = sh
 	return s
@@ -29,6 +32,7 @@ type shards struct {
 
 	mu     sync.Mutex // serializes changes of latest, and of the forks' configuration
 	latest atomic.Pointer[routes]
+	copies map[int]*fork // by shard, created on first use; guarded by mu
 
 	gaps atomic.Int64  // calls of DropSubscribers
 	gap  chan struct{} // signaled by DropSubscribers
@@ -41,8 +45,11 @@ type routes struct {
 	*sharding.View
 	forks     []*fork            // by shard; nil if the node does not lead the shard
 	led       []*fork            // the forks that are not nil
-	engines   []*engine.Engine   // those of led
 	deadlines []func() time.Time // by shard; returns the time at which commands stop waiting for a leader
+
+	primary int              // Self if the node leads a shard, otherwise the node's primary or cluster.None
+	covered []*fork          // the node's shards as clients see them: led, or the copies of the primary's shards
+	engines []*engine.Engine // those of covered
 }
 
 // A fork is the working engine of a shard during one period of leadership.
@@ -51,6 +58,7 @@ type fork struct {
 	shard     int
 	registry  *scripting.Registry
 	cursorTag uint64 // see scanCall
+	isCopy    bool   // eng is the node's read-only copy instead, whose data is committed but may be stale
 
 	untracked engine.Tracker // a tracker that is never on
 	mu        sync.RWMutex   // acquired under key locks
@@ -122,8 +130,9 @@ func (s *shards) refresh() *routes {
 			r.forks[i] = r.newFork(route.Fork, i)
 			added = append(added, r.forks[i])
 		}
-		r.led, r.engines = append(r.led, r.forks[i]), append(r.engines, route.Fork)
+		r.led = append(r.led, r.forks[i])
 	}
+	s.assignRole(r)
 	s.latest.Store(r)
 	for _, f := range added {
 		s.spawn(func() { s.serveTrackers(f) })

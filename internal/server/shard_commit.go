@@ -63,6 +63,7 @@ func (sr *shardRouter) end(cmd *command.Named) {
 		sr.dependOn(fc.fork, fc.point)
 	}
 	sr.leaveFork()
+	sr.replicated = nil
 	sr.addressed, sr.parkedArgs, sr.visited, sr.c.routing.catalog = noShard, nil, nil, nil
 }
 

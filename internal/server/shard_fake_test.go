@@ -103,12 +103,14 @@ type fakeNode struct {
 	addr    string
 	front   *engine.Engine
 	forks   []*fakeFork // the latest of each shard
+	copies  []*engine.Engine
+	other   *fakeNode // the second node, if it runs
 	view    atomic.Pointer[sharding.View]
 	changed chan struct{}
 }
 
-func (n *fakeNode) View() *sharding.View    { return n.view.Load() }
-func (n *fakeNode) Copy(int) *engine.Engine { return nil }
+func (n *fakeNode) View() *sharding.View          { return n.view.Load() }
+func (n *fakeNode) Copy(shard int) *engine.Engine { return n.copies[shard] }
 
 func (n *fakeNode) Status() sharding.Status {
 	return sharding.Status{Shards: []sharding.ShardStatus{{Members: []sharding.MemberStatus{{Voter: true}, {Voter: true}, {Voter: true}, {}}}}}
@@ -123,9 +125,13 @@ func newFakeNode(t testing.TB, shards int, o Options) *fakeNode {
 	}})
 	for shard := range shards {
 		n.lead(shard)
+		e := engine.New(engine.Options{Databases: 1, Replica: true})
+		e.SetKeyFilter(noKeys)
+		t.Cleanup(e.Close)
+		n.copies = append(n.copies, e)
 	}
 	n.srv = NewSharded(n.front, n, o)
-	require.NoError(t, n.srv.Start(nil))
+	require.NoError(t, n.srv.Start(n.dialOther))
 	t.Cleanup(func() {
 		require.NoError(t, n.srv.Close())
 		for _, f := range n.forks {
@@ -136,6 +142,16 @@ func newFakeNode(t testing.TB, shards int, o Options) *fakeNode {
 		require.Empty(t, n.front.Libraries())
 	})
 	return n
+}
+
+func noKeys(int, []byte) bool { return false }
+
+func (n *fakeNode) dialOther(context.Context, string, string) (net.Conn, error) {
+	if n.other == nil {
+		return nil, net.ErrClosed
+	}
+	c, _ := n.other.pipePeer()
+	return c, nil
 }
 
 // startSharded serves a node that leads all shards, and returns a client of it.

@@ -6,41 +6,46 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
 
-// This file runs the commands that cover all shards that the node leads.
+// This file runs the commands that cover all of the node's shards.
 
-// runOnNode runs a command on each shard that the node leads, and combines the replies. An error on one shard does
-// not keep the command from the others.
+// runOnNode runs a command on each of the node's shards, and combines the replies.
 func (sr *shardRouter) runOnNode(cmd *command.Named, argv [][]byte) error {
-	r := sr.shards.routes()
-	if r.leaderless() {
-		if _, err := sr.awaitLeader(0, nil); err != nil && !isMoved(err) {
-			return err
-		}
-		r = sr.shards.routes()
-	}
-	if cmd.Scope == command.ScopeLibraries {
+	r, err := sr.awaitRole()
+	switch {
+	case err != nil:
+		return err
+	case r.isReplica():
+		return sr.runOnReplica(r, cmd, argv)
+	case cmd.Scope == command.ScopeLibraries:
 		for _, f := range r.led {
 			sr.visited = append(sr.visited, forkCommit{fork: f})
 		}
 		sr.c.routing.catalog = unionCatalog(r.led)
 		return sr.runRouted(cmd, argv)
 	}
+	return sr.runOnForks(r.led, cmd, argv)
+}
+
+// runOnForks runs a command on the shards of one or more forks. An error on one shard does not keep the command from
+// the others. Shards that have moved are skipped, unless all have.
+func (sr *shardRouter) runOnForks(forks []*fork, cmd *command.Named, argv [][]byte) error {
 	var replies [][]byte
-	var failed error
-	for _, f := range r.led {
+	var failed, moved error
+	for _, f := range forks {
 		switch reply, err := sr.visit(f.shard, cmd, argv); {
 		case err == errDisconnected:
 			return err
 		case err == nil:
 			replies = append(replies, reply)
-		case failed == nil && !isMoved(err):
+		case isMoved(err):
+			moved = err
+		case failed == nil:
 			failed = err
 		}
 	}
@@ -48,15 +53,11 @@ func (sr *shardRouter) runOnNode(cmd *command.Named, argv [][]byte) error {
 	case failed != nil:
 		return sr.partialFailure(failed)
 	case len(replies) == 0:
-		return sr.runWithoutShards(cmd, argv)
+		return moved
 	}
 	combineReplies(&sr.c.out, cmd.Meta().Name, replies)
 	return nil
 }
-
-// leaderless reports whether the cluster has only one shard, and that has no leader. A command that covers the node
-// then waits, because no node could give a useful reply.
-func (r *routes) leaderless() bool { return len(r.Shards) == 1 && r.Shards[0].Leader == cluster.None }
 
 func isMoved(err error) bool { return errorCode(err) == "MOVED" }
 
@@ -83,28 +84,22 @@ func (sr *shardRouter) visit(shard int, cmd *command.Named, argv [][]byte) (repl
 	if err == nil {
 		err = sr.runRouted(cmd, argv)
 	}
-	if c.out.Overflowed() {
-		err = c.errReplySize()
-	}
 	if f := sr.fork; f != nil {
 		sr.visited = append(sr.visited, forkCommit{fork: f, point: c.commitPoint})
 	}
 	sr.leaveFork()
-	reply = bytes.Clone(c.out.Buf[c.mark:])
-	c.out.Truncate(c.mark)
-	return reply, err
+	return sr.takeReply(err)
 }
 
-// runWithoutShards runs a command on a node that leads no shard. The empty front gives the reply, unless the command
-// needs a place for a library.
-func (sr *shardRouter) runWithoutShards(cmd *command.Named, argv [][]byte) error {
-	switch cmd.Meta().Name {
-	case "function|load", "function|restore", "function|delete":
-		reply, err := sr.visit(0, cmd, argv)
-		sr.c.out.Raw(reply)
-		return err
+// takeReply removes the reply of the running command, whose result is err, from the output and returns it.
+func (sr *shardRouter) takeReply(err error) ([]byte, error) {
+	c := sr.c
+	if c.out.Overflowed() {
+		err = c.errReplySize()
 	}
-	return sr.runRouted(cmd, argv)
+	reply := bytes.Clone(c.out.Buf[c.mark:])
+	c.out.Truncate(c.mark)
+	return reply, err
 }
 
 // combineReplies writes the reply of the named command, given its replies on one or more shards.

@@ -12,7 +12,7 @@ import (
 )
 
 func TestShardedKeylessCommandsCoverLedShards(t *testing.T) {
-	n, c := startSharded(t, 2, Options{})
+	_, c := startSharded(t, 2, Options{})
 	c.do("RANDOMKEY\r\nSET a 1\r\nRANDOMKEY\r\nSET b 1\r\nDBSIZE", "$-1\r\n+OK\r\n$1\r\na\r\n+OK\r\n:2\r\n")
 	require.Equal(t, `["b" "a"]`, c.ask("KEYS *"))
 	require.Equal(t, `["a"]`, c.ask("CLUSTER GETKEYSINSLOT 15495 9"))
@@ -20,10 +20,6 @@ func TestShardedKeylessCommandsCoverLedShards(t *testing.T) {
 	require.Regexp(t, `used_memory:[1-9].*keyspace_hits:2\\.*cluster_enabled:1.*db0:keys=2,`, c.ask("INFO"))
 	c.do("CONFIG RESETSTAT\r\nFLUSHDB\r\nDBSIZE\r\nSET a 1", "+OK\r\n+OK\r\n:0\r\n+OK\r\n")
 	require.Contains(t, c.ask("INFO"), "keyspace_hits:0")
-	n.route(0, elsewhere)
-	n.route(1, elsewhere)
-	c.do("DBSIZE\r\nFLUSHALL\r\nCLUSTER COUNTKEYSINSLOT 15495\r\nSCAN 0", ":0\r\n+OK\r\n:0\r\n*2\r\n$1\r\n0\r\n*0\r\n")
-	require.Contains(t, c.call("FUNCTION", "LOAD", testLibrary), "MOVED 0 ")
 }
 
 func TestShardedFunctionsBelongToShards(t *testing.T) {

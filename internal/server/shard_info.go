@@ -12,25 +12,28 @@ import (
 
 // This file reports on a sharded server. Nothing in it waits for a commit.
 
-// view presents each node as a primary that owns the slots of the shards that it leads.
+// view presents each leader as a primary that owns the slots of its shards, and the other nodes as replicas.
 //
-// Some clients fail calls for a slot without an owner. The node therefore claims the shards that expect a leader. It
-// holds their commands until it can run or redirect them.
+// Some clients fail calls for a slot without an owner. The node therefore assigns the shards that expect a leader to its
+// primary, or to itself if there is no leader at all. Any node holds their commands until it can run or redirect them.
 func (s *shards) view(*conn) view {
 	v := s.node.View()
 	nodes := slices.Clone(v.Nodes)
-	for i := range nodes {
-		nodes[i].Primary = cluster.None
+	for i, primary := range v.Primaries() {
+		if primary == cluster.None {
+			primary = v.Self
+		}
+		nodes[i].Primary = orElse(primary == i, cluster.None, primary)
 	}
+	m := cluster.New(nodes)
 	owned, down := map[int][]cluster.Range{}, false
 	for shard, route := range v.Shards {
 		owner := route.Leader
 		if owner == cluster.None {
-			owner, down = orElse(route.Down == "", v.Self, cluster.None), true
+			owner, down = orElse(route.Down == "", m.PrimaryOf(v.Self), cluster.None), true
 		}
 		owned[owner] = append(owned[owner], sharding.Slots(shard, len(v.Shards)))
 	}
-	m := cluster.New(nodes)
 	for owner, ranges := range owned {
 		m = m.Assign(owner, ranges...)
 	}
@@ -55,7 +58,7 @@ func (s *shards) guaranteedReplicas() (n int64) {
 
 func (s *shards) engines() []*engine.Engine { return s.routes().engines }
 
-func (s *shards) catalog() *scripting.Catalog { return unionCatalog(s.routes().led) }
+func (s *shards) catalog() *scripting.Catalog { return unionCatalog(s.routes().covered) }
 
 func unionCatalog(forks []*fork) *scripting.Catalog {
 	var all []*scripting.Catalog
@@ -69,4 +72,22 @@ func (s *shards) state() nodeState {
 	return nodeState{clustered: true, partialCoverage: true, quorumCommit: true}
 }
 
-func (s *shards) addLinks(*repl.Status) {}
+func (s *shards) isReplica() bool { return len(s.routes().led) == 0 }
+
+// addLinks adds the link to the node's primary, which is down if there is no leader, or the links to its replicas.
+func (s *shards) addLinks(st *repl.Status) {
+	v := s.node.View()
+	primaries := v.Primaries()
+	switch primary := primaries[v.Self]; primary {
+	case cluster.None:
+		st.Link = new(repl.LinkState)
+	case v.Self:
+		for i, n := range v.Nodes {
+			if i != primary && primaries[i] == primary {
+				addReplicaLink(st, n)
+			}
+		}
+	default:
+		setPrimaryLink(st, v.Nodes[primary])
+	}
+}

@@ -22,16 +22,18 @@ type shardRouter struct {
 
 	// The state of the running command.
 	fork         *fork           // nil on the front
+	replicated   *fork           // the copy of the command's shard, if the node serves the command as a replica
 	visited      []forkCommit    // the forks on which runOnNode has run the command
 	addressed    int             // the shard in the SHARD prefix, or noShard
 	published    bool            // a script or EXEC has called PUBLISH or SPUBLISH
 	parkedArgs   [][]byte        // a copy of the command line, if the command has blocked
 	frontTracker *engine.Tracker // the client's tracker, while it is replaced by that of fork
 
-	pending pendingReplies
-	watched []*fork    // the forks on which the client watches keys
-	walker  arg.Walker // finds the keys of commands
-	gaps    int64      // shards.gaps when the client became a subscriber; guarded by subsMu
+	pending  pendingReplies
+	upstream *upstream  // nil until a read is forwarded
+	watched  []*fork    // the forks on which the client watches keys
+	walker   arg.Walker // finds the keys of commands
+	gaps     int64      // shards.gaps when the client became a subscriber; guarded by subsMu
 }
 
 func (s *shards) newRouter(c *conn) router {
@@ -66,6 +68,7 @@ func (sr *shardRouter) notify(e connEvent) {
 		sr.walker = arg.Walker{}
 	case eventClosing:
 		sr.untrackForks()
+		sr.closeUpstream()
 	}
 }
 
@@ -130,6 +133,7 @@ func (sr *shardRouter) route(cmd *command.Named, argv [][]byte) error {
 			sr.awaitCommit() // a message must not overtake the client's writes
 			c.mark = c.out.Len()
 		}
+	case (c.readsReplica || cmd.Scope != command.ScopeKeys) && sr.routeToReplica(cmd, shard):
 	case queues || cmd.Scope == command.ScopeChannels:
 		_, err = sr.awaitLeader(shard, nil)
 	default:
@@ -182,7 +186,7 @@ func (sr *shardRouter) addQueuedSlots(k *keySlots) command.Scope {
 func (r *routes) keylessShard(s command.Scope, argv [][]byte) int {
 	switch s {
 	case command.ScopeKeys:
-		return max(r.nextLed(0), 0)
+		return max(r.nextShard(0), 0)
 	case command.ScopeScript:
 		return orElse(len(r.Shards) == 1, 0, noShard)
 	case command.ScopeCursor:
@@ -190,15 +194,15 @@ func (r *routes) keylessShard(s command.Scope, argv [][]byte) int {
 	case command.ScopeSlot:
 		if slot, ok := arg.ParseInt(argv[2]); ok && 0 <= slot && slot < cluster.Count {
 			shard := sharding.OfSlot(int(slot), len(r.Shards))
-			return orElse(r.forks[shard] != nil, shard, noShard)
+			return orElse(r.nextShard(shard) == shard || r.Shards[shard].Leader == cluster.None, shard, noShard)
 		}
 	}
 	return noShard
 }
 
-// nextLed returns the lowest shard, starting at from, that the node leads, or noShard.
-func (r *routes) nextLed(from int) int {
-	for _, f := range r.led {
+// nextShard returns the lowest of the node's shards, starting at from, or noShard.
+func (r *routes) nextShard(from int) int {
+	for _, f := range r.covered {
 		if f.shard >= from {
 			return f.shard
 		}
@@ -221,18 +225,21 @@ func (r *routes) moved(shard, slot int) error {
 // enterShard makes the running command use the fork of a shard. If the command already uses a fork, that fork has
 // ended, and enterShard waits for its successor.
 func (sr *shardRouter) enterShard(shard int) error {
-	c := sr.c
 	ended := sr.fork
 	sr.leaveFork()
 	f, err := sr.awaitLeader(shard, ended)
-	if err != nil {
-		return err
+	if err == nil {
+		sr.enterFork(f)
 	}
+	return err
+}
+
+func (sr *shardRouter) enterFork(f *fork) {
+	c := sr.c
 	sr.fork, c.eng, c.script.Shard = f, f.eng, f.registry
 	if sr.frontTracker = c.tracker; c.tracker != nil {
 		c.tracker = f.trackerOf(c)
 	}
-	return nil
 }
 
 // leaveFork makes the client use the front again.
@@ -303,9 +310,14 @@ func (sr *shardRouter) readmit(cmd *command.Named) error {
 }
 
 func (sr *shardRouter) run(cmd *command.Named, argv [][]byte) (err error) {
-	if sr.fork == nil && cmd.Scope >= command.ScopeLibraries {
+	switch {
+	case sr.replicated != nil && cmd.Scope.CoversShards():
+		err = sr.readCopy(sr.replicated, cmd, argv)
+	case sr.replicated != nil && cmd.Scope.UsesData():
+		err = sr.forward(sr.replicated.shard, cmd, argv)
+	case sr.fork == nil && cmd.Scope >= command.ScopeLibraries:
 		err = sr.runOnNode(cmd, argv)
-	} else {
+	default:
 		err = sr.runRouted(cmd, argv)
 	}
 	if err == errDisconnected {

@@ -44,18 +44,18 @@ func (sr *shardRouter) wrapScan(cmd *command.Named, call command.Call) command.C
 	return call
 }
 
-// cursorShard returns the shard on which a SCAN continues, or noShard if there is nothing to scan.
+// cursorShard returns the shard on which a SCAN continues.
 func (r *routes) cursorShard(text []byte) int {
 	if cursor, err := strconv.ParseUint(string(text), 10, 64); err == nil && cursor != 0 {
 		return int(cursor / r.cursorTags() % uint64(len(r.Shards)))
 	}
-	return orElse(r.leaderless(), 0, r.nextLed(0))
+	return max(r.nextShard(0), 0)
 }
 
 // Decode decodes the arguments with the engine's cursor in place of the client's.
 func (s *scanCall) Decode(w *arg.Walker, args [][]byte, db int) error {
 	cursor, err := strconv.ParseUint(string(args[s.at]), 10, 64)
-	if f := s.router.fork; f != nil && err == nil {
+	if f := s.router.fork; err == nil {
 		r := s.router.shards.routes()
 		inner := cursor / r.cursorTags() / uint64(len(r.Shards))
 		args = slices.Clone(args)
@@ -83,12 +83,9 @@ func (s *scanCall) Run(tx *engine.Tx, out *wire.Writer) error {
 func (s *scanCall) next(inner uint64) uint64 {
 	sr := s.router
 	f, r := sr.fork, sr.shards.routes()
-	if f == nil {
-		return 0
-	}
 	shard := f.shard
 	if inner == 0 {
-		shard = r.nextLed(shard + 1)
+		shard = r.nextShard(shard + 1)
 		if shard == noShard || s.at != 0 || sr.c.tx != nil || sr.addressed != noShard {
 			return 0
 		}

@@ -31,11 +31,11 @@ func (f *fork) lookupTracker(c *conn) *forkTracker {
 // trackerOf returns the tracker for the commands of c on f.
 func (f *fork) trackerOf(c *conn) *engine.Tracker {
 	t := f.lookupTracker(c)
-	if t == nil && c.tracking.on {
+	if t == nil && c.tracking.on && !f.isCopy {
 		f.track(c)
 		t = f.lookupTracker(c)
 	}
-	if t == nil { // tracking is off, or the fork is closed
+	if t == nil { // tracking is off, or the fork is closed or a copy
 		return &f.untracked
 	}
 	return &t.Tracker

@@ -3,6 +3,9 @@
 package sharding
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/internal/engine"
 )
@@ -21,10 +24,46 @@ type Node interface {
 
 // A View is an immutable routing table. It may be outdated, which costs time but not correctness.
 type View struct {
-	Nodes   []cluster.Node  // the reachable nodes, sorted by ID; all are primaries
+	Nodes   []cluster.Node  // the reachable nodes, sorted by ID; see Primaries for their roles
+	Stored  [][]int         // by node, the shards of which it has a copy; may be nil
 	Self    int             // the index of this node in Nodes
 	Shards  []Route         // the length never changes
 	Changed <-chan struct{} // closed when the view has been replaced
+}
+
+// Primaries returns, for each node, the index of the node that Redis clients are to regard as its primary. A node that
+// leads a shard is its own primary. If no shard has a leader, all elements are cluster.None.
+//
+// Any other node is a replica of the leader of whose shards it lacks the fewest, and then of the one with the fewest
+// replicas. The result does not depend on Self, so nodes with the same knowledge agree.
+func (v *View) Primaries() []int {
+	primaries := slices.Repeat([]int{cluster.None}, len(v.Nodes))
+	var leaders []int
+	for _, r := range v.Shards {
+		if r.Leader != cluster.None && primaries[r.Leader] == cluster.None {
+			primaries[r.Leader], leaders = r.Leader, append(leaders, r.Leader)
+		}
+	}
+	replicas := make([]int, len(v.Nodes))
+	for node, primary := range primaries {
+		if primary == cluster.None && len(leaders) > 0 {
+			primaries[node] = slices.MinFunc(leaders, func(a, b int) int {
+				return cmp.Or(v.missing(node, a)-v.missing(node, b), replicas[a]-replicas[b])
+			})
+			replicas[primaries[node]]++
+		}
+	}
+	return primaries
+}
+
+// missing returns the number of the leader's shards that node does not store.
+func (v *View) missing(node, leader int) (count int) {
+	for shard, r := range v.Shards {
+		if r.Leader == leader && (v.Stored == nil || !slices.Contains(v.Stored[node], shard)) {
+			count++
+		}
+	}
+	return count
 }
 
 // A Route says where the commands of a shard run.

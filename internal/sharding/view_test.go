@@ -22,3 +22,24 @@ func TestSlotsOfShards(t *testing.T) {
 		require.Equal(t, cluster.Count, next)
 	}
 }
+
+func TestPrimaries(t *testing.T) {
+	const none = cluster.None
+	for name, tc := range map[string]struct {
+		leaders, want []int
+		stored        [][]int
+	}{
+		"no leader":     {leaders: []int{none}, want: []int{none, none}},
+		"one shard":     {leaders: []int{1}, want: []int{1, 1, 1}},
+		"balanced":      {leaders: []int{3, none, 1}, want: []int{3, 1, 1, 3}},
+		"stored shards": {leaders: []int{0, 0, 1}, stored: [][]int{2: {0, 2}, 3: {2}, 4: {0, 1}}, want: []int{0, 1, 1, 1, 0}},
+	} {
+		v := View{Nodes: make([]cluster.Node, len(tc.want)), Stored: tc.stored}
+		for _, leader := range tc.leaders {
+			v.Shards = append(v.Shards, Route{Leader: leader})
+		}
+		for v.Self = range v.Nodes {
+			require.Equal(t, tc.want, v.Primaries(), name)
+		}
+	}
+}

@@ -101,7 +101,7 @@ func (c redisCLI) incr(key string) (int64, error) {
 // check returns an error unless redis-cli finds a consistent cluster of the given size.
 func (c redisCLI) check(nodes int) error {
 	out, err := c.run("--cluster", "check", c.addr)
-	if err == nil && (!strings.Contains(out, "All 16384 slots covered") || strings.Count(out, "M: ") != nodes) {
+	if err == nil && (!strings.Contains(out, "All 16384 slots covered") || strings.Count(out, "M: ")+strings.Count(out, "S: ") != nodes) {
 		return fmt.Errorf("want all slots on %d nodes:\n%s", nodes, out)
 	}
 	return err

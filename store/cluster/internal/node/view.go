@@ -22,6 +22,7 @@ func (n *Node) updateView(t *Topology) {
 	for _, node := range t.nodes {
 		if node.Node == n.id || node.reachable && !n.superseded(t, node) {
 			ids, v.Nodes = append(ids, node.Node), append(v.Nodes, redisNode(node.Report))
+			v.Stored = append(v.Stored, storedShards(node.Report))
 		}
 	}
 	v.Self = slices.Index(ids, n.id)
@@ -33,9 +34,20 @@ func (n *Node) updateView(t *Topology) {
 			r.Fork = n.groups[shard].lead.fork
 		}
 	}
-	if old := n.View(); old == nil || !slices.Equal(v.Nodes, old.Nodes) || !slices.Equal(v.Shards, old.Shards) {
+	if old := n.View(); old == nil || !slices.Equal(v.Nodes, old.Nodes) || !slices.Equal(v.Shards, old.Shards) ||
+		!slices.EqualFunc(v.Stored, old.Stored, slices.Equal) {
 		n.setView(v)
 	}
+}
+
+// storedShards returns the shards whose data a node has.
+func storedShards(r *protocol.Report) (shards []int) {
+	for shard := range r.Copies {
+		if r.Copies[shard].Applied > 0 {
+			shards = append(shards, shard)
+		}
+	}
+	return shards
 }
 
 // superseded reports whether another node has taken the address of a node that has not timed out yet.
