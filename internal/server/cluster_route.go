@@ -48,8 +48,8 @@ type slotRouter struct {
 
 func (n *member) newRouter(c *conn) router { return &slotRouter{c: c, node: n} }
 
-func (sr *slotRouter) run(cmd *command.Named, argv [][]byte) error {
-	return sr.c.run(cmd, argv, argv[cmd.Meta().NameLen():])
+func (sr *slotRouter) run(cmd *command.Named, argv, args [][]byte) error {
+	return sr.c.run(cmd, argv, args)
 }
 
 // readmit fails, because the node has only one engine.

@@ -84,7 +84,7 @@ func (c *conn) runAndReply(cmd *command.Named, argv, rest [][]byte) {
 	if c.router == nil {
 		err = c.run(cmd, argv, rest)
 	} else {
-		err = c.router.run(cmd, argv)
+		err = c.router.run(cmd, argv, rest)
 	}
 	if c.out.Overflowed() {
 		c.dropReply()

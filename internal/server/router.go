@@ -53,8 +53,8 @@ type router interface {
 	pin(cmd *command.Named, argv [][]byte) error
 	// readmit chooses another engine for a command whose engine has ended. See conn.lostFork.
 	readmit(cmd *command.Named) error
-	// run runs a command, and writes its reply unless it returns an error.
-	run(cmd *command.Named, argv [][]byte) error
+	// run runs a command, and writes its reply unless it returns an error. args follow the command's name.
+	run(cmd *command.Named, argv, args [][]byte) error
 	// end is called after each command. cmd is nil if the command is unknown.
 	end(cmd *command.Named)
 	// awaitCommit waits until the buffered replies may be sent, and replaces those that may not with errors.

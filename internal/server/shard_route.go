@@ -309,7 +309,7 @@ func (sr *shardRouter) readmit(cmd *command.Named) error {
 	return sr.c.mayStart(cmd)
 }
 
-func (sr *shardRouter) run(cmd *command.Named, argv [][]byte) (err error) {
+func (sr *shardRouter) run(cmd *command.Named, argv, _ [][]byte) (err error) {
 	switch {
 	case sr.replicated != nil && cmd.Scope.CoversShards():
 		err = sr.readCopy(sr.replicated, cmd, argv)
