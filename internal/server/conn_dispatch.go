@@ -245,6 +245,9 @@ func abortedBy(err error) error {
 // fail counts a failed call of cmd and writes its error reply.
 func (c *conn) fail(cmd *command.Named, err error) {
 	c.srv.stats.commands[cmd.ID].failed.Add(1)
+	if c.router != nil && errors.Is(err, scripting.ErrStopped) {
+		c.router.notify(eventScriptStopped)
+	}
 	c.writeError(err)
 }
 

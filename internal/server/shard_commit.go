@@ -7,6 +7,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -32,6 +33,7 @@ type pendingReply struct {
 	commit     int  // index in commits
 	slot       int  // of the command's keys, or noSlot
 	wrote      bool // the command changed data or published a message
+	stopped    bool // it ran a script that would stall the next leader too
 }
 
 // maxRetainedReplies is the largest capacity of pendingReplies.replies that is kept for the next batch.
@@ -63,7 +65,7 @@ func (sr *shardRouter) end(cmd *command.Named) {
 		sr.dependOn(fc.fork, fc.point)
 	}
 	sr.leaveFork()
-	sr.replicated = nil
+	sr.replicated, sr.stopped = nil, false
 	sr.addressed, sr.parkedArgs, sr.visited, sr.c.routing.catalog = noShard, nil, nil, nil
 }
 
@@ -78,7 +80,7 @@ func (sr *shardRouter) dependOn(f *fork, m engine.CommitPoint) {
 	}
 	p.commits[i].point = p.commits[i].point.Merge(m)
 	if c.out.Len() > c.mark {
-		p.replies = append(p.replies, pendingReply{c.mark, c.out.Len(), i, c.routing.slot, m.Wrote})
+		p.replies = append(p.replies, pendingReply{c.mark, c.out.Len(), i, c.routing.slot, m.Wrote, sr.stopped})
 	}
 }
 
@@ -150,6 +152,8 @@ func (sr *shardRouter) replacement(items []pendingReply) error {
 		return nil
 	case slices.ContainsFunc(items, func(r pendingReply) bool { return r.wrote }):
 		return engine.ErrUnknown
+	case first.stopped:
+		return scripting.ErrStopped
 	case first.slot != noSlot:
 		if err := sr.shards.routes().moved(commits[first.commit].fork.shard, first.slot); err != nil {
 			return err

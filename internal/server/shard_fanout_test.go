@@ -22,6 +22,15 @@ func TestShardedKeylessCommandsCoverLedShards(t *testing.T) {
 	require.Contains(t, c.ask("INFO"), "keyspace_hits:0")
 }
 
+func TestShardedKeylessCommandsWaitForElection(t *testing.T) {
+	n, c := startSharded(t, 2, Options{})
+	c.do("SET a 1\r\nSET b 1", "+OK\r\n+OK\r\n")
+	n.route(1, electing)
+	c.do("PING\r\nDBSIZE", "+PONG\r\n")
+	n.lead(1)
+	c.do("PING", ":2\r\n+PONG\r\n")
+}
+
 func TestShardedFunctionsBelongToShards(t *testing.T) {
 	n, c := startSharded(t, 2, Options{})
 	require.Equal(t, `"lib"`, c.call("FUNCTION", "LOAD", testLibrary))

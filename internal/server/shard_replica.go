@@ -41,20 +41,21 @@ func (r *routes) copyOf(shard int) *fork {
 	return r.covered[slices.IndexFunc(r.covered, func(f *fork) bool { return f.shard == shard })]
 }
 
-// awaitRole returns routes in which the node is a primary or a replica. It waits while no shard has a leader and one
-// is expected.
+// awaitRole returns routes in which the node is a primary or a replica. It waits while any shard expects a leader,
+// because a command that is sent to all primaries would miss that shard.
 func (sr *shardRouter) awaitRole() (*routes, error) {
 	for {
 		r := sr.shards.routes()
-		if len(r.covered) > 0 {
-			return r, nil
-		}
-		electing := slices.IndexFunc(r.Shards, func(route sharding.Route) bool { return route.Down == "" })
-		if electing < 0 {
+		electing := slices.IndexFunc(r.Shards, func(s sharding.Route) bool { return s.Leader == cluster.None && s.Down == "" })
+		switch {
+		case electing >= 0:
+			if err := sr.awaitView(r, electing); err != nil {
+				return nil, err
+			}
+		case len(r.covered) == 0:
 			return nil, errNoLeader(0, r.Shards[0].Down)
-		}
-		if err := sr.awaitView(r, electing); err != nil {
-			return nil, err
+		default:
+			return r, nil
 		}
 	}
 }

@@ -26,6 +26,7 @@ type shardRouter struct {
 	visited      []forkCommit    // the forks on which runOnNode has run the command
 	addressed    int             // the shard in the SHARD prefix, or noShard
 	published    bool            // a script or EXEC has called PUBLISH or SPUBLISH
+	stopped      bool            // a script has failed with scripting.ErrStopped
 	parkedArgs   [][]byte        // a copy of the command line, if the command has blocked
 	frontTracker *engine.Tracker // the client's tracker, while it is replaced by that of fork
 
@@ -66,6 +67,8 @@ func (sr *shardRouter) notify(e connEvent) {
 		sr.pending.reset()
 	case eventArgsReleased:
 		sr.walker = arg.Walker{}
+	case eventScriptStopped:
+		sr.stopped = true
 	case eventClosing:
 		sr.untrackForks()
 		sr.closeUpstream()

@@ -19,6 +19,7 @@ import (
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/cluster"
 	"github.com/residedb/reside/store/cluster/internal/testcluster"
+	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
 )
 
@@ -72,6 +73,18 @@ func TestFailoverAndReplacement(t *testing.T) {
 		c.AwaitReady()
 	}
 	requireKeys(t, c.Running()[0].Local(), 1000)
+}
+
+func TestEndlessScriptIsStoppedAndNotRetried(t *testing.T) {
+	testenv.SkipShort(t, "runs a script for 15 seconds")
+	t.Parallel()
+	c := testcluster.Start(t, 3, nil)
+	s := c.Nodes[(c.Leader(0)+1)%3].Store()
+	writeKeys(t, s, 1)
+	_, err := script.New[int](`redis.call('DEL', KEYS[1]) while true do end`).Run(t.Context(), s, []string{"key:0"})
+	require.ErrorContains(t, err, "stopped and rolled back")
+	requireKeys(t, s, 1)
+	c.Await(func(s cluster.Status) bool { return strings.Contains(fmt.Sprint(s.Problems), "a script did not end") })
 }
 
 // incrementOn increments counters through a node until stop is called, and adds their number to total.

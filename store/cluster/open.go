@@ -94,7 +94,7 @@ func (n *Node) connect(ctx context.Context) error {
 	o := &n.opts
 	n.server = server.NewSharded(n.front, n.core, server.Options(o.Server))
 	n.onClose(func() { _ = n.server.Close() })
-	if err := n.server.Start(nil); err != nil {
+	if err := n.server.Start(n.network.dialCommands); err != nil {
 		return err
 	}
 	n.network.Transport = transport.New(transport.Config{

@@ -54,7 +54,7 @@ func startClients(t *testing.T, addrs []string) []client {
 			t.Logf("skipping %s: %v", p.name, err)
 			continue
 		}
-		for _, readFrom := range []string{"primary"} {
+		for _, readFrom := range []string{"primary", "replica"} {
 			clients = append(clients, startProgram(t, p.name+"/"+readFrom, slices.Concat(p.command, []string{readFrom}, addrs)))
 		}
 	}
