@@ -59,6 +59,7 @@ type Engine struct {
 	onChange atomic.Pointer[func()] // see OnChange
 	diskErr  atomic.Pointer[error]  // see SetDiskError
 	replErr  atomic.Pointer[error]  // see SetReplError
+	leadErr  error                  // see LeadReadOnly
 	behind   atomic.Bool            // see SetBehind
 
 	propagator atomic.Pointer[Propagator]

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -143,7 +144,7 @@ func (e *Engine) Logging() bool { return e.journal.to.Load() != nil }
 // ErrReplica on a read-only replica. The caller must not hold a transaction.
 func (e *Engine) Admit(ctx context.Context) error {
 	if e.readOnly() {
-		return ErrReplica
+		return cmp.Or(e.leadErr, ErrReplica)
 	}
 	if err := e.replErr.Load(); err != nil {
 		return *err

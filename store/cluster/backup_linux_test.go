@@ -2,6 +2,8 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,8 +18,8 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-func TestBackupStaleOnFullVolumes(t *testing.T) {
-	testenv.SkipShort(t, "waits for leaders to step down")
+func TestReadsAndBackupsOnFullVolumes(t *testing.T) {
+	testenv.SkipShort(t, "waits for timeouts")
 	if !inMountNamespace(t) {
 		return
 	}
@@ -36,8 +38,18 @@ func TestBackupStaleOnFullVolumes(t *testing.T) {
 			_ = types.NewString[[]byte](c.Nodes[0].Store(), key).Set(ctx, make([]byte, 100<<10))
 			cancel()
 		}
-		return s.Shards[0].Leader == "" && s.Shards[1].Leader == "" &&
-			strings.Count(strings.Join(s.Problems, ""), "no majority") == 2
+		return strings.Count(strings.Join(s.Problems, ""), "is read-only") == 2
 	})
+	requireKeys(t, c.Nodes[0].Store(), 100)
+	require.NoError(t, c.Nodes[0].Backup(t.Context(), io.Discard))
+	require.Eventually(t, func() bool { // the first write after the failure has an unknown outcome
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err := numberedKey(c.Nodes[0].Store(), 100).Set(ctx, 1)
+		return errors.Is(err, cluster.ErrUnavailable) && strings.Contains(err.Error(), "is read-only")
+	}, testenv.HangTimeout, time.Millisecond)
+
+	c.Close()
+	c.Open(0, 1, 2) // an election needs disks
 	requireBackupStale(t, c.Nodes[0], 100, 0, 1)
 }

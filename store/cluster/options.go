@@ -52,7 +52,8 @@ type Options struct {
 	// all nodes, and ten times the round-trip time or more. The default is 1 second.
 	Timeout time.Duration
 	// ReplaceAfter is how long a node may be unreachable before its copies are recreated on other nodes. A node that
-	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory.
+	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory, unless that
+	// node is not a founder and ran for less than 30 election timeouts.
 	ReplaceAfter time.Duration
 	// AutoRecover makes a shard that has had no majority for ReplaceAfter restart from its best reachable copy, or
 	// empty, as with [Node.Recover]. It must be set on every node, and cannot be combined with Dir.
@@ -72,7 +73,8 @@ type Options struct {
 	// Logger receives changes of members and leaders, moves and failures, but no keys, values or secrets. The default
 	// is to log nothing.
 	Logger *slog.Logger
-	// Clock provides the time for TTLs, for tests. Elections do not use it. The default is the system clock.
+	// Clock provides the time for TTLs, locks, caches, limiters and queues, for tests. Elections do not use it. The
+	// default is the system clock.
 	Clock store.Clock
 
 	// Server configures the service for Redis clients, such as their password. Its TLS also applies to peers. Its

@@ -19,6 +19,7 @@
 //
 //  1. A copy is exactly a prefix of the committed log. Only copies are saved, sent or backed up.
 //  2. A fork is the whole log at its creation plus its own records, which are proposed in order and only in its term.
+//     A read-only fork is the committed log, and ends when that grows.
 //  3. No value, error or message from a fork is exposed until its records are committed, and a majority has confirmed
 //     the leader after the call ran.
 //  4. A member ID lives exactly as long as its log and vote. Messages to other IDs are dropped.

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"log/slog"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store/cluster/internal/journal"
 	"github.com/residedb/reside/store/cluster/internal/protocol"
@@ -23,6 +25,7 @@ type leadership struct {
 	journal *journal.Journal // nil before serving and after sealing
 	options *engine.Config   // the configuration that fork has inherited
 
+	readOnlyAt uint64 // the index of a read-only fork, or 0; see serveReads
 	levelLimit uint64 // see limitLevel
 	watchdog   watchdog
 
@@ -63,7 +66,8 @@ type barrier struct {
 func (g *group) checkLeadership() {
 	s := g.raft.BasicStatus()
 	leader := s.RaftState == raft.StateLeader
-	if l := g.lead; l != nil && (!leader || s.Term != l.term || l.phase == transferring && s.LeadTransferee == raft.None) {
+	if l := g.lead; l != nil && (!leader || s.Term != l.term || l.phase == transferring && s.LeadTransferee == raft.None ||
+		l.readOnlyAt != 0 && s.Commit > l.readOnlyAt) {
 		g.endLeadership()
 	}
 	if !leader {
@@ -112,7 +116,7 @@ func (l *leadership) abandon(reason string) {
 // whenIdle is called when Raft has no more output, so that l.last is the true end of the log.
 func (l *leadership) whenIdle() {
 	if l.phase == catchingUp && l.applied == l.last {
-		l.startFork()
+		l.startFork(nil)
 	}
 	for len(l.barriers) > 0 && l.barriers[0].index <= l.applied.index {
 		done := l.barriers[0].done
@@ -130,7 +134,20 @@ func (g *group) addBarrier(done chan<- error) {
 	g.lead.barriers, g.touched = append(g.lead.barriers, barrier{g.state.Commit, done}), true
 }
 
-func (l *leadership) startFork() {
+// serveReads forks the committed data if failed disks keep the rest of the log from being committed. Heartbeats need no
+// disk, so a majority can still confirm reads. The fork ends at the next commit, before any later round.
+func (l *leadership) serveReads(t *Topology) {
+	if l.phase != catchingUp || l.applied == l.last || l.applied != (entryID{l.term, l.state.Commit}) {
+		return
+	}
+	if reason := t.diskOutage(l.shard); reason != "" {
+		l.readOnlyAt = l.applied.index
+		l.startFork(arg.Error{Code: "CLUSTERDOWN", Text: fmt.Sprintf("Shard %d is read-only: %s", l.shard, reason)})
+	}
+}
+
+// startFork creates the fork in the background. If readOnly is not nil, writes fail with it.
+func (l *leadership) startFork(readOnly error) {
 	n, front := l.node, l.node.cfg.Front
 	l.phase = forking
 	l.data.submit(func() error {
@@ -144,7 +161,7 @@ func (l *leadership) startFork() {
 			l.fork, l.journal = fork, journal.New(front.Clock(), &n.broker, n.signal)
 			l.inheritOptions()
 			l.limitLevel(n.Topology())
-			fork.Lead(l.journal, l.journal, front.Log())
+			fork.LeadReadOnly(l.journal, l.journal, front.Log(), readOnly)
 			l.phase, n.changed = serving, true
 		})
 		return nil
@@ -172,6 +189,8 @@ func (l *leadership) startRound() {
 	switch data := l.journal.Take(); {
 	case len(data) == 0:
 		l.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, l.rounds))
+	case l.readOnlyAt != 0:
+		l.abandon("the shard is read-only")
 	case len(data) > maxEntryBytes:
 		l.abandon("concurrent transactions changed more than 1 GiB")
 	case l.raft.Propose(data) != nil:
@@ -241,7 +260,8 @@ func (l *leadership) tick(t *Topology) {
 		l.limitLevel(t)
 		l.journal.Flush()
 	}
-	if l.measureProgress(t); l.phase <= serving {
+	l.serveReads(t)
+	if l.measureProgress(t); l.phase <= serving && l.readOnlyAt == 0 {
 		l.reconcile(t)
 	}
 }

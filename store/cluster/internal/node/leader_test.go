@@ -186,10 +186,14 @@ func TestFullDisks(t *testing.T) {
 		second.faults.Inject(full)
 		require.ErrorIs(t, s.finish(s.record(second.fork(0), incr)), engine.ErrUnknown)
 		s.run(5 * time.Second)
+		require.Equal(t, "2", s.do(get), "reads return the committed data")
+		require.ErrorContains(t, s.finish(s.record(second.fork(0), incr)), syscall.ENOSPC.Error())
 		s.each(func(m *machine) {
-			require.Contains(t, m.View().Shards[0].Down, syscall.ENOSPC.Error())
+			require.Contains(t, m.problems(), "shard 0 is read-only")
 			m.faults.Inject(nil)
 		})
+		s.settle()
+		require.Equal(t, "4", s.do(incr), "the write with an unknown outcome is committed")
 		s.verify()
 	})
 }

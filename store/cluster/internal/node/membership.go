@@ -79,7 +79,7 @@ func (l *leadership) caughtUp(member uint64) bool {
 
 // reconcile takes the next step toward the planned members and leader of the shard.
 func (l *leadership) reconcile(t *Topology) {
-	if !t.node(l.node.id).eligible() && l.resign(t) {
+	if !t.node(l.node.id).eligible() && t.diskOutage(l.shard) == "" && l.resign(t) { // an election needs disks
 		return
 	}
 	if l.phase != serving || l.changing() || !slices.Equal(l.config.Voters, t.shards[l.shard].config.Voters) {

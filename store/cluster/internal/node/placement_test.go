@@ -64,6 +64,16 @@ func TestYoungNodesGetNoMajority(t *testing.T) {
 	})
 }
 
+func TestYoungNodeWithDirectoryIsReplacedSoon(t *testing.T) {
+	scenario(t, simOptions{shards: 4, durable: true, replaceAfter: 600 * ElectionTimeout}, func(t *testing.T, s *sim) {
+		added := s.join(1, nil)[0]
+		require.Positive(t, added.votes())
+		added.crash()
+		s.run(15 * time.Second)
+		require.Equal(t, s.shards*s.copies, countVotes(s.running()))
+	})
+}
+
 func TestNonVoterNeverVotes(t *testing.T) {
 	simulate(t, testenv.Seed(t), simOptions{nodes: 5, shards: 3, everywhere: true}, func(s *sim) {
 		nonVoters := s.machines[:2]

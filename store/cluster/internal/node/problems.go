@@ -83,6 +83,8 @@ func (t *Topology) shardProblems(list *problemList, shard int) {
 		list.addf("this node cannot reach the leader of shard %d, although other nodes can; check the network", shard)
 	case outage != "":
 		list.addf("shard %d is unavailable: %s", shard, outage)
+	case s.leader != nil && t.diskOutage(shard) != "":
+		list.addf("shard %d is read-only: %s", shard, t.diskOutage(shard))
 	case t.now-s.served > stallTimeout:
 		list.addf("shard %d has had no reachable leader for ten election timeouts", shard)
 	case t.now-s.inSync > stallTimeout:
@@ -106,15 +108,25 @@ func (t *Topology) Outage(shard int) string {
 	case len(t.shards[shard].config.Voters) == 0:
 		return "no reachable node has a copy"
 	}
-	config := &t.shards[shard].config
-	for member := range members(config) {
-		if node := t.node(protocol.NodeOf(member)); node.reachable && node.Fault != "" && isVoter(config, member) {
-			return fmt.Sprintf("no majority: the node at %s cannot write to its disk: %s", node.Addr, node.Fault)
-		}
+	if reason := t.diskOutage(shard); reason != "" {
+		return reason
 	}
+	config := &t.shards[shard].config
 	voters := slices.Concat(config.Voters, config.LearnersNext)
 	return fmt.Sprintf("no majority: %d of %d voters are reachable; start the missing nodes or, if their data is lost, "+
 		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
+}
+
+// diskOutage describes a failed disk that leaves a shard without a majority for writes, or returns the empty string.
+func (t *Topology) diskOutage(shard int) string {
+	config := &t.shards[shard].config
+	for member := range members(config) {
+		node := t.node(protocol.NodeOf(member))
+		if node.reachable && node.Fault != "" && isVoter(config, member) && !t.hasMajority(shard, (*nodeInfo).healthy) {
+			return fmt.Sprintf("no majority: the node at %s cannot write to its disk: %s", node.Addr, node.Fault)
+		}
+	}
+	return ""
 }
 
 // starting reports whether the node has joined so recently that running peers may not have reported to it yet.

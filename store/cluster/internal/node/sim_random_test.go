@@ -139,7 +139,7 @@ func (f *faults) inject() {
 }
 
 func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
-	switch f.rng.IntN(5) {
+	switch f.rng.IntN(6) {
 	case 0:
 		f.each((*machine).crash)
 		return func() { f.each((*machine).start) }
@@ -154,6 +154,11 @@ func (f *faults) injectDurable(m *machine, disk *vfs.Faults) (end func()) {
 		m.crash()
 		m.start()
 		return func() { m.setFull(false); m.start() }
+	case 4:
+		for _, m := range f.running() {
+			m.setFull(true)
+		}
+		return func() { f.each(func(m *machine) { m.setFull(false); m.start() }) }
 	}
 	disk.Inject(vfs.Fail(syscall.ENOSPC, vfs.OpWrite, vfs.OpCreate))
 	return func() { disk.Inject(nil); m.start() }

@@ -199,6 +199,13 @@ type process struct {
 	node *Node
 }
 
+func (s *sim) replacementDelay(durable bool) Ticks {
+	if s.durable && !durable {
+		return min(s.replaceAfter, 10*ElectionTimeout)
+	}
+	return s.replaceAfter
+}
+
 func (m *machine) start() {
 	if m.Node != nil {
 		return
@@ -206,7 +213,7 @@ func (m *machine) start() {
 	s, p := m.sim, &process{machine: m}
 	cfg := Config{
 		Addr: m.addr, Size: max(s.nodes/2+1, min(s.nodes, 3)), Shards: s.shards, Copies: s.copies, Everywhere: s.everywhere,
-		ReplaceAfter: func(bool) Ticks { return s.replaceAfter }, RetainBytes: 2000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
+		ReplaceAfter: s.replacementDelay, RetainBytes: 2000, CheckpointBytes: cmp.Or(s.checkpointBytes, 4000),
 		Front: engine.New(engine.Options{Databases: 1, Stripes: 1, Clock: p}), Network: p, Go: p.spawn,
 		Rand: rand.New(rand.NewPCG(s.rng.Uint64(), 0)), OnGap: func() { m.gaps++ },
 		NonVoter: m.nonVoter, AutoRecover: s.autoRecover, MaxLevel: m.maxLevel, HandoverTimeout: 20 * ElectionTimeout,

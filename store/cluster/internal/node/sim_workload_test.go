@@ -121,7 +121,7 @@ func (s *sim) record(fork *engine.Engine, hc history.Call) *call {
 		}
 		if fmt.Fprint(s.trace, op); err == nil || op.Unknown {
 			s.history = append(s.history, op)
-		} else {
+		} else if !mayWrite || !strings.Contains(err.Error(), "is read-only") {
 			require.ErrorIs(s.t, err, engine.ErrNotLeader)
 		}
 	}
