@@ -107,5 +107,5 @@ func goTool(t *testing.T, source, name, command string, flags ...string) string 
 	run.Dir = root
 	out, err := run.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	return string(out)
+	return regexp.MustCompile(`(?m)^go: downloading .*\n`).ReplaceAllString(string(out), "")
 }
