@@ -52,9 +52,10 @@ func (n *Node) announce(change func()) {
 // handoverTimeout is how long a closing node waits for progress.
 const handoverTimeout = 20 * time.Second
 
-// Close stops the node without failing calls on other nodes. It first hands over the leadership of its shards. A node
-// without a directory also hands over its copies. A node with a directory does so only for shards that would otherwise
-// lose their majority. If no node can take over, as when the whole cluster stops, Close does not wait.
+// Close stops the node gracefully. It first hands over the leadership of its shards. A node without a directory also
+// hands over its copies. A node with a directory does so only for shards that would otherwise lose their majority, and
+// only to other nodes with directories. If no node can take over, as when the whole cluster stops, Close does not wait,
+// and logs a warning if that loses data or leaves running nodes without a majority.
 //
 // Close gives up after 20 seconds without progress, and then returns [ErrHandover] if a shard is left without a
 // majority. It also returns an error if files in the directory have been removed or replaced. In any case the node has

@@ -52,8 +52,9 @@ type Options struct {
 	// all nodes, and ten times the round-trip time or more. The default is 1 second.
 	Timeout time.Duration
 	// ReplaceAfter is how long a node may be unreachable before its copies are recreated on other nodes. A node that
-	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory, unless that
-	// node is not a founder and ran for less than 30 election timeouts.
+	// joins ends the wait. The default is 10 seconds, and 10 minutes for a node that has a directory. Such a node also
+	// gets only 10 seconds if another was closed at the same time, or if it is not a founder and ran for less than 30
+	// election timeouts.
 	ReplaceAfter time.Duration
 	// AutoRecover makes a shard that has had no majority for ReplaceAfter restart from its best reachable copy, or
 	// empty, as with [Node.Recover]. It must be set on every node, and cannot be combined with Dir.

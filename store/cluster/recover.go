@@ -20,7 +20,8 @@ type RecoveredShard struct {
 //
 // Recover loses the acknowledged writes that only the missing nodes have. Call it only when they are stopped and their
 // data is lost for good, and after starting all nodes that still have data. The missing nodes should return only with
-// empty directories: otherwise they can serve their old copies until they reach a recovered node, and then discard them.
+// empty directories: one that returns alone discards its copy, but a majority serves its old data again, which the
+// status reports as a conflict.
 func (n *Node) Recover(ctx context.Context) ([]RecoveredShard, error) {
 	losses, err := n.findLosses(ctx)
 	if err != nil {

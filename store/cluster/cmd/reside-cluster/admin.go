@@ -101,6 +101,9 @@ func (a *app) backup() *cli.Command {
 		for _, shard := range result.Stale {
 			a.Notef("warning: shard %d was saved from a copy that may lack acknowledged writes", shard)
 		}
+		for _, problem := range s.status.Problems {
+			a.Notef("warning: %s", problem)
+		}
 		if s.arg == "-" {
 			return nil
 		}
@@ -121,6 +124,9 @@ func (a *app) saveBackup(ctx context.Context, s *session, allowStale bool) (resu
 	}
 	defer func() { _ = response.Close() }()
 	in := bufio.NewReader(response)
+	if _, err := in.Peek(1); err != nil {
+		return result, a.requestError("backup", err)
+	}
 	if allowStale {
 		line, err := in.ReadSlice('\n')
 		if err = cmp.Or(err, json.Unmarshal(line, &result.Stale)); err != nil {

@@ -8,6 +8,7 @@
 //	NODE                          the manifest
 //	raft-log-<...>.rlog           a log segment, in the format of package appendlog
 //	raft-snapshot-<number>.rsnap  a snapshot, whose contents are opaque to this package
+//	raft-conflict-<epoch>         an empty file that records a conflict with that epoch, in hexadecimal
 //
 // Each file is created with the suffix ".tmp", synced and renamed. The prefix "raft-" keeps a standalone store and its
 // repair tools from treating the files as their own. Files with other names are ignored.

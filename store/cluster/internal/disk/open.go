@@ -25,8 +25,9 @@ const defaultSegmentSize = 16 << 20
 
 // Contents is the state that Open has recovered. The caller owns it.
 type Contents struct {
-	Identity []byte // nil in a new directory
-	Shards   map[int]*Shard
+	Identity  []byte // nil in a new directory
+	Shards    map[int]*Shard
+	Conflicts []uint64 // see AddConflict
 }
 
 // ErrStandalone is returned by Open for a directory that store.Open has created.
@@ -76,6 +77,7 @@ func (d *Dir) load(ctx context.Context, files []string, c *Contents) error {
 		return err
 	}
 	d.identity, c.Identity, d.segments = m.identity, slices.Clone(m.identity), m.segments
+	c.Conflicts = conflicts(files)
 	apply := func(u *Update, after int64) {
 		if c.Shards[u.Shard] == nil {
 			c.Shards[u.Shard] = new(Shard)

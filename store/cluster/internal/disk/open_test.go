@@ -40,7 +40,7 @@ func checkSample(t *testing.T, dir vfs.FS) {
 	for i := range uint64(5) {
 		want.Entries = append(want.Entries, entry(3+i, 250)...)
 	}
-	require.Equal(t, Contents{[]byte("node"), map[int]*Shard{0: &want}}, c)
+	require.Equal(t, Contents{Identity: []byte("node"), Shards: map[int]*Shard{0: &want}}, c)
 	require.Equal(t, "2", readSnapshot(t, d, want.Snapshot.File))
 	require.NoError(t, d.Close())
 }

@@ -88,7 +88,9 @@ func (g *group) yield(t *Topology) bool {
 	alive, auto := t.alive(g.shard, g.epoch), t.autoRecover()
 	if alive {
 		g.unchallenged = t.now
-		g.refuse(latest, auto)
+	}
+	if alive && !auto {
+		g.refuse(latest)
 	}
 	waited := t.now-g.unchallenged > yieldDelay
 	switch empty := g.last.index == 0; {
@@ -97,7 +99,7 @@ func (g *group) yield(t *Topology) bool {
 		g.discard(others[lowestAlive])
 	case latest < g.epoch || !waited:
 		return false
-	case empty, latest > g.refused && t.now > stallTimeout && g.hasFellowIn(t, latest):
+	case empty, !slices.Contains(g.node.refused, latest) && t.now > stallTimeout && g.hasFellowIn(t, latest):
 		g.discard(latest)
 	default:
 		return false
@@ -105,12 +107,24 @@ func (g *group) yield(t *Topology) bool {
 	return true
 }
 
-// refuse records that the member's group has a majority beside the given epoch.
-func (g *group) refuse(epoch uint64, auto bool) {
-	if epoch > max(g.epoch, g.refused) && !auto {
-		g.refused = epoch
-		g.node.log(slog.LevelError, "shard was recovered elsewhere, but still has its majority here; both keep their data", "shard", g.shard)
+// refuse records that the member's group has a majority beside the given epoch. The record is durable, because the
+// nodes of that majority may restart one by one.
+func (g *group) refuse(epoch uint64) {
+	n := g.node
+	if epoch < g.epoch || slices.Contains(n.refused, epoch) {
+		return
 	}
+	n.refused = append(n.refused, epoch)
+	n.log(slog.LevelError, "shard was recovered elsewhere, but still has its majority here; both keep their data", "shard", g.shard)
+	if n.cfg.Dir == nil {
+		return
+	}
+	n.spawn(func() error {
+		if err := n.cfg.Dir.AddConflict(epoch); err != nil {
+			n.log(slog.LevelError, "cannot record the conflict; resolve it before this node restarts", "shard", g.shard, "error", err)
+		}
+		return nil
+	})
 }
 
 // hasFellowIn reports whether the node of another member of g's group is in the given epoch.

@@ -36,8 +36,7 @@ type group struct {
 	voteAt       Ticks // nor does it vote before this one
 	snapshots    snapshots
 
-	unchallenged Ticks  // the last time at which the group had a majority, or no node was in another epoch
-	refused      uint64 // the latest epoch beside which the group has had a majority
+	unchallenged Ticks // the last time at which the group had a majority, or no node was in another epoch
 
 	corruption string // see quarantine
 	touched    bool   // Raft may have output

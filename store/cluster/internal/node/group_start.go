@@ -167,7 +167,7 @@ func (g *group) discard(epoch uint64) {
 	case epoch == g.epoch:
 		n.log(slog.LevelInfo, "copy deleted", "shard", g.shard)
 	default:
-		n.log(slog.LevelWarn, "copy deleted, because the shard was recovered from another node", "shard", g.shard)
+		n.log(slog.LevelWarn, "copy deleted, because the shard continues from another copy after a recovery", "shard", g.shard)
 	}
 	g.data.discard()
 	g.replace(s)

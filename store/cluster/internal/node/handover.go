@@ -157,20 +157,39 @@ func (t *Topology) dispensable(shard int) (members []uint64) {
 	return members
 }
 
-// CheckHandover returns ErrHandover if stopping now leaves a shard without a majority that a handover could have saved.
-// It logs that, and also the loss of a majority that no node could prevent.
-func (n *Node) CheckHandover(t *Topology) error {
-	var unfinished, unavoidable []int
-	for shard, s := range t.shards {
-		if t.needed(shard) {
-			unfinished = append(unfinished, shard)
-		} else if s.atRisk && isVoter(&s.config, t.self.Copies[shard].Member) && t.countNodes((*nodeInfo).up) > 0 {
-			unavoidable = append(unavoidable, shard)
+// selectShards returns the shards that satisfy ok.
+func (t *Topology) selectShards(ok func(shard int) bool) (shards []int) {
+	for shard := range t.shards {
+		if ok(shard) {
+			shards = append(shards, shard)
 		}
 	}
-	if len(unavoidable) > 0 {
-		n.log(slog.LevelWarn, "shards have no majority without this node, and no node can take over", "shards", fmt.Sprint(unavoidable))
+	return shards
+}
+
+// logUnavoidable logs the harm that stopping this node does, and that no other node can prevent.
+func (n *Node) logUnavoidable(t *Topology) {
+	others := t.countNodes((*nodeInfo).up) > 0
+	shards := t.selectShards(func(shard int) bool {
+		s, own := &t.shards[shard], &t.self.Copies[shard]
+		return s.atRisk && isVoter(&s.config, own.Member) && !t.needed(shard) && (others || own.Keys > 0)
+	})
+	switch list := fmt.Sprint(shards); {
+	case len(shards) == 0:
+	case others && t.self.Durable:
+		n.log(slog.LevelWarn, "shards have no majority without this node, and no node with a directory can take over", "shards", list)
+	case others:
+		n.log(slog.LevelWarn, "shards have no majority without this node, and no node can take over", "shards", list)
+	case !t.self.Durable:
+		n.log(slog.LevelWarn, "discarding data, because this node has no directory and no other node stays", "shards", list)
 	}
+}
+
+// CheckHandover returns ErrHandover if stopping now leaves a shard without a majority that a handover could have saved.
+// It logs that, and also the losses that no node could prevent.
+func (n *Node) CheckHandover(t *Topology) error {
+	n.logUnavoidable(t)
+	unfinished := t.selectShards(t.needed)
 	if len(unfinished) == 0 {
 		return nil
 	}

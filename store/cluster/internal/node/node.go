@@ -36,6 +36,7 @@ type Node struct {
 	identity        protocol.Identity
 	state           protocol.State
 	groups          []*group // indexed by shard; empty until the node is Active
+	refused         []uint64 // the epochs beside which one of the groups has had a majority
 	spareInbox      []event
 	stale           bool // the topology must be rebuilt
 	changed         bool // the node's own report must also be sent
@@ -62,7 +63,7 @@ type event struct {
 
 // New returns a node with the given contents of cfg.Dir. It does not use the network yet.
 func New(ctx context.Context, cfg Config, stored disk.Contents) (*Node, error) {
-	n := &Node{cfg: cfg, run: cfg.Rand.Uint64(), wake: make(chan struct{}, 1)}
+	n := &Node{cfg: cfg, run: cfg.Rand.Uint64(), wake: make(chan struct{}, 1), refused: stored.Conflicts}
 	if err := n.loadIdentity(stored.Identity); err != nil {
 		return nil, err
 	}
@@ -208,6 +209,7 @@ func (n *Node) tick() {
 	}
 	n.enforceLevel(n.Topology())
 	n.autoRecover(n.Topology())
+	n.logUnready(n.Topology())
 	if n.identity.Phase != protocol.Active {
 		n.found()
 		n.logWaiting()

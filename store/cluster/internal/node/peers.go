@@ -31,6 +31,7 @@ type peer struct {
 	published  uint64      // the sequence number of its last published message
 	version    int         // of the protocol on the link to it, while it is connected
 	readyFirst bool        // its run was ready before it first reported to this node
+	retired    bool        // see markRetired
 	applied    []highWater // indexed by shard
 	out        [transport.Lanes][]byte
 }
@@ -84,7 +85,7 @@ func (n *Node) handleReport(p *peer, run uint64, r *protocol.Report) {
 	if run != p.run {
 		n.setReachable(p, false) // it has restarted
 		n.broker.checkLast(p)
-		p.run, p.published, p.readyFirst = run, 0, r.WasReady || !r.Extended
+		p.run, p.published, p.retired, p.readyFirst = run, 0, false, r.WasReady || !r.Extended
 	} else if p.report != nil && r.Seq <= p.report.Seq {
 		return
 	}
@@ -112,12 +113,24 @@ func (n *Node) setReachable(p *peer, reachable bool) {
 	case !n.inCluster(p):
 	case p.report.State == protocol.Closed:
 		n.log(slog.LevelInfo, "node has closed", args...)
+		n.markRetired()
 		if !p.report.Extended { // otherwise see checkLast
 			n.cfg.OnGap()
 		}
 	default:
 		n.log(slog.LevelWarn, "node is unreachable", args...)
 		n.cfg.OnGap()
+	}
+}
+
+// markRetired marks the closed peers that have directories, if there are several. A rolling restart closes one node at a
+// time, so these have probably been replaced or scaled away.
+func (n *Node) markRetired() {
+	closed := slices.DeleteFunc(slices.Clone(n.peers.list), func(p *peer) bool {
+		return !n.inCluster(p) || p.report.State != protocol.Closed || !p.report.Durable || p.report.NonVoter
+	})
+	for _, p := range closed {
+		p.retired = p.retired || len(closed) > 1
 	}
 }
 

@@ -74,6 +74,31 @@ func TestYoungNodeWithDirectoryIsReplacedSoon(t *testing.T) {
 	})
 }
 
+func TestNodesThatCloseTogetherAreReplacedSoon(t *testing.T) {
+	scenario(t, simOptions{nodes: 6, shards: 3, durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
+		roles := s.byRole()
+		roles[0].close()
+		s.run(2 * time.Minute)
+		require.Less(t, countVotes(s.running()), s.shards*s.copies, "a single node may be restarting")
+		require.NoError(t, s.close(roles[1:3]...))
+		s.run(15 * time.Second)
+		require.Equal(t, s.shards*s.copies, countVotes(s.running()))
+	})
+}
+
+func TestRollingRestartAfterRemovalOfOneNode(t *testing.T) {
+	scenario(t, simOptions{nodes: 4, shards: 4, durable: true, replaceAfter: never}, func(_ *testing.T, s *sim) {
+		s.machines[3].close()
+		s.run(2 * time.Minute)
+		for _, m := range s.running() {
+			m.close()
+			s.run(time.Second)
+			m.start()
+			s.await("readiness", func() bool { return m.Topology().Ready() })
+		}
+	})
+}
+
 func TestNonVoterNeverVotes(t *testing.T) {
 	simulate(t, testenv.Seed(t), simOptions{nodes: 5, shards: 3, everywhere: true}, func(s *sim) {
 		nonVoters := s.machines[:2]

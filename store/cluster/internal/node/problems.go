@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
@@ -75,8 +76,10 @@ func (t *Topology) votes(node *nodeInfo) bool {
 func (t *Topology) shardProblems(list *problemList, shard int) {
 	s := &t.shards[shard]
 	if t.now-s.united > yieldDelay+ElectionTimeout {
-		list.addf("shard %d has conflicting data on this node and at %s, because one of them was recovered without the other; "+
-			"stop all nodes with the unwanted data, and then start them with empty directories", shard, t.conflicting(shard).Addr)
+		other := t.conflicting(shard).Copies[shard].Epoch
+		list.addf("shard %d has conflicting data: an older group at %s, and a recovered copy at %s; back up both sides, "+
+			"stop all nodes of the unwanted one, and then start them with empty directories",
+			shard, t.addrsIn(shard, min(s.epoch, other)), t.addrsIn(shard, max(s.epoch, other)))
 	}
 	switch outage := t.Outage(shard); {
 	case t.now-t.attached > ElectionTimeout && !t.self.Copies[shard].Routed && t.servedElsewhere(shard):
@@ -94,6 +97,17 @@ func (t *Topology) shardProblems(list *problemList, shard int) {
 	}
 }
 
+// addrsIn lists the addresses of the reachable nodes that are in an epoch of a shard.
+func (t *Topology) addrsIn(shard int, epoch uint64) string {
+	var addrs []string
+	for _, node := range t.nodes {
+		if node.reachable && node.Copies[shard].Epoch == epoch {
+			addrs = append(addrs, node.Addr)
+		}
+	}
+	return strings.Join(addrs, " and ")
+}
+
 // Outage returns the reason why a shard cannot get a leader, or the empty string if it has one or one is expected.
 func (t *Topology) Outage(shard int) string {
 	switch {
@@ -104,7 +118,7 @@ func (t *Topology) Outage(shard int) string {
 	case t.shards[shard].leader != nil || t.starting() || t.hasMajority(shard, (*nodeInfo).healthy):
 		return ""
 	case t.superseded(shard):
-		return "it has been recovered without this node"
+		return "it has been recovered, and this node has not joined the new group"
 	case len(t.shards[shard].config.Voters) == 0:
 		return "no reachable node has a copy"
 	}
@@ -113,8 +127,11 @@ func (t *Topology) Outage(shard int) string {
 	}
 	config := &t.shards[shard].config
 	voters := slices.Concat(config.Voters, config.LearnersNext)
-	return fmt.Sprintf("no majority: %d of %d voters are reachable; start the missing nodes or, if their data is lost, "+
-		"recover the cluster", t.count(shard, voters, isReachable), len(voters))
+	remedy := "start the missing nodes or, if their data is lost, recover the cluster"
+	if t.autoRecover() && t.countNodes((*nodeInfo).eligible) > 0 {
+		remedy = "it will recover by itself after ReplaceAfter"
+	}
+	return fmt.Sprintf("no majority: %d of %d voters are reachable; %s", t.count(shard, voters, isReachable), len(voters), remedy)
 }
 
 // diskOutage describes a failed disk that leaves a shard without a majority for writes, or returns the empty string.

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/residedb/reside/store/cluster/internal/protocol"
 )
@@ -24,6 +26,19 @@ func (n *Node) updateReadiness(t *Topology) {
 	}
 	if !n.wasReady && t.hasOwnCopies() && n.mayBecomeReady(t) {
 		n.wasReady, t.self.WasReady, n.changed = true, true, true
+		if !t.self.Durable && !t.self.NonVoter && t.placement().Shards[0].Disks >= n.cfg.Copies {
+			n.log(slog.LevelWarn, "this node has no directory, so it cannot take the votes of the others; set Dir or NonVoter")
+		}
+	}
+}
+
+// logUnready periodically logs the problems of a node that has joined, but does not become ready.
+func (n *Node) logUnready(t *Topology) {
+	if n.wasReady || len(t.shards) == 0 || (t.now-t.joined)%(6*stallTimeout) != stallTimeout {
+		return
+	}
+	if problems := t.problems(); len(problems) > 0 {
+		n.log(slog.LevelWarn, "node is not ready yet", "problems", strings.Join(problems, "; "))
 	}
 }
 

@@ -120,6 +120,29 @@ func TestMajorityDoesNotYieldToRecovery(t *testing.T) {
 	}
 }
 
+func TestConflictOutlastsRestart(t *testing.T) {
+	scenario(t, simOptions{durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
+		roles := s.byRole()
+		majority, alone := roles[:2], roles[2]
+		s.isolate(alone)
+		s.do(incr)
+		s.run(5 * time.Second)
+		alone.Recover(alone.Topology().Losses())
+		s.run(5 * time.Second)
+		clear(s.cut)
+		s.run(5 * time.Second)
+		require.Contains(t, roles[0].problems(), "a recovered copy at "+alone.addr)
+		require.NoError(t, s.close(majority...))
+		for _, m := range majority {
+			m.start()
+			s.run(20 * time.Second)
+		}
+		alone.wipe()
+		s.found()
+		require.Equal(t, "2", s.do(incr))
+	})
+}
+
 func TestCopyDoesNotYieldToEmptyRecovery(t *testing.T) {
 	scenario(t, simOptions{nodes: 4, durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
 		s.do(incr)

@@ -60,6 +60,7 @@ func deploy(s *sim, run func(*orchestrator), crash bool) {
 		s.requireNoUnknown()
 	}
 	s.loaded = false
+	s.run(s.exportTime) // a snapshot for a terminated pod may still fail
 	s.await("the replacement of terminated pods", func() bool { return s.find(func(m *machine) bool { return m.problems() != "" }) == nil })
 	s.verify()
 }

@@ -162,11 +162,11 @@ func (t *Topology) straggler(shard int) *nodeInfo {
 }
 
 // gone reports whether a peer that has reported is not expected to keep its copies. A node that stopped soon after its
-// start, as in a release that was withdrawn, is given no more time than one without a directory.
+// start, as in a release that was withdrawn, is given no more time than one without a directory. Nor is a retired one.
 func (n *Node) gone(p *peer) bool {
 	r := p.report
 	return r.State == protocol.Leaving || r.State == protocol.Closed && !r.Durable ||
-		(!p.reachable || r.Fault != "") && n.now-p.healthy > n.cfg.ReplaceAfter(r.Durable && !r.Young)
+		(!p.reachable || r.Fault != "") && n.now-p.healthy > n.cfg.ReplaceAfter(r.Durable && !r.Young && !p.retired)
 }
 
 // hasReplacement reports whether a new node seems to have been started in place of an unreachable one, which is then
