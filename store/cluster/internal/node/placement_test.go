@@ -139,6 +139,7 @@ func TestRestartedFounderRejoins(t *testing.T) {
 		s.isolate(founder)
 		founder.start()
 		s.run(time.Second / 2) // the others wait this long before they connect again
+		require.Zero(t, founder.identity.Cluster.ID)
 		clear(s.cut)
 		s.verify()
 		require.False(t, slices.Contains(founder.identity.Cluster.Founders, founder.id))
