@@ -137,6 +137,7 @@ func TestRestartedFounderRejoins(t *testing.T) {
 		s.join(2, nil)
 		founder.crash()
 		s.isolate(founder)
+		s.run(time.Second) // reports in flight are lost
 		founder.start()
 		s.run(time.Second / 2) // the others wait this long before they connect again
 		require.Zero(t, founder.identity.Cluster.ID)
