@@ -90,7 +90,9 @@ func (g *group) yield(t *Topology) bool {
 		g.unchallenged = t.now
 	}
 	if alive && !auto {
-		g.refuse(latest)
+		for _, epoch := range others {
+			g.refuse(epoch)
+		}
 	}
 	waited := t.now-g.unchallenged > yieldDelay
 	switch empty := g.last.index == 0; {

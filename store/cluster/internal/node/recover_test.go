@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"slices"
 	"testing"
 	"time"
 
@@ -120,27 +121,36 @@ func TestMajorityDoesNotYieldToRecovery(t *testing.T) {
 	}
 }
 
-func TestConflictOutlastsRestart(t *testing.T) {
-	scenario(t, simOptions{durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
-		roles := s.byRole()
-		majority, alone := roles[:2], roles[2]
-		s.isolate(alone)
-		s.do(incr)
-		s.run(5 * time.Second)
-		alone.Recover(alone.Topology().Losses())
-		s.run(5 * time.Second)
-		clear(s.cut)
-		s.run(5 * time.Second)
-		require.Contains(t, roles[0].problems(), "a recovered copy at "+alone.addr)
-		require.NoError(t, s.close(majority...))
-		for _, m := range majority {
-			m.start()
-			s.run(20 * time.Second)
-		}
-		alone.wipe()
-		s.found()
-		require.Equal(t, "2", s.do(incr))
-	})
+func TestConflictsOutlastRestart(t *testing.T) {
+	for remaining := range 2 {
+		scenario(t, simOptions{nodes: 5, copies: 5, durable: true, replaceAfter: never}, func(t *testing.T, s *sim) {
+			roles := s.byRole()
+			majority, recovered := roles[:3], roles[3:]
+			for _, m := range recovered {
+				s.isolate(m)
+				s.run(5 * time.Second)
+				m.Recover(m.Topology().Losses())
+			}
+			s.do(incr, recovered...)
+			s.run(5 * time.Second)
+			slices.SortFunc(recovered, func(a, b *machine) int { return cmp.Compare(b.groups[0].epoch, a.groups[0].epoch) })
+			for _, hidden := range [][]*machine{recovered[1:], nil} { // the majority meets the later epoch first
+				clear(s.cut)
+				s.isolate(hidden...)
+				s.run(5 * time.Second)
+			}
+			require.Contains(t, majority[0].problems(), "a recovered copy at ")
+			require.NoError(t, s.close(majority...))
+			recovered[1-remaining].wipe()
+			for _, m := range majority {
+				m.start()
+				s.run(20 * time.Second)
+			}
+			recovered[remaining].wipe()
+			s.found()
+			require.Equal(t, "2", s.do(incr))
+		})
+	}
 }
 
 func TestCopyDoesNotYieldToEmptyRecovery(t *testing.T) {
