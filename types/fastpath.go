@@ -10,8 +10,8 @@ import (
 )
 
 // fastBytes returns the encoding of v, whose format is f, without allocating. For a string or byte slice the result
-// aliases v; for an integer it is decimal text written into the buffer number. ok is false if the fast path cannot
-// be used: for other formats, for a value that is too long, and if h is in a transaction.
+// aliases v; for an integer it is decimal text written into the buffer number. ok is false for a value that is too
+// long, if h is in a transaction, and for other formats, which reach the fast path through command.Value.
 func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok bool) {
 	switch f {
 	case formatString:

@@ -10,13 +10,8 @@ import (
 // This file has the fast paths of Hash, which need no transaction. If handled is false, nothing has happened and
 // the caller must run the command.
 
-func (h *Hash[F, V]) getFast(ctx context.Context, field F) (v V, ok, handled bool, err error) {
-	var number [20]byte
-	f, handled := fastBytes(&h.handle, h.format(), field, &number)
-	if !handled {
-		return v, false, false, nil
-	}
-	value, l, handled := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), f)
+func (h *Hash[F, V]) getFast(ctx context.Context, field []byte) (v V, ok, handled bool, err error) {
+	value, l, handled := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, field)
 	if !handled {
 		return v, false, false, nil
 	}

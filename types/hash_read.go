@@ -10,15 +10,31 @@ import (
 //
 // Redis: HGET
 func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) {
-	if v, ok, handled, err := h.getFast(ctx, field); handled {
-		return v, ok, err
+	var number [20]byte
+	f, tried := fastBytes(&h.handle, h.format(), field, &number)
+	if tried {
+		if v, ok, handled, err := h.getFast(ctx, f); handled {
+			return v, ok, err
+		}
 	}
-	var r decoder[V]
+	return h.get(ctx, field, !tried && h.tgt.Tx == nil)
+}
+
+// get encodes field and runs HGET. If fast is set, it tries the fast path first.
+func (h *Hash[F, V]) get(ctx context.Context, field F, fast bool) (v V, ok bool, err error) {
 	err = h.f().encode(field, func(b []byte) error {
+		if fast {
+			if v, ok, fast, err = h.getFast(ctx, b); fast {
+				return err
+			}
+		}
+		var r decoder[V]
 		a := command.FieldArgs{Key: h.key(), Field: b}
-		return command.Do(ctx, h.tgt, command.HGet, h.key(), a, func(b []byte) error { return r.take(h.v(), b) })
+		err = command.Do(ctx, h.tgt, command.HGet, h.key(), a, func(b []byte) error { return r.take(h.v(), b) })
+		v, ok, err = r.finish(h.v(), err)
+		return err
 	})
-	return r.finish(h.v(), err)
+	return v, ok, err
 }
 
 // GetMany atomically returns the values of the fields, in argument order. O(n).

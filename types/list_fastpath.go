@@ -2,34 +2,44 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 )
 
-// pushFast is the fast path for pushing a single string outside a transaction. It returns the list's new length. If
-// ok is false, nothing has changed and the caller must use the regular command path.
+// pushFast is the fast path for pushing a single element that needs no encoding buffer. It returns the list's new
+// length. If ok is false, nothing has changed and the caller must run the command.
 func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, m engine.CommitPoint, ok bool) {
-	if len(vs) != 1 || l.format() != formatString || l.tgt.Tx != nil {
-		return 0, m, false
+	if len(vs) == 1 {
+		if b, ok := fastBytes(&l.handle, l.format(), vs[0], new([20]byte)); ok {
+			return command.PushFast(ctx, l.tgt.Engine, l.keyAt(new(engine.Key)), 0, end == Back, b)
+		}
 	}
-	v := as[string](vs[0])
-	if len(v) > engine.MaxString {
-		return 0, m, false
-	}
-	return command.PushFast(ctx, l.tgt.Engine, l.keyAt(new(engine.Key)), 0, end == Back, unsafe.Slice(unsafe.StringData(v), len(v)))
+	return 0, m, false
 }
 
-// popFast is the fast path for popping a single string outside a transaction. If ok is false, which includes a
-// missing key, nothing has happened and the caller must run the command.
-func (l *List[T]) popFast(ctx context.Context, end End) (v T, m engine.CommitPoint, ok bool) {
-	if l.format() != formatString || l.tgt.Tx != nil {
-		return v, m, false
+// popFast is the fast path for popping a single element. If handled is false, which includes a missing key, nothing has
+// happened and the caller must run the command.
+func (l *List[T]) popFast(ctx context.Context, end End) (v T, ok, handled bool, err error) {
+	k, call := l.keyAt(new(engine.Key)), l.tgt.Engine.StartFastWrite()
+	if l.format() == formatString {
+		m, ok := command.PopFast(ctx, l.tgt.Engine, k, 0, end == Back, func(b []byte) { v = as[T](string(b)) })
+		if !ok {
+			return v, false, false, nil
+		}
+		return v, true, true, l.finishWrite(ctx, call, m)
 	}
-	k, text := l.keyAt(new(engine.Key)), ""
-	m, ok = command.PopFast(ctx, l.tgt.Engine, k, 0, end == Back, func(b []byte) { text = string(b) })
-	return as[T](text), m, ok
+	var r decoder[T]
+	c := l.c()
+	m, handled := command.PopFast(ctx, l.tgt.Engine, k, 0, end == Back, func(b []byte) { err = r.take(c, b) })
+	if !handled {
+		return v, false, false, nil
+	}
+	if failed := l.finishWrite(ctx, call, m); failed != nil {
+		err = failed
+	}
+	v, ok, err = r.finish(c, err)
+	return v, ok, true, err
 }
 
 // spanFast is the fast path of Range, for use outside a transaction. It returns the elements from index first to

@@ -24,9 +24,10 @@ func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
 }
 
 func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
-	call := l.tgt.Engine.StartFastWrite()
-	if v, m, ok := l.popFast(ctx, end); ok {
-		return v, true, l.finishWrite(ctx, call, m)
+	if l.tgt.Tx == nil {
+		if v, ok, handled, err := l.popFast(ctx, end); handled {
+			return v, ok, err
+		}
 	}
 	row := command.LPop
 	if end == Back {

@@ -72,8 +72,8 @@ func (s Set[T]) change(ctx context.Context, row *command.Def[command.MembersArgs
 func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
 	var number [20]byte
 	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
-		if is, l, ok := command.AcquireMember(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), b); ok {
-			return is, s.finishRead(ctx, l.Release())
+		if is, m, ok := command.ContainsFast(ctx, s.tgt.Engine, s.keyAt(new(engine.Key)), 0, b); ok {
+			return is, s.finishRead(ctx, m.Position)
 		}
 	}
 	err = s.c().encode(v, func(b []byte) error {

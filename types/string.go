@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -40,7 +41,7 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	}
 	value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash)
 	if seen == engine.NeedsLock {
-		return s.get(ctx)
+		return s.getLocked(ctx)
 	}
 	if s.format() != formatString {
 		return s.getOther(ctx, value, at, version, seen)
@@ -124,6 +125,11 @@ func (h *handle) setEncoded(ctx context.Context, b []byte, o *SetOptions) (writt
 		if m, ok := h.tgt.Engine.SetFast(ctx, k, b, ttl, 0); ok {
 			return true, h.finishWrite(ctx, call, m)
 		}
+	} else if h.tgt.Tx == nil && h.tgt.Remote == nil {
+		call, a := h.tgt.Engine.StartFastWrite(), o.args(command.SetArgs{Key: *k, Value: b})
+		if written, m, ok := command.SetIfFast(ctx, h.tgt.Engine, &a, 0); ok {
+			return written, h.finishWrite(ctx, call, m)
+		}
 	}
 	r, err := command.Value(ctx, h.tgt, command.Set, *k, o.args(command.SetArgs{Key: *k, Value: b}))
 	return r.Written, err
@@ -168,6 +174,12 @@ func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
 // Redis: GETEX
 func (s String[T]) GetExpire(ctx context.Context, e Expiry) (v T, ok bool, err error) {
 	var r decoder[T]
+	if ttl, ok := e.ttl.Relative(); ok && s.tgt.Tx == nil && s.tgt.Remote == nil {
+		c, call := s.c(), s.tgt.Engine.StartFastWrite()
+		if _, m, ok := s.tgt.Engine.ExpireFast(ctx, s.keyAt(new(engine.Key)), ttl, 0, func(b []byte) { err = r.take(c, b) }); ok {
+			return r.finish(c, cmp.Or(s.finishWrite(ctx, call, m), err))
+		}
+	}
 	a := command.GetExArgs{Key: s.key(), TTL: e.forGetEx()}
 	err = command.Do(ctx, s.tgt, command.GetEx, s.key(), a, func(b []byte) error { return r.take(s.c(), b) })
 	return r.finish(s.c(), err)

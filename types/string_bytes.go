@@ -22,13 +22,7 @@ func (s String[T]) Size(ctx context.Context) (int64, error) {
 //
 // Redis: GET
 func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
-	if !engine.OptimisticReads && s.tgt.Tx == nil && s.tgt.Remote == nil {
-		if l, value, handled := s.tgt.Engine.ReadLocked(ctx, s.keyAt(new(engine.Key))); handled {
-			dst = append(dst, value...)
-			err = s.finishRead(ctx, l.Release())
-			return dst, value != nil && err == nil, err
-		}
-	} else if s.tgt.Tx == nil {
+	if engine.OptimisticReads && s.tgt.Tx == nil {
 		if value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash); seen != engine.NeedsLock {
 			to := append(dst, value...) //nolint:gocritic // dst must stay unchanged for the slow path
 			if ok, err = s.validateRead(ctx, at, version, seen); ok {
@@ -40,6 +34,13 @@ func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool,
 }
 
 func (s *String[T]) appendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
+	if s.tgt.Tx == nil && s.tgt.Remote == nil {
+		if l, value, handled := s.tgt.Engine.AcquireString(ctx, s.keyAt(new(engine.Key)), 0, true); handled {
+			dst = append(dst, value...)
+			err = s.finishRead(ctx, l.Release())
+			return dst, value != nil && err == nil, err
+		}
+	}
 	b = dst
 	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(value []byte) error {
 		b, ok = append(b, value...), value != nil

@@ -10,9 +10,12 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// getLocked is the fast path of Get in builds without lock-free reads. It locks the key without a transaction.
+// getLocked is the fast path of Get when a lock-free read is not possible. It locks the key without a transaction.
 func (s *String[T]) getLocked(ctx context.Context) (v T, ok bool, err error) {
-	l, value, handled := s.tgt.Engine.ReadLocked(ctx, s.keyAt(new(engine.Key)))
+	if s.tgt.Remote != nil {
+		return s.get(ctx)
+	}
+	l, value, handled := s.tgt.Engine.AcquireString(ctx, s.keyAt(new(engine.Key)), 0, true)
 	if !handled {
 		return s.get(ctx)
 	}
@@ -110,16 +113,16 @@ type multiGet struct {
 
 var multiGetPool = sync.Pool{New: func() any { return new(multiGet) }}
 
-// getManyFast is the fast path of GetMany, which reads the keys in m without locking. If handled is false, because
-// T is not a string or the lock-free read failed, the caller must run MGET instead.
+// getManyFast is the fast path of GetMany, which reads the keys in m without locking. If handled is false, the
+// caller must run MGET instead.
 func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
-	if c.format != formatString {
-		return nil, false, nil
-	}
 	m.looks = slices.Grow(m.looks[:0], len(m.keys))[:len(m.keys)]
 	defer clear(m.looks) // they refer to the store's memory
 	if !e.ReadOptimisticMany(ctx, m.keys, m.looks) {
 		return nil, false, nil
+	}
+	if c.format != formatString {
+		return getManyCopied(ctx, e, c, m)
 	}
 	list = make([]Maybe[T], len(m.looks))
 	for i := range m.looks {
@@ -134,4 +137,38 @@ func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *m
 		return nil, true, err
 	}
 	return list, true, nil
+}
+
+// getManyCopied completes getManyFast when T is not a string. It decodes copies of the values, once they are known to
+// be consistent.
+func getManyCopied[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
+	s := newScratch()
+	defer s.free()
+	size := 1 // so that an empty value is not nil
+	for i := range m.looks {
+		size += len(m.looks[i].Value)
+	}
+	if size > maxPooledScratch { // the copy would cost more than the locks
+		return nil, false, nil
+	}
+	s.buf = slices.Grow(s.buf, size)
+	for i := range m.looks {
+		var part []byte
+		if l, at := &m.looks[i], len(s.buf); l.Result == engine.Present {
+			s.buf = append(s.buf, l.Value...)
+			part = s.buf[at:]
+		}
+		s.parts = append(s.parts, part)
+	}
+	position, handled := e.ValidateMany(m.looks)
+	if !handled {
+		return nil, false, nil
+	}
+	var r listDecoder[T]
+	_ = r.take(c, s.parts)
+	list, err = r.maybes(c, e.FinishFastRead(ctx, &m.keys[0], position))
+	if err != nil {
+		err = withErrorKey(err, string(m.keys[r.first].B))
+	}
+	return list, true, err
 }

@@ -31,7 +31,7 @@ func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score flo
 }
 
 func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], handled bool, err error) {
-	if z.tgt.Tx != nil || !z.format().decodesUnderLock() {
+	if z.tgt.Tx != nil {
 		return nil, false, nil
 	}
 	var scratch [command.MaxFastRange]command.Entry

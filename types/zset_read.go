@@ -21,8 +21,8 @@ func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
 func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, err error) {
 	var number [20]byte
 	if b, ok := fastBytes(&z.handle, z.format(), member, &number); ok {
-		if score, found, l, ok := command.AcquireScore(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), b); ok {
-			return score, found, z.finishRead(ctx, l.Release())
+		if r, m, ok := command.ScoreFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b); ok {
+			return r.F, r.OK, z.finishRead(ctx, m.Position)
 		}
 	}
 	err = z.c().encode(member, func(b []byte) error {

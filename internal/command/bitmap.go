@@ -7,7 +7,6 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
-	"github.com/residedb/reside/internal/wire"
 )
 
 func bitmapDefs() []Command {
@@ -71,19 +70,18 @@ func setBit(tx *engine.Tx, a SetBitArgs) (was bool, err error) {
 }
 
 // setBitFast is the fast path of SETBIT, for an offset within the existing string.
-func setBitFast(ctx context.Context, e *engine.Engine, a *SetBitArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func setBitFast(ctx context.Context, e *engine.Engine, a SetBitArgs, accessTime uint32) (_ bool, m engine.CommitPoint, ok bool) {
 	at, bit := a.Offset/8, byte(0x80)>>(a.Offset%8)
 	c, b := e.AcquireBytes(ctx, &a.Key, event.SetBit, accessTime, func(b []byte) bool { return at < int64(len(b)) })
 	if b == nil {
-		return m, false
+		return false, m, false
 	}
 	defer c.Guard()
 	was := b[at]&bit != 0
 	if was != (a.Bit == 1) {
 		c.WriteString(&a.Key, b, int(at), []byte{b[at] ^ bit})
 	}
-	reply.Flag.Put(out, was)
-	return c.Release(), true
+	return was, c.Release(), true
 }
 
 // GetBitArgs are the arguments of GETBIT.

@@ -81,6 +81,7 @@ type Wait struct {
 type Def[A, R any] struct {
 	untyped untypedDef
 	op      func(*engine.Tx, A) (R, error)
+	fast    fastOp[A, R] // or nil
 	reply   *reply.Codec[R]
 	replyBy func(*A) *reply.Codec[R] // set instead of reply if the arguments choose the codec
 	wait    func(*A) *Wait
@@ -126,26 +127,4 @@ func withBlocking[A, R any](r *Def[A, R], waitSpec func(*A) *Wait) *Def[A, R] {
 	r.wait = waitSpec
 	r.untyped.wait = func(args anyArgs) *Wait { return waitSpec(args.(*A)) }
 	return r
-}
-
-// A fastFunc implements Keyed.RunFast for a command with arguments A.
-type fastFunc[A any] func(ctx context.Context, e *engine.Engine, a *A, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool)
-
-// withFastPath sets q as the fast path of r, which runs without a transaction, and returns r.
-//
-//go:noinline
-func withFastPath[A, R any](r *Def[A, R], q fastFunc[A]) *Def[A, R] {
-	r.untyped.fast = func(ctx context.Context, e *engine.Engine, args anyArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-		return q(ctx, e, args.(*A), accessTime, out)
-	}
-	return r
-}
-
-// replyInt finishes the fast path of a command with an integer reply. ok reports whether the fast path handled the
-// command; if so, replyInt writes n to out. It returns m and ok, so that a fastFunc can return its results directly.
-func replyInt(out *wire.Writer, n int64, m engine.CommitPoint, ok bool) (engine.CommitPoint, bool) {
-	if ok {
-		out.Int(n)
-	}
-	return m, ok
 }

@@ -141,8 +141,14 @@ func checkKeyLengths(keys []engine.Key) error {
 }
 
 // Value runs the command r with arguments a on one key, and returns its result. It may be used only for results
-// that do not alias engine memory; use Do for others.
+// that do not alias engine memory; use Do for others. It tries the fast path of r first.
 func Value[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, a A) (v R, err error) {
+	if r.fast != nil && t.Tx == nil && t.Remote == nil {
+		call := t.Engine.StartFastWrite()
+		if v, m, ok := r.fast(ctx, t.Engine, a, 0); ok {
+			return v, withKey(t.Engine.FinishFastWrite(ctx, call, &key, m), &key)
+		}
+	}
 	err = Do(ctx, t, r, key, a, func(res R) error {
 		v = res
 		return nil

@@ -47,9 +47,20 @@ func expireWalk(name string) func(*ExpireArgs, *arg.Walker) {
 func (a *ExpireArgs) SetConditions(nx, xx, gt, lt bool) { a.NX, a.XX, a.GT, a.LT = nx, xx, gt, lt }
 
 func expireDef(name, since, timeArg, summary string, unit Unit) *Def[ExpireArgs, bool] {
-	return define(Info{Name: name, Group: "generic", Since: since, Flags: Write | Fast, ACL: "keyspace",
+	return withFastPath(define(Info{Name: name, Group: "generic", Since: since, Flags: Write | Fast, ACL: "keyspace",
 		Summary: summary}, expireWalk(timeArg),
-		func(tx *engine.Tx, a ExpireArgs) (bool, error) { return expire(tx, a, unit, name) }, &reply.Flag)
+		func(tx *engine.Tx, a ExpireArgs) (bool, error) { return expire(tx, a, unit, name) }, &reply.Flag), expireFast(unit))
+}
+
+// expireFast returns the fast path for a positive TTL without conditions.
+func expireFast(unit Unit) fastOp[ExpireArgs, bool] {
+	return func(ctx context.Context, e *engine.Engine, a ExpireArgs, accessTime uint32) (_ bool, m engine.CommitPoint, ok bool) {
+		ttl, ok := TTL{unit, a.Time}.Relative()
+		if !ok || a.NX || a.XX || a.GT || a.LT {
+			return false, m, false
+		}
+		return e.ExpireFast(ctx, &a.Key, ttl, accessTime, nil)
+	}
 }
 
 // The commands that set the expiration time of a key.

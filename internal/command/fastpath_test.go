@@ -118,7 +118,8 @@ func compareFastPaths(t *testing.T, observe bool) {
 		return // this build always takes a Tx
 	}
 	for name := range strings.FieldsSeq(`get set mset incr del lpush rpush lpop rpop hset hget hdel hincrby sadd srem
-		sismember zadd zrem zincrby setbit pfadd xadd xack`) {
+		sismember zadd zrem zincrby setbit pfadd xadd xack decr incrby decrby setnx setex psetex getex expire pexpire
+		zscore`) {
 		require.Greater(t, handled[name], 5, name)
 	}
 }

@@ -112,9 +112,8 @@ func HSetFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	return added, c.Release(), true
 }
 
-func hsetFast(ctx context.Context, e *engine.Engine, a *HSetArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := HSetFast(ctx, e, &a.Key, accessTime, a.Pairs...)
-	return replyInt(out, n, m, ok)
+func hsetFast(ctx context.Context, e *engine.Engine, a HSetArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
+	return HSetFast(ctx, e, &a.Key, accessTime, a.Pairs...)
 }
 
 // FieldValueArgs are a key, a field and a value.
@@ -155,7 +154,7 @@ func hsetNX(tx *engine.Tx, a FieldValueArgs) (bool, error) {
 }
 
 // HGet defines HGET.
-var HGet = withFastPath(define(Info{Name: "hget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
+var HGet = withFastReply(define(Info{Name: "hget", Group: "hash", Since: "2.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the value of a field of a hash."},
 	(*FieldArgs).read, hget, &reply.Bulk), hgetFast)
 
@@ -169,21 +168,21 @@ func hget(tx *engine.Tx, a FieldArgs) ([]byte, error) {
 
 // AcquireField is the fast path of HGET. The value is nil if the field does not exist, and is valid until the
 // caller releases l. If ok is false, the caller must run the command in a transaction instead.
-func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
-	l, obj := e.Acquire(ctx, k, engine.Hash, 0)
+func AcquireField(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, f []byte) (value []byte, l engine.ReadGuard, ok bool) {
+	l, obj, ok := e.Acquire(ctx, k, engine.Hash, accessTime)
 	if obj == nil {
-		return nil, l, false
+		return nil, l, ok
 	}
 	return field(obj.(*hash.Hash), f), l, true
 }
 
 func hgetFast(ctx context.Context, e *engine.Engine, a *FieldArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	l, obj := e.Acquire(ctx, &a.Key, engine.Hash, accessTime)
-	if obj == nil {
+	value, l, ok := AcquireField(ctx, e, &a.Key, accessTime, a.Field)
+	if !ok {
 		return m, false
 	}
 	defer l.Cancel()
-	reply.Bulk.Put(out, field(obj.(*hash.Hash), a.Field))
+	reply.Bulk.Put(out, value)
 	m.Position = l.Release()
 	return m, true
 }
@@ -288,7 +287,6 @@ func hdel(tx *engine.Tx, a FieldsArgs) (int64, error) {
 	return int64(n), err
 }
 
-func hdelFast(ctx context.Context, e *engine.Engine, a *FieldsArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := RemoveFast(ctx, e, &a.Key, accessTime, engine.Hash, a.Fields...)
-	return replyInt(out, n, m, ok)
+func hdelFast(ctx context.Context, e *engine.Engine, a FieldsArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
+	return RemoveFast(ctx, e, &a.Key, accessTime, engine.Hash, a.Fields...)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
-	"github.com/residedb/reside/internal/wire"
 )
 
 // HIncrByArgs are the arguments of HINCRBY.
@@ -73,9 +72,8 @@ func HIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	return n + by, c.Release(), true
 }
 
-func hincrByFast(ctx context.Context, e *engine.Engine, a *HIncrByArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
-	return replyInt(out, n, m, ok)
+func hincrByFast(ctx context.Context, e *engine.Engine, a HIncrByArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
+	return HIncrByFast(ctx, e, &a.Key, accessTime, a.Field, a.By)
 }
 
 // overflows reports whether n+delta overflows int64.

@@ -9,7 +9,6 @@ import (
 	"github.com/residedb/reside/internal/ds/hyperloglog"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
-	"github.com/residedb/reside/internal/wire"
 )
 
 func hyperLogLogDefs() []Command { return []Command{PFAdd, PFCount, PFMerge, PFDebug, PFSelfTest} }
@@ -83,13 +82,13 @@ func pfAdd(tx *engine.Tx, a PFAddArgs) (changed bool, err error) {
 }
 
 // pfAddFast is the fast path of PFADD, for an existing HyperLogLog in the dense encoding.
-func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func pfAddFast(ctx context.Context, e *engine.Engine, a PFAddArgs, accessTime uint32) (_ bool, m engine.CommitPoint, ok bool) {
 	c, b := e.AcquireBytes(ctx, &a.Key, event.PFAdd, accessTime, func(b []byte) bool {
 		s, ok := hyperloglog.Of(b)
 		return ok && !s.IsSparse()
 	})
 	if b == nil {
-		return m, false
+		return false, m, false
 	}
 	defer c.Guard()
 	s, changed := hyperloglog.Sketch(b), false
@@ -104,8 +103,7 @@ func pfAddFast(ctx context.Context, e *engine.Engine, a *PFAddArgs, accessTime u
 		at, stale := hyperloglog.AppendEstimate(make([]byte, 0, 8), n|hyperloglog.Stale)
 		c.WriteString(&a.Key, s, at, stale)
 	}
-	reply.Flag.Put(out, changed)
-	return c.Release(), true
+	return changed, c.Release(), true
 }
 
 // addDense adds the elements to the dense HyperLogLog in e, in place, and reports whether a register changed.

@@ -21,7 +21,7 @@ func keyDefs() []Command {
 // Del and Unlink define DEL and UNLINK. Redis frees memory asynchronously only for UNLINK; here the garbage
 // collector does so for both.
 var (
-	Del = withFastPath(define(Info{Name: "del", Group: "generic", Since: "1.0.0", Flags: Write | DeletesKeys, ACL: "keyspace",
+	Del = withFastReply(define(Info{Name: "del", Group: "generic", Since: "1.0.0", Flags: Write | DeletesKeys, ACL: "keyspace",
 		Summary: "Deletes keys."},
 		(*KeysArgs).del, deleting((*engine.Tx).Delete), &reply.Int), delFast)
 	Unlink = define(Info{Name: "unlink", Group: "generic", Since: "4.0.0", Flags: Write | Fast | DeletesKeys, ACL: "keyspace",

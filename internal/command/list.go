@@ -85,10 +85,9 @@ func PushFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	return length, c.Release(), true
 }
 
-func pushFast(back bool) fastFunc[PushArgs] {
-	return func(ctx context.Context, e *engine.Engine, a *PushArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-		n, m, ok := PushFast(ctx, e, &a.Key, accessTime, back, a.Elements...)
-		return replyInt(out, n, m, ok)
+func pushFast(back bool) fastOp[PushArgs, int64] {
+	return func(ctx context.Context, e *engine.Engine, a PushArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
+		return PushFast(ctx, e, &a.Key, accessTime, back, a.Elements...)
 	}
 }
 
@@ -128,10 +127,10 @@ var errNotPositive = arg.Error{Code: "ERR", Text: "value is out of range, must b
 
 // LPop and RPop define LPOP and RPOP.
 var (
-	LPop = withFastPath(defineBy(Info{Name: "lpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
+	LPop = withFastReply(defineBy(Info{Name: "lpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
 		Summary: "Returns elements of the head of a list and removes them."},
 		(*PopArgs).left, pop(false), popReply), popFast(false))
-	RPop = withFastPath(defineBy(Info{Name: "rpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
+	RPop = withFastReply(defineBy(Info{Name: "rpop", Group: "list", Since: "1.0.0", Flags: Write | Fast,
 		Summary: "Returns elements of the tail of a list and removes them."},
 		(*PopArgs).right, pop(true), popReply), popFast(true))
 )
@@ -171,13 +170,13 @@ func PopFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime ui
 	}
 	defer c.Guard()
 	l := obj.(*list.List)
-	use(l.Pop(back))
+	use(nonNil(l.Pop(back)))
 	l.AfterRemove(e.Config().Limits.List)
 	c.Record(k, effect.ListPop, []int64{side, 1})
 	return c.Release(), true
 }
 
-func popFast(back bool) fastFunc[PopArgs] {
+func popFast(back bool) fastReply[PopArgs] {
 	return func(ctx context.Context, e *engine.Engine, a *PopArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
 		if a.HasCount {
 			return m, false
@@ -308,9 +307,9 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 // AcquireRange is the fast path of LRANGE. The span is valid until the caller releases l. If ok is false, the
 // caller must run the command in a transaction instead.
 func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, last int64) (s Span, l engine.ReadGuard, ok bool) {
-	l, obj := e.Acquire(ctx, k, engine.List, 0)
+	l, obj, ok := e.Acquire(ctx, k, engine.List, 0)
 	if obj == nil {
-		return s, l, false
+		return s, l, ok
 	}
 	a := RangeArgs{Start: first, Stop: last}
 	return a.span(obj.(*list.List)), l, true

@@ -49,7 +49,7 @@ var SPublish = publishDef("spublish", "7.0.0", "Sends a message to the subscribe
 
 // publishDef defines a publishing command. It delivers the message immediately or, in a transaction, at commit.
 func publishDef(name, since, summary string, walk func(*PublishArgs, *arg.Walker)) *Def[PublishArgs, int64] {
-	return withFastPath(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
+	return withFastReply(define(Info{Name: name, Group: "pubsub", Since: since, Flags: PubSub | Loading | Stale | Fast | MayReplicate,
 		Summary: summary}, walk,
 		func(tx *engine.Tx, a PublishArgs) (int64, error) { return tx.Publish(a.message()), nil }, &reply.Int),
 		func(ctx context.Context, e *engine.Engine, a *PublishArgs, _ uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {

@@ -10,7 +10,6 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
-	"github.com/residedb/reside/internal/wire"
 )
 
 func setDefs() []Command {
@@ -81,9 +80,8 @@ func SAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	return added, c.Release(), true
 }
 
-func saddFast(ctx context.Context, e *engine.Engine, a *MembersArgs, accessTime uint32, out *wire.Writer) (engine.CommitPoint, bool) {
-	n, m, ok := SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
-	return replyInt(out, n, m, ok)
+func saddFast(ctx context.Context, e *engine.Engine, a MembersArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
+	return SAddFast(ctx, e, &a.Key, accessTime, a.Members...)
 }
 
 // SCard defines SCARD.
@@ -119,25 +117,18 @@ var SIsMember = withFastPath(define(Info{Name: "sismember", Group: "set", Since:
 		return s != nil && s.Contains(a.Member), err
 	}, &reply.Flag), sisMemberFast)
 
-// AcquireMember is the fast path of SISMEMBER. If ok is true, the caller must release l; otherwise it must run the
-// command in a transaction instead.
-func AcquireMember(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (is bool, l engine.ReadGuard, ok bool) {
-	l, obj := e.Acquire(ctx, k, engine.Set, 0)
-	if obj == nil {
-		return false, l, false
+// ContainsFast is the fast path of SISMEMBER. If ok is false, the caller must run the command in a transaction instead.
+func ContainsFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte) (is bool, m engine.CommitPoint, ok bool) {
+	l, obj, ok := e.Acquire(ctx, k, engine.Set, accessTime)
+	if ok {
+		is = obj != nil && obj.(*set.Set).Contains(member)
+		m.Position = l.Release()
 	}
-	return obj.(*set.Set).Contains(member), l, true
+	return is, m, ok
 }
 
-func sisMemberFast(ctx context.Context, e *engine.Engine, a *MemberArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	l, obj := e.Acquire(ctx, &a.Key, engine.Set, accessTime)
-	if obj == nil {
-		return m, false
-	}
-	defer l.Cancel()
-	reply.Flag.Put(out, obj.(*set.Set).Contains(a.Member))
-	m.Position = l.Release()
-	return m, true
+func sisMemberFast(ctx context.Context, e *engine.Engine, a MemberArgs, accessTime uint32) (bool, engine.CommitPoint, bool) {
+	return ContainsFast(ctx, e, &a.Key, accessTime, a.Member)
 }
 
 // SMIsMember defines SMISMEMBER.

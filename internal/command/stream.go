@@ -139,7 +139,7 @@ var maybeID = reply.Codec[MaybeID]{Get: func(v reply.Value) MaybeID { return May
 }}
 
 // XAdd defines XADD.
-var XAdd = withFastPath(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
+var XAdd = withFastReply(define(Info{Name: "xadd", Group: "stream", Since: "5.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Appends an entry to a stream, which is created if needed."},
 	(*XAddArgs).walk, xadd, &maybeID), xaddFast)
 

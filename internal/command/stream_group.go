@@ -11,7 +11,6 @@ import (
 	"github.com/residedb/reside/internal/effect"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
-	"github.com/residedb/reside/internal/wire"
 )
 
 // XGroup defines the container command XGROUP.
@@ -294,17 +293,17 @@ func xack(tx *engine.Tx, a XAckArgs) (int64, error) {
 }
 
 // xackFast is the fast path of XACK, for a single ID.
-func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func xackFast(ctx context.Context, e *engine.Engine, a XAckArgs, accessTime uint32) (_ int64, m engine.CommitPoint, ok bool) {
 	if len(a.IDs) != 1 || a.Consumer != nil {
-		return m, false
+		return 0, m, false
 	}
 	id, err := idText(a.IDs[0]).strict()
 	if err != nil {
-		return m, false
+		return 0, m, false
 	}
 	c, obj := e.AcquireWrite(ctx, &a.Key, engine.Stream, event.None, false, accessTime)
 	if obj == nil {
-		return m, false
+		return 0, m, false
 	}
 	defer c.Guard()
 	s, n := obj.(*stream.Stream), int64(0)
@@ -312,6 +311,6 @@ func xackFast(ctx context.Context, e *engine.Engine, a *XAckArgs, accessTime uin
 		n = 1
 		c.Record(&a.Key, effect.StreamAcknowledge, []int64{int64(id.Ms), int64(id.Seq)}, a.Group)
 	}
-	c.CountHit()
-	return replyInt(out, n, c.Release(), true)
+	c.CountLookup(true)
+	return n, c.Release(), true
 }

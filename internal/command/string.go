@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"context"
 
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
@@ -17,24 +16,9 @@ func stringDefs() []Command {
 }
 
 // Get defines GET.
-var Get = withFastPath(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
+var Get = withFastReply(define(Info{Name: "get", Group: "string", Since: "1.0.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the string value of a key."},
 	(*KeyArgs).read, get, &reply.Bulk), getFast)
-
-func getFast(ctx context.Context, e *engine.Engine, a *KeyArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	l, value, ok := e.AcquireString(ctx, &a.Key, accessTime)
-	defer l.Cancel()
-	switch {
-	case !ok:
-		return m, false
-	case value == nil:
-		out.Null()
-	default:
-		out.Bulk(value)
-	}
-	m.Position = l.Release()
-	return m, true
-}
 
 func get(tx *engine.Tx, a KeyArgs) ([]byte, error) {
 	e, err := tx.LookupAs(a.Key, engine.String)
@@ -125,20 +109,9 @@ type SetResult struct {
 }
 
 // Set defines SET.
-var Set = withFastPath(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM,
+var Set = withFastReply(defineBy(Info{Name: "set", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM,
 	Summary: "Sets the string value of a key, replacing a value of any type."},
 	(*SetArgs).walk, setString, setReply), setFast)
-
-func setFast(ctx context.Context, e *engine.Engine, a *SetArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	ttl, ok := a.TTL.Relative()
-	if !ok || a.Cond != Always || a.Get {
-		return m, false
-	}
-	if m, ok = e.SetFast(ctx, &a.Key, a.Value, ttl, accessTime); ok {
-		out.SimpleString("OK")
-	}
-	return m, ok
-}
 
 func setReply(a *SetArgs) *reply.Codec[SetResult] {
 	if a.Get {
@@ -204,9 +177,9 @@ func (a *ValueArgs) overwrite(w *arg.Walker) { a.walkAs(w, arg.OW|arg.Insert) }
 func (a *ValueArgs) swap(w *arg.Walker)      { a.walkAs(w, arg.RW|arg.Access|arg.Update) }
 
 // SetNX defines SETNX.
-var SetNX = define(Info{Name: "setnx", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+var SetNX = withFastPath(define(Info{Name: "setnx", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 	Summary: "Sets the string value of a key that does not exist."},
-	(*ValueArgs).overwrite, setNX, &reply.Flag)
+	(*ValueArgs).overwrite, setNX, &reply.Flag), setNXFast)
 
 func setNX(tx *engine.Tx, a ValueArgs) (bool, error) {
 	r, err := setString(tx, SetArgs{Key: a.Key, Value: a.Value, Cond: IfMissing})
@@ -231,12 +204,12 @@ func (a *SetEXArgs) walk(w *arg.Walker, unit string) {
 
 // SetEX and PSetEX define SETEX and PSETEX.
 var (
-	SetEX = define(Info{Name: "setex", Group: "string", Since: "2.0.0", Flags: Write | DenyOOM,
+	SetEX = withFastPath(define(Info{Name: "setex", Group: "string", Since: "2.0.0", Flags: Write | DenyOOM,
 		Summary: "Sets the string value and the time to live, in seconds, of a key."},
-		(*SetEXArgs).seconds, setEX("setex", Seconds), &reply.OK)
-	PSetEX = define(Info{Name: "psetex", Group: "string", Since: "2.6.0", Flags: Write | DenyOOM,
+		(*SetEXArgs).seconds, setEX("setex", Seconds), &reply.OK), setEXFast(Seconds))
+	PSetEX = withFastPath(define(Info{Name: "psetex", Group: "string", Since: "2.6.0", Flags: Write | DenyOOM,
 		Summary: "Sets the string value and the time to live, in milliseconds, of a key."},
-		(*SetEXArgs).millis, setEX("psetex", Millis), &reply.OK)
+		(*SetEXArgs).millis, setEX("psetex", Millis), &reply.OK), setEXFast(Millis))
 )
 
 func setEX(name string, unit Unit) func(*engine.Tx, SetEXArgs) (reply.None, error) {
@@ -291,9 +264,9 @@ func (a *GetExArgs) walk(w *arg.Walker) {
 }
 
 // GetEx defines GETEX.
-var GetEx = define(Info{Name: "getex", Group: "string", Since: "6.2.0", Flags: Write | Reads | Fast,
+var GetEx = withFastReply(define(Info{Name: "getex", Group: "string", Since: "6.2.0", Flags: Write | Reads | Fast,
 	Summary: "Returns the string value of a key and changes its time to live."},
-	(*GetExArgs).walk, getEx, &reply.Bulk)
+	(*GetExArgs).walk, getEx, &reply.Bulk), getExFast)
 
 func getEx(tx *engine.Tx, a GetExArgs) ([]byte, error) {
 	v, err := get(tx, KeyArgs{a.Key})

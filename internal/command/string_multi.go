@@ -40,7 +40,7 @@ func (a *MSetArgs) insert(w *arg.Walker) { w.KeyValues("msetnx", &a.Pairs, arg.O
 
 // MSet and MSetNX define MSET and MSETNX.
 var (
-	MSet = withFastPath(define(Info{Name: "mset", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
+	MSet = withFastReply(define(Info{Name: "mset", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,
 		Summary: "Sets the string values of several keys atomically."},
 		(*MSetArgs).update, mset, &reply.OK), msetFast)
 	MSetNX = define(Info{Name: "msetnx", Group: "string", Since: "1.0.1", Flags: Write | DenyOOM,

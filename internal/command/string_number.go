@@ -8,7 +8,6 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/event"
-	"github.com/residedb/reside/internal/wire"
 )
 
 // AddArgs are the arguments of INCR, DECR, INCRBY and DECRBY.
@@ -36,21 +35,23 @@ func (a *AddArgs) down(w *arg.Walker) {
 var (
 	Incr = withFastPath(define(Info{Name: "incr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Adds one to the integer value of a key; a missing key counts as 0."},
-		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, 1) }, &reply.Int), incrFast)
-	Decr = define(Info{Name: "decr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, 1) }, &reply.Int), incrFast(1, 0))
+	Decr = withFastPath(define(Info{Name: "decr", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Subtracts one from the integer value of a key; a missing key counts as 0."},
-		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -1) }, &reply.Int)
-	IncrBy = define(Info{Name: "incrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		(*AddArgs).key, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -1) }, &reply.Int), incrFast(-1, 0))
+	IncrBy = withFastPath(define(Info{Name: "incrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Adds to the integer value of a key; a missing key counts as 0."},
-		(*AddArgs).by, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, a.By) }, &reply.Int)
-	DecrBy = define(Info{Name: "decrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
+		(*AddArgs).by, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, a.By) }, &reply.Int), incrFast(0, 1))
+	DecrBy = withFastPath(define(Info{Name: "decrby", Group: "string", Since: "1.0.0", Flags: Write | DenyOOM | Fast,
 		Summary: "Subtracts from the integer value of a key; a missing key counts as 0."},
-		(*AddArgs).down, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -a.By) }, &reply.Int)
+		(*AddArgs).down, func(tx *engine.Tx, a AddArgs) (int64, error) { return add(tx, a.Key, -a.By) }, &reply.Int), incrFast(0, -1))
 )
 
-func incrFast(ctx context.Context, e *engine.Engine, a *AddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	n, m, ok := e.IncrByFast(ctx, &a.Key, 1, accessTime)
-	return replyInt(out, n, m, ok)
+// incrFast returns the fast path of a counter command that adds step, plus sign times its argument.
+func incrFast(step, sign int64) fastOp[AddArgs, int64] {
+	return func(ctx context.Context, e *engine.Engine, a AddArgs, accessTime uint32) (int64, engine.CommitPoint, bool) {
+		return e.IncrByFast(ctx, &a.Key, step+sign*a.By, accessTime)
+	}
 }
 
 func add(tx *engine.Tx, k engine.Key, by int64) (int64, error) {

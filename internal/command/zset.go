@@ -187,15 +187,11 @@ func ZAddFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime u
 	return r, c.Release(), true
 }
 
-func zaddFast(ctx context.Context, e *engine.Engine, a *ZAddArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
+func zaddFast(ctx context.Context, e *engine.Engine, a ZAddArgs, accessTime uint32) (_ ZAddResult, m engine.CommitPoint, ok bool) {
 	if a.NX || a.XX || a.GT || a.LT || a.Incr {
-		return m, false
+		return ZAddResult{}, m, false
 	}
-	r, m, ok := ZAddFast(ctx, e, &a.Key, accessTime, a.Members...)
-	if ok {
-		zaddReply(a).Put(out, r)
-	}
-	return m, ok
+	return ZAddFast(ctx, e, &a.Key, accessTime, a.Members...)
 }
 
 // newScore applies ZADD's options to m. It returns the member's new score and whether it must be stored, and
@@ -273,12 +269,8 @@ func ZIncrByFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTim
 	return score, c.Release(), true
 }
 
-func zincrByFast(ctx context.Context, e *engine.Engine, a *ZIncrByArgs, accessTime uint32, out *wire.Writer) (m engine.CommitPoint, ok bool) {
-	score, m, ok := ZIncrByFast(ctx, e, &a.Key, accessTime, a.Member, a.By)
-	if ok {
-		out.Double(score)
-	}
-	return m, ok
+func zincrByFast(ctx context.Context, e *engine.Engine, a ZIncrByArgs, accessTime uint32) (_ float64, m engine.CommitPoint, ok bool) {
+	return ZIncrByFast(ctx, e, &a.Key, accessTime, a.Member, a.By)
 }
 
 // ZRem defines ZREM.
@@ -304,7 +296,7 @@ var ZCard = define(Info{Name: "zcard", Group: "sorted_set", Since: "1.2.0", Flag
 	}, &reply.Int)
 
 // ZScore defines ZSCORE.
-var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,
+var ZScore = withFastPath(define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Flags: ReadOnly | Fast,
 	Summary: "Returns the score of a member of a sorted set."},
 	(*MemberArgs).read, func(tx *engine.Tx, a MemberArgs) (reply.MaybeDouble, error) {
 		z, err := findZSet(tx, a.Key)
@@ -313,17 +305,22 @@ var ZScore = define(Info{Name: "zscore", Group: "sorted_set", Since: "1.2.0", Fl
 		}
 		score, ok := z.Score(a.Member)
 		return reply.MaybeDouble{F: score, OK: ok}, nil
-	}, &reply.DoubleOrNull)
+	}, &reply.DoubleOrNull), zscoreFast)
 
-// AcquireScore is the fast path of ZSCORE. If ok is true, the caller must release l; otherwise it must run the
-// command in a transaction instead.
-func AcquireScore(ctx context.Context, e *engine.Engine, k *engine.Key, member []byte) (score float64, found bool, l engine.ReadGuard, ok bool) {
-	l, obj := e.Acquire(ctx, k, engine.ZSet, 0)
-	if obj == nil {
-		return 0, false, l, false
+// ScoreFast is the fast path of ZSCORE. If ok is false, the caller must run the command in a transaction instead.
+func ScoreFast(ctx context.Context, e *engine.Engine, k *engine.Key, accessTime uint32, member []byte) (r reply.MaybeDouble, m engine.CommitPoint, ok bool) {
+	l, obj, ok := e.Acquire(ctx, k, engine.ZSet, accessTime)
+	if obj != nil {
+		r.F, r.OK = obj.(*zset.ZSet).Score(member)
 	}
-	score, found = obj.(*zset.ZSet).Score(member)
-	return score, found, l, true
+	if ok {
+		m.Position = l.Release()
+	}
+	return r, m, ok
+}
+
+func zscoreFast(ctx context.Context, e *engine.Engine, a MemberArgs, accessTime uint32) (reply.MaybeDouble, engine.CommitPoint, bool) {
+	return ScoreFast(ctx, e, &a.Key, accessTime, a.Member)
 }
 
 // ZMScore defines ZMSCORE.

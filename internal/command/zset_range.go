@@ -322,9 +322,9 @@ const MaxFastRange = 32
 // entries to list; they are valid until the caller releases l. If ok is false, the caller must run the command in a
 // transaction instead.
 func AcquireZRange(ctx context.Context, e *engine.Engine, a *ZRangeArgs, list []zset.Entry) (_ []zset.Entry, l engine.ReadGuard, ok bool) {
-	l, obj := e.Acquire(ctx, &a.Key, engine.ZSet, 0)
+	l, obj, ok := e.Acquire(ctx, &a.Key, engine.ZSet, 0)
 	if obj == nil {
-		return nil, l, false
+		return nil, l, ok
 	}
 	z, free := obj.(*zset.ZSet), cap(list)-len(list)
 	if a.By == ByScore && a.HasLimit && a.Offset == 0 && 0 <= a.Count && a.Count <= int64(free) {

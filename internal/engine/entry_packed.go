@@ -8,7 +8,7 @@ import (
 
 const (
 	maxPackedKey   = 255
-	maxPackedValue = 1024
+	maxPackedValue = 4096
 
 	headerSize = int(unsafe.Sizeof(Entry{}))
 )

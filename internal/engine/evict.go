@@ -1,12 +1,11 @@
 package engine
 
 import (
-	"cmp"
 	"context"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine/event"
 )
@@ -26,8 +25,7 @@ func (e *Engine) Evict() error {
 // TryEvict is a best-effort Evict for a caller that adds no data. It returns immediately if another goroutine is
 // evicting.
 func (e *Engine) TryEvict() {
-	if c := e.config.Load(); e.overLimit(c) && e.canEvict(c) && e.evictor.mu.TryLock() {
-		defer e.evictor.mu.Unlock()
+	if c := e.config.Load(); e.overLimit(c) && e.canEvict(c) && e.evictor.running.Load() == 0 {
 		_, _ = e.evictor.run(e, c)
 	}
 }
@@ -62,8 +60,6 @@ func (e *Engine) evict() (leased *stripe, err error) {
 	if !e.canEvict(c) {
 		return nil, ErrNoMemory
 	}
-	e.evictor.mu.Lock()
-	defer e.evictor.mu.Unlock()
 	return e.evictor.run(e, c)
 }
 
@@ -130,212 +126,82 @@ func (e *Engine) Full() bool {
 	return c.MaxMemory != 0 && c.Policy == NoEviction && e.Memory() > c.ceiling
 }
 
-// evictor chooses the keys to evict as Redis does: it samples a few keys, and keeps the best candidates in a pool
-// for later evictions.
+// evictor chooses the keys to evict. A large store evicts them in batches (evict_batch.go), and a small one singly
+// (evict_pool.go).
 type evictor struct {
-	mu     sync.Mutex
-	policy Policy      // the policy that scored the pool
-	pool   []candidate // ascending by score
-	order  []*stripe   // all stripes, reshuffled for each sample
-	rng    *rand.Rand
+	_          [64]byte      // keeps the fields that each batch writes in their own cache line
+	turn       atomic.Uint32 // selects the stripe of the next batch
+	running    atomic.Int32  // calls of run
+	recentKeys atomic.Int64  // see updateMean
 
+	mu        sync.Mutex  // guards the fields below
+	policy    Policy      // the policy that scored the pool
+	pool      []candidate // ascending by score
+	order     []*stripe   // all stripes, reshuffled for each sample
+	rng       *rand.Rand
 	overdraft overdraft
 }
 
-// poolSize is the capacity of the candidate pool.
-const poolSize = 16
-
-// candidate is a key that could be evicted.
-type candidate struct {
-	id    keyID
-	hash  uint64
-	score int64 // a higher score is evicted sooner
-	size  int64 // accounted bytes
+// mustEvict reports whether the entries exceed MaxMemory plus the overdraft, the excess allowed for keys that cannot be
+// evicted while a transaction leases their stripes.
+func (v *evictor) mustEvict(e *Engine, c *Config) bool {
+	return e.Memory()-v.overdraft.allowed(c) > c.ceiling
 }
 
-// unknownDB marks a placeholder candidate that represents any key of a stripe that could not be sampled.
-const unknownDB = -1
-
-// run evicts keys until the entries fit in MaxMemory plus the overdraft, the excess allowed for keys that cannot be
-// evicted while a transaction leases their stripes. If run cannot continue until such a lease ends, it returns one
-// of the leased stripes. It returns ErrNoMemory if no key can be evicted. v.mu must be held.
+// run evicts keys until mustEvict reports false. If it cannot continue until a lease ends, it returns one of the leased
+// stripes. It returns ErrNoMemory if no key can be evicted.
 func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
-	o := &v.overdraft
-	o.dropEnded()
-	for e.Memory()-o.allowed(c) > c.ceiling {
-		if !o.exhausted(c) && v.evict(e, c) {
-			continue
-		}
-		if s := o.largestDebtor(); s != nil {
-			return s, nil
-		}
-		return nil, ErrNoMemory
+	v.running.Add(1)
+	defer v.running.Add(-1)
+	if v.overdraft.total.Load() != 0 {
+		v.mu.Lock()
+		v.overdraft.dropEnded()
+		v.mu.Unlock()
 	}
-	return nil, nil
-}
-
-// evict deletes the best candidate for eviction, and reports false if there is none. If a long-running transaction
-// has leased (reserved) the key's stripe, evict cannot delete the key. It then lets the store exceed MaxMemory by
-// the key's size instead, and still reports true.
-func (v *evictor) evict(e *Engine, c *Config) bool {
-	if v.policy != c.Policy {
-		v.policy, v.pool = c.Policy, nil
-	}
-	for v.sample(e, c) > 0 {
-		for len(v.pool) > 0 {
-			last := len(v.pool) - 1
-			best := v.pool[last]
-			v.pool = v.pool[:last]
-			if v.evictKey(e, best, c) {
-				return true
-			}
+	for leased == nil && err == nil && v.mustEvict(e, c) {
+		if v.overdraft.exhausted(c) || !v.evictBatch(e, c) {
+			leased, err = v.evictOne(e, c)
 		}
 	}
-	return false
+	return leased, err
 }
 
-// sample offers about c.Samples keys to the candidate pool and returns the number examined. It visits stripes in
-// random order until it has enough, so one large stripe can supply the whole sample.
-func (v *evictor) sample(e *Engine, c *Config) (seen int) {
-	want := max(c.Samples, 1)
-	if c.Policy.random() {
-		want = 1
+// evictOne evicts one key, if that is still necessary. Its results are those of run.
+func (v *evictor) evictOne(e *Engine, c *Config) (leased *stripe, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !v.mustEvict(e, c) || !v.overdraft.exhausted(c) && v.evict(e, c) {
+		return nil, nil
 	}
-	for i := range e.stripes {
-		if seen += v.sampleStripe(c, v.shuffledStripe(e, i), want-seen); seen >= want {
-			break
-		}
+	if s := v.overdraft.largestDebtor(); s != nil || !v.mustEvict(e, c) {
+		return s, nil
 	}
-	return seen
+	return nil, ErrNoMemory
 }
 
-// sampleStripe offers up to n keys of s to the candidate pool and returns the number examined.
-func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
-	if v.overdraft.atLimit(c, s) {
-		return 0
-	}
-	l, ok := s.tryLockMeta()
-	if !ok {
-		// A script is running in the stripe. Assume that the victim is there, as it is in a fair share of the samples.
-		v.offer(Key{DB: unknownDB, Hash: uint64(s.index) << s.eng.shift}, math.MaxInt64, s.eng.meanEntrySize())
-		return n
-	}
-	defer s.unlockMeta(l)
-	now := s.eng.evictionTime(c)
-	s.sample(c.Policy, n, func(sp *space, ent *Entry) {
-		v.offer(sp.keyOf(ent), c.evictionScore(s, ent, now), ent.Memory())
-		seen++
-	})
-	return seen
-}
-
-// shuffledStripe returns the i'th stripe of a random permutation. Each call performs one step of a Fisher-Yates
-// shuffle, so i must count up from 0.
-func (v *evictor) shuffledStripe(e *Engine, i int) *stripe {
-	if v.order == nil {
-		v.rng = e.newRand(len(e.stripes))
-		for i := range e.stripes {
-			v.order = append(v.order, &e.stripes[i])
-		}
-	}
-	j := i + v.rng.IntN(len(v.order)-i)
-	v.order[i], v.order[j] = v.order[j], v.order[i]
-	return v.order[i]
-}
-
-// offer adds k to the candidate pool unless it is already there. If the pool is full, k replaces the candidate with
-// the lowest score, provided that its own score is higher.
-func (v *evictor) offer(k Key, score, size int64) {
-	id := idOf(k)
-	if slices.ContainsFunc(v.pool, func(x candidate) bool { return x.id == id }) {
-		return
-	}
-	at, _ := slices.BinarySearchFunc(v.pool, score, func(x candidate, score int64) int { return cmp.Compare(x.score, score) })
-	if len(v.pool) < poolSize {
-		v.pool = slices.Insert(v.pool, at, candidate{id, k.Hash, score, size})
-	} else if at > 0 {
-		copy(v.pool, v.pool[1:at])
-		v.pool[at-1] = candidate{id, k.Hash, score, size}
-	}
-}
-
-// evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If a
-// transaction has leased its stripe, evictKey instead adds its size to the overdraft (the allowed excess over
-// MaxMemory). It reports whether it did either.
-func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
-	s := e.stripe(x.hash)
-	s.lock()
-	if l := s.lease.Load(); l != nil {
-		s.unlock()
-		return v.overdraft.add(c, s, l, x.size)
-	}
-	tx := s.begin()
-	defer tx.End()
-	if x.id.db == unknownDB {
-		return false
-	}
-	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
-	ent := s.lookup(k)
-	if ent == nil || c.Policy.volatile() && ent.Deadline() == 0 || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
-		return false
-	}
+// recordEviction counts, logs and announces the eviction of e, an entry of sp in s. The caller must then unlink e. Only
+// the low 32 bits of hash are used.
+func (tx *Tx) recordEviction(s *stripe, sp *space, c *Config, hash uint64, e *Entry) {
+	tx.phase |= editing
 	if c.Policy.tinyLFU() {
-		c.frequencies[s.index].AddGhost(k.Hash, ent.access, s.numKeys())
+		c.frequencies[s.index].AddGhost(hash, e.access, s.numKeys())
 	}
-	tx.remove(s, k, ent, event.Evicted)
+	if tx.logging || tx.listeners != nil || s.interest != nil { // otherwise the key need not be read
+		tx.recordRemoval(s, sp.keyOf(e), e, event.Evicted)
+	}
 	tx.removals++
 	s.stats.evicted++
-	return true
 }
 
-// sample calls fn with up to n random entries of the stripe, as candidates for eviction. Under a volatile policy it
-// picks only entries with a TTL.
-func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
-	total := 0
+// mayEvict reports whether p applies to e. A volatile policy evicts only keys with a TTL.
+func (p Policy) mayEvict(e *Entry) bool { return !p.volatile() || e.Deadline() != 0 }
+
+// candidates returns the number of keys in the stripe that p may evict.
+func (s *stripe) candidates(p Policy) (n int) {
 	for _, sp := range s.spaces {
-		total += sp.candidates(p)
+		n += sp.candidates(p)
 	}
-	if total <= n {
-		s.allCandidates(p, fn)
-		return
-	}
-	for range n {
-		fn(s.candidate(p, s.random().IntN(total)))
-	}
-}
-
-// allCandidates calls fn with every entry of the stripe that policy p may evict.
-func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
-	for _, sp := range s.spaces {
-		if sp.candidates(p) == 0 {
-			continue
-		}
-		for e := range sp.keys.all() {
-			if !p.volatile() || e.Deadline() != 0 {
-				fn(sp, e)
-			}
-		}
-	}
-}
-
-// candidate returns a random entry of the stripe that policy p may evict, and the space (the stripe's share of one
-// database) that holds it. The caller must pass in i a random number below the stripe's count of evictable entries.
-// candidate uses i to choose among the databases, in proportion to their evictable entries.
-func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
-	db := 0
-	for ; i >= s.spaces[db].candidates(p); db++ {
-		i -= s.spaces[db].candidates(p)
-	}
-	sp := s.spaces[db]
-	if !p.volatile() {
-		return sp, sp.keys.pick(s.random())
-	}
-	// The expiry heap also contains hashes that have only field TTLs. Skip them.
-	for refs := sp.expiries.refs; ; i++ {
-		if e := sp.keys.entry(refs[i%len(refs)]); e.Deadline() != 0 {
-			return sp, e
-		}
-	}
+	return n
 }
 
 func (sp *space) candidates(p Policy) int {
@@ -346,6 +212,14 @@ func (sp *space) candidates(p Policy) int {
 		return int(sp.volatile)
 	}
 	return sp.keys.len()
+}
+
+// samplesPerKey returns the number of keys to sample for each one that is evicted.
+func (c *Config) samplesPerKey() int {
+	if c.Policy.random() {
+		return 1
+	}
+	return max(c.Samples, 1)
 }
 
 // evictionTime returns the current time in Unix milliseconds, to pass to evictionScore. If the policy does not need

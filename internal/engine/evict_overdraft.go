@@ -19,7 +19,7 @@ const (
 // The debt of a stripe ends with its lease, and ordinary eviction then finds the keys again. Short leases
 // therefore accumulate little, however many there are.
 //
-// The evictor's mutex guards all methods except allowed.
+// The evictor's mutex guards all methods except allowed and exhausted.
 type overdraft struct {
 	debts []debt       // at most one per stripe
 	total atomic.Int64 // sum of the debts

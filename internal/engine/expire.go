@@ -141,7 +141,7 @@ func (sp *space) overdue(i int, now int64) (n int64) {
 	if i >= len(sp.expiries.times) || sp.expiries.times[i] >= now {
 		return 0
 	}
-	if at := sp.keys.entry(sp.expiries.refs[i]).Deadline(); at != 0 && at < now {
+	if e := sp.scheduled(i); e != nil && e.Deadline() != 0 && e.Deadline() < now {
 		n++
 	}
 	for child := heapArity*i + 1; child <= heapArity*(i+1); child++ {

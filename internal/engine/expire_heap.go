@@ -1,6 +1,11 @@
 package engine
 
-import "github.com/residedb/reside/internal/ds/slab"
+import (
+	"slices"
+
+	"github.com/residedb/reside/internal/base/prefetch"
+	"github.com/residedb/reside/internal/ds/slab"
+)
 
 // expiryHeap is a min-heap of entries, ordered by the earliest expiration time of the key or any of its fields.
 // Each entry stores its heap index, so an update costs O(log n). The array also serves for uniform sampling of keys
@@ -12,9 +17,33 @@ import "github.com/residedb/reside/internal/ds/slab"
 //
 // The heap is 4-ary, which halves the depth of a binary heap. That matters because moving an item updates the index
 // in its entry, which costs a cache miss.
+//
+// For the same reason, a removal usually leaves a hole: an item with a time but no entry. The next insertion fills it,
+// so a full cache replaces keys without moving items. The top of the heap is never a hole.
 type expiryHeap struct {
-	times []int64 // Unix ms
-	refs  []slab.Ref
+	times []int64    // Unix ms
+	refs  []slab.Ref // of the entry, or holeRef plus an index in holes
+	holes []int32    // the indexes of the holes
+}
+
+const (
+	maxHoles = 256
+	holeRef  = slab.Ref(1<<32 - maxHoles)
+)
+
+// holeLimit returns the number of holes that the heap may have.
+func (h *expiryHeap) holeLimit() int { return min(len(h.refs)/4, maxHoles) }
+
+func (h *expiryHeap) clone() expiryHeap {
+	return expiryHeap{slices.Clone(h.times), slices.Clone(h.refs), slices.Clone(h.holes)}
+}
+
+// scheduled returns the entry at index i of the expiry heap, or nil for a hole.
+func (sp *space) scheduled(i int) *Entry {
+	if r := sp.expiries.refs[i]; r < holeRef {
+		return sp.keys.entry(r)
+	}
+	return nil
 }
 
 // nextExpiry returns the entry at the top of the expiry heap and its time there, or nil if no entry has a TTL. No
@@ -50,29 +79,91 @@ func (sp *space) expiryOf(e *Entry) int64 {
 // of 0 removes e from the heap.
 func (sp *space) setExpiry(e *Entry, r slab.Ref, at int64) {
 	h, pos := &sp.expiries, e.heapPos()
-	if at == 0 {
+	switch {
+	case at == 0:
 		sp.removeExpiry(e)
-		return
-	}
-	if *pos == 0 {
-		h.times, h.refs = append(h.times, 0), append(h.refs, r)
+	case *pos != 0:
+		i := int(*pos) - 1
+		h.times[i] = at
+		sp.down(sp.up(i))
+		sp.trimHoles()
+	case len(h.holes) > 0:
+		sp.fillHole(pos, r, at)
+	default:
+		h.times, h.refs = append(h.times, at), append(h.refs, r)
 		*pos = int32(len(h.refs))
+		sp.up(len(h.refs) - 1)
 	}
-	i := int(*pos) - 1
-	h.times[i] = at
-	sp.down(sp.up(i))
 }
 
+// fillHole schedules the entry with the reference r in the newest hole, and stores its position in *pos. If the hole
+// has children and an earlier time, the entry keeps that time.
+func (sp *space) fillHole(pos *int32, r slab.Ref, at int64) {
+	h := &sp.expiries
+	last := len(h.holes) - 1
+	i := int(h.holes[last])
+	h.holes, h.refs[i], *pos = h.holes[:last], r, int32(i+1)
+	if at < h.times[i] {
+		h.times[i] = at
+		sp.up(i)
+	} else if heapArity*i+1 >= len(h.times) {
+		h.times[i] = at
+	}
+}
+
+// prefetchInsertion prefetches the hole that the next insertion fills, if there is one.
+func (h *expiryHeap) prefetchInsertion() {
+	if n := len(h.holes); n > 0 {
+		prefetch.Value(&h.times[h.holes[n-1]])
+		prefetch.Value(&h.refs[h.holes[n-1]])
+	}
+}
+
+// prefetchRemoval prefetches the item of e, if it has one.
+func (h *expiryHeap) prefetchRemoval(e *Entry) {
+	if pos := e.heapPos(); pos != nil && *pos != 0 {
+		prefetch.Value(&h.refs[*pos-1])
+	}
+}
+
+// removeExpiry removes e from the expiry heap, if it is there.
 func (sp *space) removeExpiry(e *Entry) {
 	pos := e.heapPos()
 	if pos == nil || *pos == 0 {
 		return
 	}
+	if h, i := &sp.expiries, *pos-1; i > 0 && len(h.holes) < h.holeLimit() {
+		h.refs[i] = holeRef + slab.Ref(len(h.holes))
+		h.holes = append(h.holes, i)
+	} else {
+		sp.removeItem(int(i))
+		sp.trimHoles()
+	}
+	*pos = 0
+}
+
+// trimHoles removes holes until they are within their limit and none is at the top of the heap.
+func (sp *space) trimHoles() {
+	for h := &sp.expiries; len(h.holes) > 0; {
+		last := len(h.holes) - 1
+		if top := h.refs[0]; top >= holeRef { // make it the last hole
+			other := h.holes[last]
+			h.refs[0], h.refs[other] = h.refs[other], top
+			h.holes[top-holeRef], h.holes[last] = other, 0
+		} else if len(h.holes) <= h.holeLimit() {
+			return
+		}
+		sp.removeItem(int(h.holes[last]))
+		h.holes = h.holes[:last]
+	}
+}
+
+// removeItem removes the item at index i of the expiry heap.
+func (sp *space) removeItem(i int) {
 	h := &sp.expiries
-	i, last := int(*pos)-1, len(h.refs)-1
+	last := len(h.refs) - 1
 	sp.swapHeap(i, last)
 	h.times, h.refs = h.times[:last], h.refs[:last]
-	*pos = 0
 	if i < last {
 		sp.down(sp.up(i))
 	}
@@ -120,5 +211,15 @@ func (sp *space) swapHeap(i, j int) {
 	h := &sp.expiries
 	h.times[i], h.times[j] = h.times[j], h.times[i]
 	h.refs[i], h.refs[j] = h.refs[j], h.refs[i]
-	*sp.keys.entry(h.refs[i]).heapPos(), *sp.keys.entry(h.refs[j]).heapPos() = int32(i+1), int32(j+1)
+	sp.recordIndex(i)
+	sp.recordIndex(j)
+}
+
+// recordIndex stores the index i in the entry or hole that has moved there.
+func (sp *space) recordIndex(i int) {
+	if r := sp.expiries.refs[i]; r < holeRef {
+		*sp.keys.entry(r).heapPos() = int32(i + 1)
+	} else {
+		sp.expiries.holes[r-holeRef] = int32(i)
+	}
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine/bravo"
@@ -12,88 +13,54 @@ import (
 type ReadGuard struct {
 	s       *stripe
 	readers *bravo.Readers // nil if the lock is exclusive
-	miss    bool           // the key does not exist
+	entry   *Entry         // nil if the key does not exist
+	second  uint32         // the access time to record in entry, or 0 to record no access
 }
 
-// Acquire is the fast path for reading a few elements of a collection. It locks the key's stripe and returns the
-// collection, and the caller must call Release promptly. The parameter second is the Unix time to record as the
-// key's last access, or 0 for none.
-//
-// Acquire returns a nil collection, with nothing locked, if the caller must use a transaction instead: the stripe
-// is busy, the key does not hold a collection of this kind, the key has expired, a field has a TTL, or the eviction
-// policy tracks accesses.
-func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection) {
-	l, ent := e.acquire(ctx, k, false)
-	if ent != nil && ent.flags == entryFlags(kind) {
-		if b := ent.asObject(); b.heapPos == 0 || !b.fieldTTL && e.readable(b.deadline) {
-			ent.touch(second)
-			return l, b.coll
+// Acquire is the fast path for reading a few elements of a collection. If ok is true, it has locked the key's stripe,
+// the caller must call Release promptly, and coll is nil if the key does not exist. Otherwise the caller must use a
+// transaction. second is the Unix time to record as the key's last access. If it is 0, an access is recorded only if the
+// eviction policy needs it.
+func (e *Engine) Acquire(ctx context.Context, k *Key, kind Kind, second uint32) (l ReadGuard, coll Collection, ok bool) {
+	l = e.acquire(ctx, k, second)
+	if l.entry == nil {
+		return l, nil, l.s != nil
+	}
+	if l.entry.flags == entryFlags(kind) {
+		if b := l.entry.asObject(); b.heapPos == 0 || e.readable(b.dueAt()) {
+			return l, b.coll, true
 		}
 	}
 	l.Cancel()
-	return l, nil
+	return l, nil, false
 }
 
-// AcquireString is the fast path for reading a packed (short) string under its stripe's lock. If ok
-// is true, the caller must release l, and value is nil if the key does not exist. If ok is false, the caller must
-// use a transaction. The parameter second is as for Acquire.
-func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32) (l ReadGuard, value []byte, ok bool) {
-	l, ent := e.acquire(ctx, k, false)
-	switch {
-	case l.s == nil:
-		return l, nil, false
-	case ent == nil && !e.Partial():
-		l.miss = true
-		return l, nil, true
-	case ent == nil, !ent.packed(), ent.flags&expiryBit != 0 && !e.readable(ent.Deadline()):
-		l.Cancel()
-		return l, nil, false
+// AcquireString is like Acquire for a string. It declines one that is too long to be packed, unless long is set.
+func (e *Engine) AcquireString(ctx context.Context, k *Key, second uint32, long bool) (l ReadGuard, value []byte, ok bool) {
+	l = e.acquire(ctx, k, second)
+	ent := l.entry
+	if ent == nil {
+		return l, nil, l.s != nil
 	}
-	ent.touch(second)
-	return l, ent.Bytes(), true
-}
-
-// ReadLocked replaces ReadOptimistic in builds without optimistic reads. Its results are those of AcquireString, but it
-// reads strings of any length, and records the access as ReadOptimistic does.
-func (e *Engine) ReadLocked(ctx context.Context, k *Key) (l ReadGuard, value []byte, ok bool) {
-	l, ent := e.acquire(ctx, k, true)
-	if l.miss = l.s != nil && ent == nil && !e.Partial(); l.miss {
-		return l, nil, true
+	if at := ent.Deadline(); (ent.packed() || long && ent.Kind() == String) && (at == 0 || e.readable(at)) {
+		return l, ent.Bytes(), true
 	}
-	if ent == nil || ent.Kind() != String || ent.Deadline() != 0 && !e.readable(ent.Deadline()) {
-		l.Cancel()
-		return l, nil, false
-	}
-	if c := e.config.Load(); c.Policy.TracksUse() {
-		// A custom clock must not run under this lock. A shared lock does not count hits in the stripe, which LFU needs.
-		if !e.systemClock || l.readers != nil {
-			l.Cancel()
-			return l, nil, false
-		}
-		old := ent.loadAccess()
-		if is := e.accessAfterRead(c, l.s, old, l.s.stats.hits); is != old {
-			atomic.StoreUint32(&ent.access, is)
-		}
-	}
-	return l, ent.Bytes(), true
+	l.Cancel()
+	return l, nil, false
 }
 
 // readable reports whether a key with the given expiration time is known to be live. Like fastWritable, it reads only
 // the system clock.
 func (e *Engine) readable(deadline int64) bool { return e.systemClock && e.liveAt(deadline, 0) }
 
-// touch atomically sets the entry's access time to the given Unix second. It does nothing if second is 0.
-func (e *Entry) touch(second uint32) {
-	if second != 0 && e.loadAccess() != second {
-		atomic.StoreUint32(&e.access, second)
-	}
-}
-
 // acquire tries to lock the stripe of k without blocking, and looks up the entry. If the fast path does not apply,
-// it returns the zero ReadGuard. touches reports whether the caller records the access for the eviction policy.
-func (e *Engine) acquire(ctx context.Context, k *Key, touches bool) (l ReadGuard, ent *Entry) {
-	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) || !touches && e.config.Load().Policy.TracksUse() {
-		return l, nil
+// it returns the zero ReadGuard.
+func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
+	if ctxDone(ctx) || e.slowPath.Load() != 0 && e.needsTx(ctx) {
+		return ReadGuard{}
+	}
+	if second == 0 && e.config.Load().Policy.TracksUse() {
+		second = max(uint32(e.coarseNow()/1000), 1) // a custom clock must not run under the lock
 	}
 	s := e.stripe(k.Hash)
 	var in *bravo.Readers
@@ -102,17 +69,38 @@ func (e *Engine) acquire(ctx context.Context, k *Key, touches bool) (l ReadGuard
 	}
 	if in == nil {
 		if !s.gate.TryLockRaw() {
-			return l, nil
+			return ReadGuard{}
 		}
 		if s.gate.IsOpen() || s.lease.Load() != nil {
 			s.gate.Unlock()
-			return l, nil
+			return ReadGuard{}
 		}
 	}
+	var ent *Entry
 	if sp := s.space(k.DB); sp != nil {
 		_, ent = sp.keys.find(k.B, k.Hash)
 	}
-	return ReadGuard{s: s, readers: in}, ent
+	if ent == nil && (e.Partial() || len(k.B) > MaxString) {
+		(&ReadGuard{s: s, readers: in}).Cancel()
+		return ReadGuard{}
+	}
+	return ReadGuard{s, in, ent, second}
+}
+
+// recordAccess updates the access field of the entry. Other readers may share the lock.
+func (l *ReadGuard) recordAccess() {
+	c, chance := l.s.eng.config.Load(), 0.0
+	switch {
+	case !c.Policy.lfu():
+	case l.readers == nil:
+		chance = l.s.random().Float64()
+	default:
+		chance = rand.Float64()
+	}
+	old := l.entry.loadAccess()
+	if is := c.nextAccess(l.s, old, l.second, chance); is != old {
+		atomic.StoreUint32(&l.entry.access, is)
+	}
 }
 
 // Cancel releases the lock without counting a hit or a miss. It does nothing after Release, so it can be deferred to
@@ -128,16 +116,17 @@ func (l *ReadGuard) Cancel() {
 	l.s = nil
 }
 
-// Release unlocks the stripe and counts the lookup as a hit or a miss. If position is not 0, it is the sequence
+// Release records the access, counts a hit or a miss, and unlocks. If position is not 0, it is the sequence
 // number of a commit that may not be durable yet, and the caller must wait for it with [Engine.AwaitCommit] before
 // it exposes the value that it read.
 func (l *ReadGuard) Release() (position int64) {
 	s, hits, misses := l.s, int64(1), int64(0)
-	l.s = nil
-	if l.miss {
+	if l.entry == nil {
 		hits, misses = 0, 1
+	} else if l.second != 0 && l.second != l.entry.loadAccess() { // they are equal for a hot key under LRU
+		l.recordAccess()
 	}
-	position = s.seq
+	position, l.s = s.seq, nil
 	if l.readers != nil {
 		l.readers.RUnlock(&s.gate, hits, misses)
 		return position

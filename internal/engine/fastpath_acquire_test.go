@@ -30,7 +30,7 @@ func TestAcquireSeesAtomicWrites(t *testing.T) {
 	for range 4 {
 		all.Go(func() {
 			for !stop.Load() {
-				l, coll := e.Acquire(ctx, &k, Hash, 0)
+				l, coll, _ := e.Acquire(ctx, &k, Hash, 0)
 				if coll == nil {
 					tx, err := e.ReadKeyCtx(ctx, k) // opens the gate under contention
 					if err == nil {
@@ -76,11 +76,11 @@ func TestAcquireFallsBack(t *testing.T) {
 	}
 	lent := func(name string, kind Kind) bool {
 		k := key(name)
-		l, coll := e.Acquire(ctx, &k, kind, 0)
-		if coll != nil {
+		l, _, ok := e.Acquire(ctx, &k, kind, 0)
+		if ok {
 			l.Release()
 		}
-		return coll != nil
+		return ok
 	}
 	put("hash", 0)
 	put("timed", e.Now()+1000)
@@ -91,7 +91,7 @@ func TestAcquireFallsBack(t *testing.T) {
 	require.False(t, lent("hash", Set))
 	require.False(t, lent("timed", Hash))
 	require.False(t, lent("string", String))
-	require.False(t, lent("missing", Hash))
+	require.True(t, lent("missing", Hash))
 
 	l, _ := e.Lease(ctx)
 	require.NoError(t, l.Begin([]Key{key("hash")}, false))
@@ -100,5 +100,5 @@ func TestAcquireFallsBack(t *testing.T) {
 	l.End()
 	require.True(t, lent("hash", Hash))
 	e.Configure(func(c *Config) { c.Policy = AllKeysLRU })
-	require.False(t, lent("hash", Hash))
+	require.True(t, lent("hash", Hash))
 }

@@ -51,3 +51,24 @@ func loadFirstByte(b []byte) (first byte) {
 	}
 	return first
 }
+
+// prefetchInsertion prefetches the memory that a store at its limit needs to add k with a value of n bytes. Such a store
+// reuses the scattered memory of evicted keys, and most of its writes add a key.
+func (e *Engine) prefetchInsertion(c *Config, k *Key, n int, hasTTL bool) {
+	s := e.stripe(k.Hash)
+	if e.Memory() < c.ceiling-c.ceiling/headroomDivisor || !s.gate.TryLockRaw() {
+		return
+	}
+	if sp := s.fastSpace(k.DB); sp != nil {
+		sp.keys.words.Prefetch(k.Hash)
+		if c.Policy.tinyLFU() {
+			c.frequencies[s.index].Prefetch(k.Hash)
+		}
+		if hasTTL {
+			sp.expiries.prefetchInsertion()
+			n += expiryLen
+		}
+		sp.keys.heap.Prefetch(headerSize + len(k.B) + n)
+	}
+	s.gate.Unlock()
+}

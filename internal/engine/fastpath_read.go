@@ -25,7 +25,7 @@ import (
 // bounds of its memory, which the view keeps from being freed.
 //
 // The second load of the version must be ordered after all other loads. On amd64, loads are not reordered with
-// other loads, nor stores with other stores. Other architectures would need barriers, so they use ReadLocked. So do
+// other loads, nor stores with other stores. Other architectures would need barriers, so they take the lock. So do
 // builds with the race detector, which would report these reads, and builds with the tag invariants or lockedreads.
 
 // Seqlock holds the state of a stripe that optimistic readers load without locking. It occupies its own cache line.
@@ -321,7 +321,7 @@ func (e *Engine) ValidateMany(reads []OptimisticRead) (position int64, ok bool) 
 // stripe is busy. That is harmless, because eviction policies are approximate.
 func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old uint32) {
 	s := e.stripe(hash)
-	is := e.accessAfterRead(c, s, old, 0)
+	is := e.accessAfterRead(c, s, old)
 	if is == old {
 		return
 	}
@@ -341,23 +341,22 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 	}
 }
 
-// accessAfterRead returns the new access field of an entry in s that a fast path has read. hits must count the reads
-// that Validate does not count.
-func (e *Engine) accessAfterRead(c *Config, s *stripe, old uint32, hits int64) uint32 {
+// accessAfterRead returns the new access field of an entry in s after a lock-free read.
+func (e *Engine) accessAfterRead(c *Config, s *stripe, old uint32) uint32 {
 	second, chance := uint32(0), 0.0
 	if !c.Policy.tinyLFU() { // TinyLFU uses a logical clock
 		second = uint32(e.coarseNow() / 1000)
 	}
 	if c.Policy.lfu() {
-		chance = e.counters().random(hits)
+		chance = e.counters().random()
 	}
 	return c.nextAccess(s, old, second, chance)
 }
 
-// random returns a pseudo-random number in [0, 1) by hashing the sum of t's hit count and hits, which avoids writing to
+// random returns a pseudo-random number in [0, 1) by hashing t's hit count, which avoids writing to
 // memory. Calls therefore return the same number until another hit is counted.
-func (t *readCounters) random(hits int64) float64 {
-	x := uint64(t.hits().Load()+hits) + uint64(uintptr(unsafe.Pointer(t)))
+func (t *readCounters) random() float64 {
+	x := uint64(t.hits().Load()) + uint64(uintptr(unsafe.Pointer(t)))
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the splitmix64 finalizer
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return float64((x^x>>31)>>11) / (1 << 53)

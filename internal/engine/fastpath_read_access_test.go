@@ -130,17 +130,17 @@ func TestExpiredAfterFreeze(t *testing.T) {
 
 	_, _, _, seen := e.ReadOptimistic(ctx, 0, "key", k.Hash)
 	require.NotEqual(t, Present, seen)
-	l, value, _ := e.AcquireString(ctx, &k, 0)
+	l, value, _ := e.AcquireString(ctx, &k, 0, false)
 	l.Cancel()
 	require.Nil(t, value)
-	l, value, _ = e.ReadLocked(ctx, &k)
+	l, value, _ = e.AcquireString(ctx, &k, 0, true)
 	l.Cancel()
 	require.Nil(t, value)
 	require.True(t, e.Reached(deadline))
 }
 
-// TestReadLockedRecordsAccess checks that ReadLocked counts hits and updates a key's access stamp as a transaction does.
-func TestReadLockedRecordsAccess(t *testing.T) {
+// TestLockedReadRecordsAccess checks that AcquireString counts hits and updates a key's access stamp as a transaction does.
+func TestLockedReadRecordsAccess(t *testing.T) {
 	for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
 		synctest.Test(t, func(t *testing.T) {
 			e, fast, slow := newEngine(t, Options{Stripes: 1}), KeyOf([]byte("fast")), KeyOf([]byte("slow"))
@@ -151,7 +151,7 @@ func TestReadLockedRecordsAccess(t *testing.T) {
 			tx.Commit()
 			time.Sleep(2 * time.Minute)
 			for range 3000 {
-				l, value, _ := e.ReadLocked(t.Context(), &fast)
+				l, value, _ := e.AcquireString(t.Context(), &fast, 0, true)
 				require.Equal(t, "value", string(value))
 				l.Release()
 				tx := e.BeginKey(slow)

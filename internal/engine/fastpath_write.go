@@ -8,9 +8,8 @@ import (
 )
 
 // This file implements the write fast path. It updates a key under the stripe lock, without a Tx, and passes the
-// effect to the journal. It applies when no listener wants the write's events, the stripe has no watcher, waiter,
-// tracker or snapshot, nothing can reject or delay the call, and the store is within MaxMemory. Otherwise it changes
-// nothing, and the caller must run the command in a transaction.
+// effect to the journal. If it declines, it changes nothing, and the caller must run the command in a transaction. The
+// package comment lists the conditions.
 //
 // A parameter named second is the Unix time to record as the key's last access, or 0 for none. A returned
 // CommitPoint must be passed to AwaitCommit before the result is exposed.
@@ -62,8 +61,14 @@ func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	return &b.Entry
 }
 
-// CountHit counts a keyspace hit, for a command whose lookup Redis counts as a read.
-func (c *WriteGuard) CountHit() { c.s.stats.hits++ }
+// CountLookup counts a keyspace hit or miss, for a command whose lookup Redis counts as a read.
+func (c *WriteGuard) CountLookup(found bool) {
+	if found {
+		c.s.stats.hits++
+	} else {
+		c.s.stats.misses++
+	}
+}
 
 // Record records that the caller has changed k. The effect must be the one that the corresponding mutator records.
 func (c *WriteGuard) Record(k *Key, op effect.Op, ints []int64, blobs ...[]byte) {
@@ -117,7 +122,7 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 		return WriteGuard{}, nil
 	}
 	sp, logging := s.fastSpace(k.DB), e.Logging()
-	if sp == nil || e.blocksWrites() || !e.withinLimit() || logging && !e.journalAdmits() {
+	if sp == nil || s.observed(k) || e.blocksWrites() || !e.withinLimit() || logging && !e.journalAdmits() {
 		return s.decline()
 	}
 	_, old := sp.keys.find(k.B, k.Hash)
@@ -146,7 +151,7 @@ func (s *stripe) decline() (WriteGuard, *Entry) {
 // fastSpace returns the space of database db if the fast path may write to it, and otherwise nil. The caller must
 // hold the gate's mutex.
 func (s *stripe) fastSpace(db int) *space {
-	if s.gate.IsOpen() || s.lease.Load() != nil || s.interest != nil || db >= len(s.spaces) {
+	if s.gate.IsOpen() || s.lease.Load() != nil || db >= len(s.spaces) {
 		return nil
 	}
 	if sp := s.spaces[db]; sp != nil && sp.snapshot == nil {
@@ -155,13 +160,19 @@ func (s *stripe) fastSpace(db int) *space {
 	return nil
 }
 
-// rawString is a pseudo-kind that asks lockFast for a raw-encoded string of any length. No entry has this kind.
-const rawString = None
+// observed reports whether k has a watcher, waiter or tracker.
+func (s *stripe) observed(k *Key) bool { return s.interest != nil && s.interest.observes(k) }
+
+// Pseudo-kinds for lockFast. No entry has these kinds.
+const (
+	rawString = None // a raw-encoded string of any length
+	anyValue  = Kind(0xff)
+)
 
 // isPlain reports whether e is a packed string or an unshared collection of the given kind, without any TTL. It is
 // the common case of fastWritable, and is inlined.
 func (e *Entry) isPlain(kind Kind) bool {
-	if kind == String {
+	if kind == String || kind == anyValue {
 		return e.flags&(packedBit|expiryBit) == packedBit
 	}
 	return e.flags == entryFlags(kind) && e.asObject().heapPos == 0 && !e.asObject().shared && e.asObject().preimage == nil
@@ -173,7 +184,7 @@ func (e *Entry) isPlain(kind Kind) bool {
 // here, because another clock could panic while the stripe is locked.
 func (e *Engine) fastWritable(ent *Entry, kind Kind, now int64) bool {
 	switch {
-	case ent.Kind() != kind && (kind != rawString || ent.Kind() != String || ent.form() != formRaw):
+	case ent.Kind() != kind && kind != anyValue && (kind != rawString || ent.Kind() != String || ent.form() != formRaw):
 		return false
 	case !ent.packed():
 		if b := ent.asObject(); kind == String || b.fieldTTL || b.shared || b.preimage != nil {

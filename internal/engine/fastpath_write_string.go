@@ -13,12 +13,17 @@ import (
 // SetFast is the fast path of SET, for a key that is missing or holds a packed (short) string. ttl is in
 // milliseconds, or 0 for none. If ok is false, the caller must use a transaction.
 func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, second uint32) (m CommitPoint, ok bool) {
+	if len(value) > maxPackedValue {
+		return m, false
+	}
+	if c := e.config.Load(); c.MaxMemory != 0 {
+		e.prefetchInsertion(c, k, len(value), ttl != 0)
+	}
 	var now int64
 	if ttl != 0 {
-		now = e.Now()
-	}
-	if len(value) > maxPackedValue || ttl != 0 && (now <= 0 || now+ttl < now) {
-		return m, false
+		if now = e.Now(); !validTTL(now, ttl) {
+			return m, false
+		}
 	}
 	c, old := e.lockFast(ctx, k, String, event.Set, true, now)
 	if c.s == nil {
@@ -28,6 +33,38 @@ func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, s
 	c.s.put(k, old, value, now+ttl, second)
 	c.Record(k, effect.StringPut, []int64{now + ttl, int64(formAuto)}, value)
 	return c.Release(), true
+}
+
+// validTTL reports whether ttl is positive, and gives a valid expiration time at now.
+func validTTL(now, ttl int64) bool { return now > 0 && now+ttl > now }
+
+// AcquireSet is the fast path for a SET that depends on the key's current entry, old, which is a packed string or nil.
+// n is the length of the new value, and ttl is as for SetFast; deadline is the resulting expiration time. If ok is true,
+// the caller must call PutString or Touch and then Release, or call Cancel. Otherwise it must use a transaction.
+func (e *Engine) AcquireSet(ctx context.Context, k *Key, n int, ttl int64, second uint32) (c WriteGuard, old *Entry, deadline int64, ok bool) {
+	var now int64
+	if ttl != 0 {
+		now = e.Now()
+	}
+	if n > maxPackedValue || ttl != 0 && !validTTL(now, ttl) {
+		return c, nil, 0, false
+	}
+	c, old = e.lockFast(ctx, k, String, event.Set, true, now)
+	c.second = second
+	return c, old, now + ttl, c.s != nil
+}
+
+// PutString replaces old, which AcquireSet returned for k, and records the change.
+func (c *WriteGuard) PutString(k *Key, old *Entry, value []byte, deadline int64) {
+	c.s.put(k, old, value, deadline, c.second)
+	c.Record(k, effect.StringPut, []int64{deadline, int64(formAuto)}, value)
+}
+
+// Touch records an access to old, which AcquireSet returned, unless it is nil.
+func (c *WriteGuard) Touch(old *Entry) {
+	if old != nil {
+		old.access = c.s.accessFast(nil, old, c.second)
+	}
 }
 
 // put stores value as the packed string of k. old is the current entry, or nil.
@@ -120,21 +157,6 @@ func (c *WriteGuard) WriteString(k *Key, str []byte, offset int, b []byte) {
 	c.Record(k, effect.StringWrite, []int64{int64(offset)}, b)
 }
 
-// DeleteFast is the fast path of DEL for a packed (short) string. It reports whether the key existed. If ok is
-// false, the caller must use a transaction.
-func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoint, ok bool) {
-	c, old := e.lockFast(ctx, k, String, event.Del, true, 0)
-	if c.s == nil {
-		return false, m, false
-	}
-	defer c.Guard()
-	if old != nil {
-		c.s.unlink(*k, old)
-		c.Record(k, effect.Delete, nil)
-	}
-	return old != nil, c.Release(), true
-}
-
 // Pair is a key and its value.
 type Pair struct {
 	Key   Key
@@ -175,7 +197,7 @@ func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, ok bool)
 			}
 			held = append(held, s)
 		}
-		if s.fastSpace(pairs[i].Key.DB) == nil {
+		if s.fastSpace(pairs[i].Key.DB) == nil || s.observed(&pairs[i].Key) {
 			return held, false
 		}
 	}

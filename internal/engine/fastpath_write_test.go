@@ -143,6 +143,7 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 		"a watcher": func(e *Engine) func() {
 			w := new(Watch)
 			require.NoError(t, e.Watch(t.Context(), w, k))
+			require.NoError(t, e.Watch(t.Context(), w, h))
 			return func() { e.Unwatch(w) }
 		},
 	} {
@@ -189,6 +190,9 @@ func TestFastPathStaysEnabled(t *testing.T) {
 		"a listener for other keys":   func(e *Engine) { listen(e, "other:*", event.Set, event.Expire, event.IncrBy) },
 		"notifications of expirations": func(e *Engine) {
 			e.Configure(func(c *Config) { c.Notify, _ = event.ParseClasses("Ex") })
+		},
+		"a watcher of another key in the stripe": func(e *Engine) {
+			require.NoError(t, e.Watch(ctx, new(Watch), keyIn(e, int(e.stripe(k.Hash).index))))
 		},
 		"a lease on another stripe": func(e *Engine) {
 			l, _ := e.Lease(ctx)

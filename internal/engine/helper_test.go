@@ -214,7 +214,12 @@ func checkSpace(t testing.TB, sp *space) {
 	}
 	require.Equal(t, mem, sp.mem, "memory of a space")
 	require.Equal(t, volatile, sp.volatile, "keys with a deadline")
-	require.Len(t, sp.expiries.refs, due, "entries that are due some time")
+	require.Len(t, sp.expiries.refs, due+len(sp.expiries.holes), "items of the expiry heap")
+	require.LessOrEqual(t, len(sp.expiries.holes), sp.expiries.holeLimit())
+	for n, i := range sp.expiries.holes {
+		require.NotZero(t, i, "the top of the heap is a hole")
+		require.EqualValues(t, n, sp.expiries.refs[i]-holeRef)
+	}
 	for i, at := range sp.expiries.times {
 		require.LessOrEqual(t, sp.expiries.times[max(i-1, 0)/heapArity], at, "order of the heap")
 	}

@@ -148,12 +148,13 @@ func (x *index) compactHeap(due *expiryHeap) {
 		x.heap.StartCompaction()
 	}
 	for budget := compactBudget; budget > 0 && x.heap.Compacting(); budget -= chunkCost {
-		x.heap.Evacuate(entryLength, func(from, to slab.Ref, b []byte) {
+		emptied := x.heap.Evacuate(entryLength, func(from, to slab.Ref, b []byte) {
 			e := entryIn(b)
 			x.redirect(KeyOf(e.Key()).Hash, from, to)
 			due.moved(e, to)
 			budget -= entryCost + len(b)
 		})
+		x.heap.Recycle(emptied)
 	}
 }
 
@@ -186,11 +187,7 @@ func (x *index) compactObjects(due *expiryHeap) {
 // redirect updates the hash table after the entry with the given hash has moved: it replaces the entry's old
 // reference with its new one.
 func (x *index) redirect(hash uint64, from, to slab.Ref) {
-	at := x.words.First(hash)
-	for at.Ref() != from {
-		at = x.words.Next(at, hash)
-	}
-	at.Set(to)
+	x.words.SlotOf(dict.ItemOf(hash, from)).Set(to)
 }
 
 // at returns the entry in hash table slot i, or nil if the slot is empty. i must be in [0, x.span()).

@@ -5,13 +5,17 @@ import (
 	"github.com/residedb/reside/internal/engine/event"
 )
 
-// remove deletes e, the entry of k, logs the effect, and queues the notifications, with reason as the event. Delete,
-// expiration and eviction all use it.
+// remove deletes e, the entry of k, logs the effect, and queues the notifications, with reason as the event.
 func (tx *Tx) remove(s *stripe, k Key, e *Entry, reason event.Name) {
+	tx.recordRemoval(s, k, e, reason)
+	tx.unlink(s, k, e)
+}
+
+// recordRemoval logs the effect and queues the notifications for deleting e, which must not be unlinked yet.
+func (tx *Tx) recordRemoval(s *stripe, k Key, e *Entry, reason event.Name) {
 	if tx.listeners != nil {
 		tx.notifyRemoval(reason, e, k)
 	}
-	tx.unlink(s, k, e)
 	tx.logEffect(k, effect.Delete, nil, nil)
 	tx.signalModified(s, k)
 }
@@ -52,16 +56,20 @@ func (tx *Tx) SetDeadline(k Key, deadline int64) (bool, error) {
 		return false, err
 	}
 	tx.undoDeadline(s, k, e)
+	tx.recordChange(s, k, s.setDeadline(&k, e, deadline), effect.Deadline, []int64{deadline})
+	return true, nil
+}
+
+// setDeadline sets the expiration time of e, the entry of k, and returns the entry, which may have moved.
+func (s *stripe) setDeadline(k *Key, e *Entry, deadline int64) *Entry {
 	if e.packed() {
 		p := specOf(e)
 		p.deadline = deadline
-		e = s.pack(k, e, p, e.Bytes())
-	} else {
-		e.asObject().deadline = deadline
-		s.schedule(e.asObject())
+		return s.pack(*k, e, p, e.Bytes())
 	}
-	tx.recordChange(s, k, e, effect.Deadline, []int64{deadline})
-	return true, nil
+	e.asObject().deadline = deadline
+	s.schedule(e.asObject())
+	return e
 }
 
 // undoDeadline logs an undo record that restores the expiration time of e.

@@ -7,12 +7,14 @@ func (e *Engine) Memory() int64 { return e.memory.Load() }
 func (e *Engine) PeakMemory() int64 { return max(e.peak.Load(), e.Memory()) }
 
 // meanEntrySize returns the accounted bytes per key. It is at least 1.
-func (e *Engine) meanEntrySize() int64 {
-	var keys int64
+func (e *Engine) meanEntrySize() int64 { return max(e.Memory()/max(e.numKeys(), 1), 1) }
+
+// numKeys returns the number of keys in all databases.
+func (e *Engine) numKeys() (n int64) {
 	for db := range e.counts {
-		keys += e.Len(db)
+		n += e.Len(db)
 	}
-	return max(e.Memory()/max(keys, 1), 1)
+	return n
 }
 
 // addMemory adds d bytes, which may be negative, to the accounted memory. It records a new peak only when the

@@ -5,6 +5,7 @@ package engine
 type interest struct {
 	watches map[keyID][]*watchItem
 	waiters map[keyID]*waitQueue
+	counts  [32]int32 // the keys of both maps, counted by hash, so that most other keys need no lookup
 
 	tracked  map[string]*trackers // tracked keys, by name without the database
 	prefixes *tracking            // nil unless a tracker has broadcast prefixes
@@ -35,7 +36,17 @@ func (s *stripe) dropIdleInterest() {
 
 // contains reports whether a client watches k (WATCH) or is blocked on it.
 func (i *interest) contains(k Key) bool {
-	return len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || i.waiters[keyID{k.DB, string(k.B)}] != nil
+	return *i.count(k.Hash) != 0 &&
+		(len(i.watches[keyID{k.DB, string(k.B)}]) > 0 || i.waiters[keyID{k.DB, string(k.B)}] != nil)
+}
+
+// count returns the element of i.counts for a key's hash.
+func (i *interest) count(hash uint64) *int32 { return &i.counts[hash%uint64(len(i.counts))] }
+
+// observes reports whether a change to k must be reported to a watcher, waiter or tracker.
+func (i *interest) observes(k *Key) bool {
+	return *i.count(k.Hash) != 0 && i.contains(*k) || len(i.tracked) > 0 && i.tracked[string(k.B)] != nil ||
+		i.prefixes != nil && i.prefixes.matchesPrefix(k.B)
 }
 
 func (i *interest) hasWaiters() bool { return i != nil && len(i.waiters) > 0 }

@@ -41,6 +41,7 @@ func (tx *Tx) Park(w *Waiter) {
 		if q == nil {
 			q = new(waitQueue)
 			s.ensureInterest().waiters[id] = q
+			*s.interest.count(k.Hash)++
 		} else if q.last.w == w { // duplicate key
 			continue
 		}
@@ -105,6 +106,7 @@ func (w *Waiter) retire(e *Engine, withLock func(s *stripe, dequeue func())) {
 			q := n.stripe.queue(n.id)
 			if q.remove(n); q.len == 0 {
 				delete(n.stripe.interest.waiters, n.id)
+				*n.stripe.interest.count(HashString(n.id.key))--
 				n.stripe.dropIdleInterest()
 			}
 		})

@@ -41,7 +41,9 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		s, id := tx.held[0], idOf(k)
 		in := s.ensureInterest()
 		x := &watchItem{w, len(in.watches[id]), tx.isExpired(s, k)}
-		in.watches[id] = append(in.watches[id], x)
+		if in.watches[id] = append(in.watches[id], x); x.at == 0 {
+			*in.count(k.Hash)++
+		}
 		k.B = []byte(id.key)
 		w.add(k, x)
 		tx.Commit()
@@ -118,6 +120,7 @@ func (i *interest) unwatch(id keyID, x *watchItem) {
 	list[last], x.at = nil, -1
 	if i.watches[id] = list[:last]; last == 0 {
 		delete(i.watches, id)
+		*i.count(HashString(id.key))--
 	}
 }
 

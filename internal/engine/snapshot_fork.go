@@ -91,7 +91,7 @@ func (s *stripe) forkTo(dst *stripe) {
 func (sp *space) fork() *space {
 	n := &space{
 		keys:      index{words: sp.keys.words.Clone(), heap: sp.keys.heap.Clone(), free: slices.Clone(sp.keys.free)},
-		expiries:  expiryHeap{slices.Clone(sp.expiries.times), slices.Clone(sp.expiries.refs)},
+		expiries:  sp.expiries.clone(),
 		mem:       sp.mem,
 		volatile:  sp.volatile,
 		fieldTTLs: sp.fieldTTLs,

@@ -106,12 +106,12 @@ func (k *keyspaceSum) add(sp *space) {
 		return
 	}
 	k.volatile += sp.volatile
-	for _, r := range sp.expiries.refs {
+	for i := range sp.expiries.refs {
 		if k.samples == ttlSamples {
 			break
 		}
-		if at := sp.keys.entry(r).Deadline(); at != 0 {
-			k.ttl += max(at-k.now, 0)
+		if e := sp.scheduled(i); e != nil && e.Deadline() != 0 {
+			k.ttl += max(e.Deadline()-k.now, 0)
 			k.samples++
 		}
 	}

@@ -43,6 +43,7 @@ type space struct {
 	snapshot *spaceSnapshot // the open snapshot's progress in this space, or nil
 
 	volatile  int64 // number of keys with a TTL
+	cursor    int   // the next position that eviction samples; see stripe.sweep
 	fieldTTLs int64 // number of hashes that have fields with a TTL
 }
 
@@ -232,23 +233,22 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 	}
 }
 
-// unregister removes e from the memory accounting and the expiry heap of sp. If e is a collection or long string,
-// its value is first saved for an open snapshot.
-func (s *stripe) unregister(sp *space, e *Entry) {
+// unregister removes e from the expiry heap and the counts of sp, and returns its size, which the caller must subtract
+// from the accounted memory. If e is a collection or long string, its value is first saved for an open snapshot.
+func (s *stripe) unregister(sp *space, e *Entry) (size int64) {
 	sp.removeExpiry(e)
 	if !e.packed() {
 		b := e.asObject()
 		s.savePreimage(b)
 		b.countVolatile(false)
 		b.countFieldTTL(false)
-		s.account(b, 0)
-		b.space = nil
-		return
+		size, b.mem, b.space = b.mem, 0, nil
+		return size
 	}
-	s.addMemory(sp, -e.size())
 	if e.flags&expiryBit != 0 {
 		sp.volatile--
 	}
+	return e.size()
 }
 
 // relink reinserts the previously unlinked entry e under the key k, for a rollback.
@@ -266,10 +266,16 @@ func (s *stripe) unlink(k Key, e *Entry) {
 	sp := s.space(k.DB)
 	at, _ := sp.keys.find(k.B, k.Hash)
 	s.beginWrite()
-	s.unregister(sp, e)
+	size := s.unregister(sp, e)
 	sp.keys.remove(at)
+	s.countRemoved(sp, 1, size)
+}
+
+// countRemoved updates the totals after keys with the given total size have been removed from sp.
+func (s *stripe) countRemoved(sp *space, keys, size int64) {
+	s.addMemory(sp, -size)
 	s.viewStale = s.viewStale || sp.keys.len() == 0
-	s.eng.counts[k.DB].Add(-1)
+	s.eng.counts[sp.db].Add(-keys)
 	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 }
 
@@ -281,7 +287,7 @@ func (s *stripe) replace(k Key, p packedSpec, value []byte) *Entry {
 	e := p.write(block)
 	e.setValue(value)
 	at, old := sp.keys.find(k.B, k.Hash)
-	s.unregister(sp, old)
+	s.addMemory(sp, -s.unregister(sp, old))
 	sp.keys.release(at.Ref())
 	at.Set(r)
 	s.register(sp, e, r)

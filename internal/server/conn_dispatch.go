@@ -277,7 +277,7 @@ func (c *conn) run(cmd *command.Named, argv, rest [][]byte) error {
 	if call.session != nil {
 		return call.session.Serve(c, &c.out)
 	}
-	if c.tracker == nil && c.guest == nil {
+	if c.tracker == nil && c.guest == nil && !c.noTouch {
 		// The server's context only ends waits, which a fast path never has. Background is cheaper to check.
 		if m, ok := call.keyed.RunFast(context.Background(), c.eng, c.accessTime(cmd.Meta().Flags), &c.out); ok {
 			c.addCommitPoint(m)

@@ -25,7 +25,7 @@ const magic = 0xB7C1
 
 // takeScript adds a cost to the debt of KEYS[1], unless the debt exceeds a maximum. ARGV[1] holds the cost, the maximum
 // and the denominator of fractions. The script returns the resulting state, which begins with 0 instead of magic if the
-// cost was not added.
+// cost was not added. request.decide must give the same results.
 var takeScript = script.New[string](`
 local cost, costFrac, max, maxFrac, denom = struct.unpack('<ddddd', ARGV[1])
 local time = redis.call('TIME')
@@ -157,12 +157,23 @@ type state struct {
 
 const stateSize = 2 + 3*8
 
-func (s state) encode() []byte {
-	return pack(binary.LittleEndian.AppendUint16(nil, magic), s.at, s.debt.micros, s.debt.frac)
+func (s state) encode() []byte { return s.appendTo(nil) }
+
+func (s state) appendTo(b []byte) []byte {
+	return pack(binary.LittleEndian.AppendUint16(b, magic), s.at, s.debt.micros, s.debt.frac)
 }
 
-// decodeReply decodes the reply of takeScript, which must have stateSize bytes.
-func decodeReply(b []byte) (s state, granted bool) {
+// decode decodes a state or the reply of takeScript, which must have stateSize bytes.
+func decode(b []byte) (s state, hasMagic bool) {
 	number := func(i int) int64 { return int64(math.Float64frombits(binary.LittleEndian.Uint64(b[2+8*i:]))) }
 	return state{number(0), span{number(1), number(2)}}, binary.LittleEndian.Uint16(b) == magic
+}
+
+// decodeValid decodes a stored state. ok is false unless its numbers are integers that the scripts hold exactly.
+func decodeValid(b []byte) (s state, ok bool) {
+	if len(b) != stateSize {
+		return s, false
+	}
+	s, _ = decode(b)
+	return s, (s.at|s.debt.micros|s.debt.frac)>>53 == 0 && string(s.appendTo(make([]byte, 0, stateSize))) == string(b)
 }

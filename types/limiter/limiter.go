@@ -111,7 +111,7 @@ func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
 	}
 }
 
-// A reservation is the outcome of takeScript.
+// A reservation is the outcome of a request.
 type reservation struct {
 	granted       bool
 	delay         time.Duration // the time until the tokens are available
@@ -125,13 +125,11 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	}
 	cost, slack := l.interval.times(n), l.interval.times(l.burst-n)
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
-	args := pack(make([]byte, 0, 40), cost.micros, cost.frac, maxDebt.micros, maxDebt.frac, int64(l.interval.denom))
-	reply, err := takeScript.Run(ctx, l.store, []string{l.prefix + key}, args)
-	if err != nil || len(reply) != stateSize {
-		return reservation{}, cmp.Or(err, types.ErrDecode)
-	}
 	var r reservation
-	r.after, r.granted = decodeReply([]byte(reply))
+	var err error
+	if r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom)}); err != nil {
+		return reservation{}, err
+	}
 	if r.after.debt.micros < 0 || r.after.debt.frac < 0 {
 		return reservation{}, types.ErrDecode
 	}

@@ -15,6 +15,7 @@ type segments struct {
 	maxOverflow int        // high-water mark of the length of an overflow list
 	count       int
 
+	churn  bool // see Index.ExpectChurn
 	viewed bool // see Index.View
 }
 
@@ -31,7 +32,7 @@ func (x *segments) insert(w word) {
 		x.add(newSegment(minWords, 0, 0))
 	}
 	s := x.segmentFor(w.tag())
-	for s.full() && x.growable(s) {
+	for (s.full() || x.churn && 4*s.n >= 3*int(s.homes)) && x.growable(s) {
 		x.grow(s)
 		s = x.segmentFor(w.tag())
 	}
@@ -127,7 +128,7 @@ func (x *segments) replace(old []*segment, replacements ...*segment) {
 // add appends s to the segment list, and points all directory entries for its hash prefix to s.
 func (x *segments) add(s *segment) {
 	if s.depth == 0 {
-		*x = segments{one: *s, capacity: len(s.words), maxOverflow: len(s.overflow), count: x.count}
+		*x = segments{one: *s, capacity: len(s.words), maxOverflow: len(s.overflow), count: x.count, churn: x.churn}
 		return
 	}
 	x.viewed = false

@@ -37,6 +37,7 @@ import (
 	"slices"
 
 	"github.com/residedb/reside/internal/base/invariants"
+	"github.com/residedb/reside/internal/base/prefetch"
 )
 
 // Ref identifies a block. The zero Ref refers to no block.
@@ -47,9 +48,10 @@ const (
 	chunkBits = 14 // log2 of the number of units in a chunk
 	chunkSize = unit << chunkBits
 	minChunk  = 256
-	maxBlock  = chunkSize / 4
-	slack     = 6       // a heap is Fragmented when its free blocks exceed the used ones divided by this
+	maxBlock  = chunkSize/4 + 64
 	smallHeap = 4 << 10 // a heap of up to this many bytes is never Sparse
+
+	firstLongClass = 49 // the first size class above 1 KiB
 
 	largeBit Ref = 1 << 31
 	eraBit   Ref = 1 << 30
@@ -61,17 +63,18 @@ const Free = 0xff
 
 // Heap is a slab allocator.
 type Heap struct {
-	first  []byte // chunks[0], which saves small heaps an indirection
-	chunks [][]byte
-	end    int      // first never-used unit of the last chunk
-	free   []Ref    // head of the free list of each size class, or 0
-	large  [][]byte // large blocks; nil where one was freed
-	spare  []uint32 // free indexes in large
-	era    Ref      // era of chunks: eraBit or 0
-	old    [][]byte // chunks of the previous era; nil once evacuated
-	visit  *Visit   // the open visit, or nil
-	viewed bool     // see View
-	usage           // memory accounting
+	first    []byte // chunks[0], which saves small heaps an indirection
+	chunks   [][]byte
+	end      int              // first never-used unit of the last chunk
+	free     []Ref            // head of the free list of each size class, or 0
+	large    [][]byte         // large blocks; nil where one was freed
+	spare    []uint32         // free indexes in large
+	era      Ref              // era of chunks: eraBit or 0
+	old      [][]byte         // chunks of the previous era; nil once evacuated
+	recycled *[chunkSize]byte // see Recycle
+	visit    *Visit           // the open visit, or nil
+	viewed   bool             // see View
+	usage                     // memory accounting
 }
 
 type usage struct {
@@ -80,11 +83,16 @@ type usage struct {
 }
 
 // class returns the size class for n bytes and the block size of that class. The classes are the multiples of 4
-// from 8 to 64, then 8 steps between consecutive powers of two.
+// from 8 to 64, then 8 steps between consecutive powers of two up to 1 KiB, and then the odd multiples of 64. With
+// even multiples, the first cache lines of all blocks would compete for a few sets of the processor's cache.
 func class(n int) (c, size int) {
 	if n <= 64 {
 		c = max((n+unit-1)/unit, 2)
 		return c, c * unit
+	}
+	if n > 1024 {
+		c = (n + 63) >> 7
+		return firstLongClass - 8 + c, c<<7 + 64
 	}
 	shift := bits.Len(uint(n-1)) - 4
 	size = (n + 1<<shift - 1) &^ (1<<shift - 1)
@@ -125,6 +133,13 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 	h.end += size / unit
 	r := h.era | Ref((len(h.chunks)-1)<<chunkBits+at)
 	return r, h.chunks[len(h.chunks)-1][at*unit : at*unit+n]
+}
+
+// Prefetch prefetches the free block that Alloc(n) would return, if there is one.
+func (h *Heap) Prefetch(n int) {
+	if c, _ := class(n); c < len(h.free) && h.free[c] != 0 {
+		prefetch.Range(h.Start(h.free[c]), n)
+	}
 }
 
 // reserve ensures that the heap's last chunk has the given number of unused allocation units, by growing that chunk
@@ -180,7 +195,12 @@ func (h *Heap) resize(i, size int) {
 		h.viewed = false
 	}
 	size = min(max(size, minChunk), chunkSize)
-	b := append([]byte(nil), make([]byte, size)...)
+	var b []byte
+	if size == chunkSize && h.recycled != nil {
+		b, h.recycled = h.recycled[:], nil
+	} else {
+		b = append(b, make([]byte, size)...)
+	}
 	n := min(cap(b), chunkSize) &^ (unit - 1)
 	b = b[:n:n]
 	copy(b, h.chunks[i])
@@ -324,8 +344,8 @@ func (h *Heap) Sparse() bool {
 }
 
 // Fragmented reports whether the owner should compact the heap. It is an alternative to NeedsCompaction that
-// tolerates less unused memory: it returns true once the free blocks take more than a sixth as many bytes as the
-// used ones, or if a compaction is already in progress. It always returns false during a snapshot iteration.
+// tolerates less unused memory: it returns true once the free blocks exceed the slack, or if a compaction is
+// already in progress. It always returns false during a snapshot iteration.
 //
 // A compaction copies all used blocks, so at this threshold it copies at most six bytes for each free byte that it
 // reclaims.
@@ -333,12 +353,21 @@ func (h *Heap) Fragmented() bool {
 	if h.Compacting() {
 		return !h.Visited()
 	}
-	free, limit := h.reserved-h.used, max(h.used/slack, smallHeap/2)
+	free, limit := h.reserved-h.used, max(h.slack(), smallHeap/2)
 	if free <= limit || h.Visited() || len(h.chunks) == 0 {
 		return false
 	}
 	unused := len(h.chunks[len(h.chunks)-1]) - h.end*unit
 	return free-int64(unused) > limit
+}
+
+// slack returns the number of bytes that free blocks may take before the heap is Fragmented. Blocks over 1 KiB need
+// more, because there are few in each class, so the demand for a class varies more.
+func (h *Heap) slack() int64 {
+	if len(h.free) > firstLongClass {
+		return h.used / 4
+	}
+	return h.used / 6
 }
 
 // Visited reports whether a snapshot iteration (a Visit) is in progress on the heap.
@@ -353,17 +382,25 @@ func (h *Heap) StartCompaction() {
 	h.era ^= eraBit
 }
 
+// Recycle adds an old chunk that Evacuate has returned to the memory for the running compaction, which then produces
+// almost no garbage. The owner must not use any slice of a moved block again.
+func (h *Heap) Recycle(chunk []byte) {
+	if h.Compacting() && len(chunk) == chunkSize {
+		h.recycled = (*[chunkSize]byte)(chunk)
+	}
+}
+
 // Evacuate performs one step of compaction: it moves the live blocks of one old chunk into the new chunks and
-// releases the old chunk. The callback length must return the length of the block at the start of its argument. The
+// returns the old chunk. The callback length must return the length of the block at the start of its argument. The
 // callback moved runs after each block has been copied, so that the owner can update its references.
-func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, block []byte)) {
+func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, block []byte)) (emptied []byte) {
 	i := len(h.old) - 1
 	for i >= 0 && h.old[i] == nil {
 		i--
 	}
 	if i < 0 {
-		h.old = nil
-		return
+		h.old, h.recycled = nil, nil
+		return nil
 	}
 	chunk := h.old[i]
 	at := 0
@@ -387,14 +424,15 @@ func (h *Heap) Evacuate(length func(block []byte) int, moved func(from, to Ref, 
 	h.old[i] = nil
 	h.reserved -= int64(len(chunk))
 	if i == 0 {
-		h.old = nil
+		h.old, h.recycled = nil, nil
 	}
+	return chunk
 }
 
 // Clone returns a deep copy of the heap, in which the same references are valid.
 func (h *Heap) Clone() Heap {
 	c := *h
-	c.visit, c.viewed = nil, false
+	c.visit, c.recycled, c.viewed = nil, nil, false
 	c.chunks, c.old, c.large = cloneAll(h.chunks), cloneAll(h.old), cloneAll(h.large)
 	if len(c.chunks) > 0 {
 		c.first = c.chunks[0]

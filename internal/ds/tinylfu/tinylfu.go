@@ -24,6 +24,8 @@ package tinylfu
 import (
 	"math"
 	"unsafe"
+
+	"github.com/residedb/reside/internal/base/prefetch"
 )
 
 const (
@@ -113,14 +115,25 @@ func halved(count, times, mask uint32) uint32 { return count >> min(times&mask, 
 // Score returns the eviction priority of a key with the given access field. Keys with higher scores are evicted
 // first. A lower access count gives a higher score; for equal counts, the older key scores higher.
 func (u *Frequency) Score(access uint32) int64 {
+	if now, then := u.tick(), access>>8; then <= now && now^then < 1<<halvingTick { // no halving since the access
+		return int64(now-then) - int64(access&255)<<24
+	}
 	return int64(u.Age(access)) - int64(u.Count(access))<<24
 }
 
 // bucket returns the bucket for a key hash in the ghost set, which remembers recently evicted keys. mark is the
-// key's fingerprint, shifted to its bit position in a ghost entry.
+// key's fingerprint, shifted to its bit position in a ghost entry. Only the low 32 bits of hash are used.
 func (u *Frequency) bucket(hash uint64) (b *bucket, mark uint32) {
 	at := uint64(uint32(hash)) * uint64(len(u.ghosts)) >> 32
-	return &u.ghosts[at], uint32(hash>>32) & ghostMask << 20
+	return &u.ghosts[at], uint32(hash) & ghostMask << 20
+}
+
+// Prefetch prefetches the memory that AddGhost and TakeGhost read for hash.
+func (u *Frequency) Prefetch(hash uint64) {
+	if len(u.ghosts) > 0 {
+		b, _ := u.bucket(hash)
+		prefetch.Value(b)
+	}
 }
 
 // ghostTick returns the current logical time, reduced to the 12 bits stored in a ghost entry (the record of an
@@ -141,7 +154,7 @@ func (u *Frequency) TakeGhost(hash uint64) uint32 {
 	}
 	b, mark := u.bucket(hash)
 	for i, g := range b {
-		if g != 0 && g&^(1<<20-1) == mark {
+		if g^mark < 1<<20 && g != 0 {
 			b[i] = 0
 			return ghostCount(g, u.ghostTick())
 		}
@@ -159,18 +172,16 @@ func (u *Frequency) AddGhost(hash uint64, access uint32, keys int) {
 	}
 	u.resizeGhosts(keys)
 	b, mark := u.bucket(hash)
-	now, worst, least := u.ghostTick(), 0, uint32(math.MaxUint32)
+	now, least := u.ghostTick(), uint32(math.MaxUint32) // a priority, followed by four bits for its index
 	for i, g := range b {
 		if g == 0 {
-			worst, least = i, 0
+			least = uint32(i)
 			break
 		}
-		if w := ghostPriority(g, now); w < least {
-			worst, least = i, w
-		}
+		least = min(least, ghostPriority(g, now)<<4|uint32(i))
 	}
-	if least>>12 <= count {
-		b[worst] = mark | now<<8 | count
+	if least>>16 <= count {
+		b[least&15] = mark | now<<8 | count
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func TestGhostReplacement(t *testing.T) {
 	u := new(Frequency)
 	const keys = 1
-	hash := func(i int) uint64 { return uint64(i) << 32 }
+	hash := func(i int) uint64 { return uint64(i) }
 	u.AddGhost(hash(0), u.Stamp(9), keys)
 	for i := range 40 {
 		u.time += 1 << (32 + ghostTicks)
@@ -46,28 +46,28 @@ func TestFutureStamps(t *testing.T) {
 
 func TestGhostsDecay(t *testing.T) {
 	u := new(Frequency)
-	u.AddGhost(1<<32, u.Stamp(100), 1)
+	u.AddGhost(1, u.Stamp(100), 1)
 	u.time += 2 << (halvingTick + 32)
-	require.EqualValues(t, 25, u.TakeGhost(1<<32))
-	require.Zero(t, u.TakeGhost(1<<32))
+	require.EqualValues(t, 25, u.TakeGhost(1))
+	require.Zero(t, u.TakeGhost(1))
 }
 
 func TestFrequentGhostsNotReplaced(t *testing.T) {
 	u := new(Frequency)
 	for i := range uint64(16) {
-		u.AddGhost((i+1)<<32, u.Stamp(9), 1)
+		u.AddGhost(i+1, u.Stamp(9), 1)
 	}
-	u.AddGhost(100<<32, u.Stamp(1), 1)
-	require.Zero(t, u.TakeGhost(100<<32))
+	u.AddGhost(100, u.Stamp(1), 1)
+	require.Zero(t, u.TakeGhost(100))
 	for i := range uint64(16) {
-		require.EqualValues(t, 9, u.TakeGhost((i+1)<<32))
+		require.EqualValues(t, 9, u.TakeGhost(i+1))
 	}
 }
 
 func TestGhostTableScalesWithKeys(t *testing.T) {
 	u := new(Frequency)
 	for _, keys := range []int{10, 10_000, 10} {
-		u.AddGhost(1<<32, u.Stamp(1), keys)
+		u.AddGhost(1, u.Stamp(1), keys)
 		want := 2*keys/16 + 1
 		require.LessOrEqual(t, len(u.ghosts), 4*want)
 		require.GreaterOrEqual(t, len(u.ghosts), want/2)

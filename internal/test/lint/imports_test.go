@@ -32,6 +32,7 @@ func layers() []row {
 		{"internal/test/exchange", nil}, // tests only
 		{"internal/test/traffic", nil},  // tests only
 		{"internal/test/testenv", nil},  // for tests
+		{"internal/base/prefetch", nil}, // any package may import it
 		{"internal/base/glob", nil},
 		{"internal/wire/bufconn", nil},
 		{"internal/cluster", nil},
@@ -94,7 +95,7 @@ func layers() []row {
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "store", "store/script"}},
 		{"types/lock", []string{"internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
-		{"types/limiter", []string{"internal/bridge", "internal/bridge/scripterr", "internal/engine", "types", "store", "store/script"}},
+		{"types/limiter", []string{"internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},
 		{"types/queue", []string{"internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
@@ -184,6 +185,6 @@ func tableName(quoted string) (pkg string, ok bool) {
 }
 
 func (r row) allows(pkg string) bool {
-	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath"}
+	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch"}
 	return slices.Contains(universal, pkg) || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
 }

@@ -1,0 +1,275 @@
+package engine
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/residedb/reside/internal/base/prefetch"
+	"github.com/residedb/reside/internal/ds/dict"
+)
+
+// This file implements eviction for large stores. A batch samples one stripe, and evicts the keys with the highest
+// scores in one transaction. The following writes then find free memory and take the fast path. Each step of a batch
+// prefetches the memory that the next step needs, because cache misses are most of the cost.
+//
+// The stripes take turns, so concurrent writers evict from different stripes and share no lock. A batch is proportional
+// to the number of keys in its stripe, which gives all keys the same chance of being sampled.
+
+const (
+	minBatch = 8  // a store whose batches would have fewer keys uses the candidate pool
+	maxBatch = 32 // keys in the batch of an average stripe
+
+	batchDivisor       = 512 // a batch evicts at most this fraction of the store's keys,
+	stripeBatchDivisor = 8   // and this fraction of its stripe's keys
+	headroomDivisor    = 256 // it stops when this fraction of MaxMemory is free
+)
+
+// batch holds the reusable buffers for evicting from one stripe.
+type batch struct {
+	items   []dict.Item
+	samples []sampled // ordered by database
+	scores  []int64
+}
+
+var batchPool = sync.Pool{New: func() any { return new(batch) }}
+
+// sampled is an entry that a batch may evict.
+type sampled struct {
+	entry *Entry
+	item  dict.Item // without the hash under a volatile policy
+	score int64
+	db    int
+}
+
+// evictBatch evicts a batch of keys from the next stripe. If that stripe is leased, it adds the size of a batch to the
+// overdraft instead. It reports false if the caller must use the candidate pool to make progress.
+func (v *evictor) evictBatch(e *Engine, c *Config) bool {
+	if e.numKeys() < minBatch*batchDivisor {
+		return false
+	}
+	s := &e.stripes[v.turn.Add(1)&uint32(len(e.stripes)-1)]
+	if !s.lockUnlessLeased() {
+		return v.postponeBatch(c, s)
+	}
+	tx := s.begin()
+	defer tx.End()
+	keys := s.candidates(c.Policy)
+	mean := v.updateMean(keys)
+	size := e.batchSize(mean)
+	if size < minBatch || keys == 0 {
+		return false
+	}
+	if !v.mustEvict(e, c) { // another writer has freed enough
+		return true
+	}
+	b := batchPool.Get().(*batch)
+	defer b.free()
+	n := s.round(size * min(float64(keys)/mean, 2))
+	b.sample(s, c, c.batchSamples(n))
+	victims := b.highest(n)
+	s.prepareEviction(c, victims)
+	tx.evictAll(s, c, victims)
+	return len(victims) > 0
+}
+
+// updateMean adds a stripe's number of evictable keys to the moving average, and returns the average. Concurrent calls
+// may lose an update, which is harmless.
+func (v *evictor) updateMean(keys int) float64 {
+	sum := v.recentKeys.Load()
+	sum += int64(keys) - sum/recentStripes
+	v.recentKeys.Store(sum)
+	return float64(sum) / recentStripes
+}
+
+// recentStripes is the number of batches over which updateMean averages.
+const recentStripes = 16
+
+// batchSize returns the number of keys to evict from an average stripe, which has mean evictable keys.
+func (e *Engine) batchSize(mean float64) float64 {
+	return min(maxBatch, mean/stripeBatchDivisor, mean*float64(len(e.stripes))/batchDivisor)
+}
+
+// batchSamples returns the number of keys to sample for a batch of n. A sweep needs fewer samples than random choices
+// do, because it always visits the positions that it saw longest ago. The factor gives the hit ratios of the candidate
+// pool, and so of Redis, for the same Samples.
+func (c *Config) batchSamples(n int) int { return n + (c.samplesPerKey()-1)*(5*n+8)/8 }
+
+// postponeBatch adds the estimated size of a batch to the debt of the leased stripe s, and reports whether it did.
+func (v *evictor) postponeBatch(c *Config, s *stripe) bool {
+	size, l := s.eng.batchSize(float64(v.recentKeys.Load())/recentStripes), s.lease.Load()
+	if size < minBatch || l == nil {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.overdraft.add(c, s, l, int64(size)*s.eng.meanEntrySize())
+}
+
+// round rounds x up or down at random, so that the expected result is x.
+func (s *stripe) round(x float64) int { return int(float64(x) + s.random().Float64()) }
+
+func (b *batch) free() {
+	b.samples = resetSlice(b.samples)
+	batchPool.Put(b)
+}
+
+// sample fills b.samples with about n distinct evictable entries of s, and scores them.
+func (b *batch) sample(s *stripe, c *Config, n int) {
+	share := min(float64(n)/float64(s.candidates(c.Policy)), 1)
+	for db, sp := range s.spaces {
+		if sp.candidates(c.Policy) == 0 {
+			continue
+		}
+		b.items = s.sweep(sp, c.Policy, share, b.items[:0])
+		for _, item := range b.items {
+			e := sp.keys.entry(item.Ref())
+			prefetch.Value(e)
+			b.samples = append(b.samples, sampled{entry: e, item: item, db: db})
+		}
+	}
+	if c.Policy.volatile() {
+		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return !c.Policy.mayEvict(x.entry) })
+	}
+	now := s.eng.evictionTime(c)
+	for i := range b.samples {
+		x := &b.samples[i]
+		x.score = c.evictionScore(s, x.entry, now)
+	}
+}
+
+// sweep appends to items the given share of the entries of sp or, under a volatile policy, of its expiry heap.
+// Successive calls visit all positions before they repeat one.
+//
+// The positions are spread over the whole table. Evicting from consecutive slots would leave the others overloaded,
+// which lengthens their probe sequences.
+func (s *stripe) sweep(sp *space, p Policy, share float64, items []dict.Item) []dict.Item {
+	if p.volatile() {
+		for i := range s.advance(sp, len(sp.expiries.refs), share).all {
+			if r := sp.expiries.refs[i]; r < holeRef {
+				items = append(items, dict.ItemOf(0, r))
+			}
+		}
+		return items
+	}
+	groups := s.advance(sp, sp.keys.words.Groups(), share)
+	for i := range groups.all {
+		sp.keys.words.PrefetchGroup(i)
+	}
+	for i := range groups.all {
+		items = sp.keys.words.AppendGroup(items, i)
+	}
+	return items
+}
+
+// progression is an arithmetic progression of n numbers modulo limit.
+type progression struct{ first, step, n, limit int }
+
+// advance returns the given share of the numbers below limit, starting at the cursor of sp, and moves the cursor past
+// them.
+func (s *stripe) advance(sp *space, limit int, share float64) progression {
+	p := progression{sp.cursor % limit, sweepStep(limit), min(s.round(share*float64(limit)), limit), limit}
+	sp.cursor = int((int64(p.first) + int64(p.n)*int64(p.step)) % int64(limit))
+	return p
+}
+
+func (p progression) all(yield func(int) bool) {
+	for at := p.first; p.n > 0 && yield(at); p.n-- {
+		at += p.step
+		at -= p.limit * oneIf(at >= p.limit)
+	}
+}
+
+// sweepStep returns a number that is coprime to n, and near n divided by the golden ratio. Its multiples modulo n are
+// evenly spread, and include every position.
+func sweepStep(n int) int {
+	for step := int(float64(n) * 0.6180339887); ; step++ {
+		a, b := n, step
+		for b != 0 {
+			a, b = b, a%b
+		}
+		if a == 1 {
+			return step
+		}
+	}
+}
+
+// highest moves the n samples with the highest scores to the front, without reordering them, and returns them.
+func (b *batch) highest(n int) []sampled {
+	all := b.samples
+	if n == 0 || n >= len(all) {
+		return all[:min(n, len(all))]
+	}
+	b.scores = slices.Grow(b.scores[:0], 2*len(all))[:2*len(all)]
+	for i := range all {
+		b.scores[i] = all[i].score
+	}
+	least, ties := nthHighest(b.scores[:len(all)], b.scores[len(all):], n)
+	for i, found := 0, 0; found < n; i++ {
+		all[found] = all[i]
+		tie := oneIf(all[i].score == least) & oneIf(ties > 0)
+		found, ties = found+oneIf(all[i].score > least)+tie, ties-tie
+	}
+	return all[:n]
+}
+
+// nthHighest returns the lowest of the n highest scores, and how many of those n are equal to it. It overwrites scores
+// and scratch, which must have the same length. It is a quickselect whose partitioning has no branches.
+func nthHighest(scores, scratch []int64, n int) (score int64, ties int) {
+	for {
+		pivot, above, below := scores[len(scores)/2], 0, 0
+		for _, x := range scores {
+			scores[above], scratch[below] = x, x
+			above, below = above+oneIf(x > pivot), below+oneIf(x < pivot)
+		}
+		switch rest := len(scores) - below; {
+		case n <= above:
+			scores = scores[:above]
+		case n <= rest:
+			return pivot, n - above
+		default:
+			scores, scratch, n = scratch[:below], scores, n-rest
+		}
+	}
+}
+
+func oneIf(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// prepareEviction adds any missing hashes to victims, and prefetches the memory that evicting them changes.
+func (s *stripe) prepareEviction(c *Config, victims []sampled) {
+	for i := range victims {
+		x := &victims[i]
+		sp := s.spaces[x.db]
+		sp.expiries.prefetchRemoval(x.entry)
+		if c.Policy.volatile() {
+			x.item = dict.ItemOf(HashOf(x.entry.Key()), x.item.Ref())
+			sp.keys.words.Prefetch(x.item.Hash())
+		}
+		if c.Policy.tinyLFU() {
+			c.frequencies[s.index].Prefetch(x.item.Hash())
+		}
+	}
+}
+
+// evictAll evicts victims, which are entries of s, until enough memory is free. It updates the totals, which all
+// processors share, once per database.
+func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
+	s.beginWrite()
+	excess := s.eng.Memory() - (c.ceiling - c.ceiling/headroomDivisor)
+	for len(victims) > 0 && excess > 0 {
+		sp, n, size := s.spaces[victims[0].db], 0, int64(0)
+		for ; n < len(victims) && victims[n].db == sp.db && size < excess; n++ {
+			x := &victims[n]
+			tx.recordEviction(s, sp, c, x.item.Hash(), x.entry)
+			size += s.unregister(sp, x.entry)
+			sp.keys.remove(sp.keys.words.SlotOf(x.item))
+		}
+		sp.keys.words.ExpectChurn()
+		s.countRemoved(sp, int64(n), size)
+		victims, excess = victims[n:], excess-size
+	}
+}

@@ -1,0 +1,184 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// This file evicts one key at a time, as Redis does: it samples a few keys, and keeps the best candidates in a pool for
+// later evictions. The evictor's mutex must be held.
+
+// poolSize is the capacity of the candidate pool.
+const poolSize = 16
+
+// candidate is a key that could be evicted.
+type candidate struct {
+	id    keyID
+	hash  uint64
+	score int64 // a higher score is evicted sooner
+	size  int64 // accounted bytes
+}
+
+// unknownDB marks a placeholder candidate that represents any key of a stripe that could not be sampled.
+const unknownDB = -1
+
+// evict deletes the best candidate for eviction, and reports false if there is none. If a long-running transaction
+// has leased (reserved) the key's stripe, evict cannot delete the key. It then lets the store exceed MaxMemory by
+// the key's size instead, and still reports true.
+func (v *evictor) evict(e *Engine, c *Config) bool {
+	if v.policy != c.Policy {
+		v.policy, v.pool = c.Policy, nil
+	}
+	for v.sample(e, c) > 0 {
+		for len(v.pool) > 0 {
+			last := len(v.pool) - 1
+			best := v.pool[last]
+			v.pool = v.pool[:last]
+			if v.evictKey(e, best, c) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sample offers about c.Samples keys to the candidate pool and returns the number examined. It visits stripes in
+// random order until it has enough, so one large stripe can supply the whole sample.
+func (v *evictor) sample(e *Engine, c *Config) (seen int) {
+	want := c.samplesPerKey()
+	for i := range e.stripes {
+		if seen += v.sampleStripe(c, v.shuffledStripe(e, i), want-seen); seen >= want {
+			break
+		}
+	}
+	return seen
+}
+
+// sampleStripe offers up to n keys of s to the candidate pool and returns the number examined.
+func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
+	if v.overdraft.atLimit(c, s) {
+		return 0
+	}
+	l, ok := s.tryLockMeta()
+	if !ok {
+		// A script is running in the stripe. Assume that the victim is there, as it is in a fair share of the samples.
+		v.offer(Key{DB: unknownDB, Hash: uint64(s.index) << s.eng.shift}, math.MaxInt64, s.eng.meanEntrySize())
+		return n
+	}
+	defer s.unlockMeta(l)
+	now := s.eng.evictionTime(c)
+	s.sample(c.Policy, n, func(sp *space, ent *Entry) {
+		v.offer(sp.keyOf(ent), c.evictionScore(s, ent, now), ent.Memory())
+		seen++
+	})
+	return seen
+}
+
+// shuffledStripe returns the i'th stripe of a random permutation. Each call performs one step of a Fisher-Yates
+// shuffle, so i must count up from 0.
+func (v *evictor) shuffledStripe(e *Engine, i int) *stripe {
+	if v.order == nil {
+		v.rng = e.newRand(len(e.stripes))
+		for i := range e.stripes {
+			v.order = append(v.order, &e.stripes[i])
+		}
+	}
+	j := i + v.rng.IntN(len(v.order)-i)
+	v.order[i], v.order[j] = v.order[j], v.order[i]
+	return v.order[i]
+}
+
+// offer adds k to the candidate pool unless it is already there. If the pool is full, k replaces the candidate with
+// the lowest score, provided that its own score is higher.
+func (v *evictor) offer(k Key, score, size int64) {
+	if len(v.pool) == poolSize && score <= v.pool[0].score {
+		return
+	}
+	for i := range v.pool {
+		if x := &v.pool[i]; x.hash == k.Hash && x.id.db == k.DB && x.id.key == string(k.B) {
+			return
+		}
+	}
+	id := idOf(k)
+	at, _ := slices.BinarySearchFunc(v.pool, score, func(x candidate, score int64) int { return cmp.Compare(x.score, score) })
+	if len(v.pool) < poolSize {
+		v.pool = slices.Insert(v.pool, at, candidate{id, k.Hash, score, size})
+	} else {
+		copy(v.pool, v.pool[1:at])
+		v.pool[at-1] = candidate{id, k.Hash, score, size}
+	}
+}
+
+// evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If a
+// transaction has leased its stripe, evictKey instead adds its size to the overdraft (the allowed excess over
+// MaxMemory). It reports whether it did either.
+func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
+	s := e.stripe(x.hash)
+	s.lock()
+	if l := s.lease.Load(); l != nil {
+		s.unlock()
+		return v.overdraft.add(c, s, l, x.size)
+	}
+	tx := s.begin()
+	defer tx.End()
+	if x.id.db == unknownDB {
+		return false
+	}
+	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
+	ent := s.lookup(k)
+	if ent == nil || !c.Policy.mayEvict(ent) || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
+		return false
+	}
+	tx.recordEviction(s, s.space(k.DB), c, k.Hash, ent)
+	s.unlink(k, ent)
+	return true
+}
+
+// sample calls fn with up to n random entries of the stripe, as candidates for eviction. Under a volatile policy it
+// picks only entries with a TTL.
+func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
+	total := s.candidates(p)
+	if total <= n {
+		s.allCandidates(p, fn)
+		return
+	}
+	for range n {
+		fn(s.candidate(p, s.random().IntN(total)))
+	}
+}
+
+// allCandidates calls fn with every entry of the stripe that policy p may evict.
+func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
+	for _, sp := range s.spaces {
+		if sp.candidates(p) == 0 {
+			continue
+		}
+		for e := range sp.keys.all() {
+			if p.mayEvict(e) {
+				fn(sp, e)
+			}
+		}
+	}
+}
+
+// candidate returns a random entry of the stripe that policy p may evict, and the space (the stripe's share of one
+// database) that holds it. The caller must pass in i a random number below the stripe's count of evictable entries.
+// candidate uses i to choose among the databases, in proportion to their evictable entries.
+func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
+	db := 0
+	for ; i >= s.spaces[db].candidates(p); db++ {
+		i -= s.spaces[db].candidates(p)
+	}
+	sp := s.spaces[db]
+	if !p.volatile() {
+		return sp, sp.keys.pick(s.random())
+	}
+	// The expiry heap also contains holes, and hashes that have only field TTLs. Skip them.
+	n := len(sp.expiries.refs)
+	for i = s.random().IntN(n); ; i++ {
+		if e := sp.scheduled(i % n); e != nil && e.Deadline() != 0 {
+			return sp, e
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/engine/event"
+)
+
+// This file has the write fast paths for keys of any type. If ok is false, the caller must use a transaction.
+
+// DeleteFast is the fast path of DEL. It reports whether the key existed.
+func (e *Engine) DeleteFast(ctx context.Context, k *Key) (was bool, m CommitPoint, ok bool) {
+	c, old := e.lockFast(ctx, k, anyValue, event.Del, true, 0)
+	if c.s == nil {
+		return false, m, false
+	}
+	defer c.Guard()
+	if old != nil {
+		c.s.unlink(*k, old)
+		c.Record(k, effect.Delete, nil)
+	}
+	return old != nil, c.Release(), true
+}
+
+// ExpireFast is the fast path of PEXPIRE. It reports whether the key exists. If read is not nil, it is the fast path of
+// GETEX instead, and passes the value of an existing key to read, which must not retain it.
+func (e *Engine) ExpireFast(ctx context.Context, k *Key, ttl int64, second uint32, read func([]byte)) (found bool, m CommitPoint, ok bool) {
+	now, kind := e.Now(), anyValue
+	if !validTTL(now, ttl) {
+		return false, m, false
+	}
+	if read != nil {
+		kind = String
+	}
+	c, ent := e.lockFast(ctx, k, kind, event.Expire, true, now)
+	if c.s == nil {
+		return false, m, false
+	}
+	defer c.Guard()
+	if read != nil {
+		c.CountLookup(ent != nil)
+	}
+	if ent == nil {
+		return false, c.Release(), true
+	}
+	if read != nil {
+		read(ent.Bytes())
+	}
+	ent.access = c.s.accessFast(k, ent, second)
+	c.s.setDeadline(k, ent, now+ttl)
+	c.Record(k, effect.Deadline, []int64{now + ttl})
+	return true, c.Release(), true
+}

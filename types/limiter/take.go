@@ -1,0 +1,122 @@
+package limiter
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+	"github.com/residedb/reside/types"
+)
+
+// A request holds the arguments of takeScript.
+type request struct {
+	cost, maxDebt span
+	denom         int64
+}
+
+// take applies q to key, and returns the resulting state. A local store does that in Go, but leaves the unusual cases to
+// takeScript: a key that holds another value, and a store that rejects writes, where a denial still succeeds.
+func (l *Limiter) take(ctx context.Context, key string, q request) (after state, granted bool, err error) {
+	if t := bridge.Target(l.store); t.Remote == nil && len(key) <= engine.MaxString {
+		k, call := engine.StringKey(key).In(t.DB), t.Engine.StartCall()
+		d, m, ok := q.runFast(ctx, t.Engine, &k)
+		if !ok {
+			d, m, ok = q.runInTx(ctx, t.Engine, k)
+		}
+		if ok {
+			return d.state, d.granted, t.Engine.FinishFastWrite(ctx, call, &k, m)
+		}
+	}
+	return l.runScript(ctx, key, q)
+}
+
+// runScript is like take, but always uses takeScript.
+func (l *Limiter) runScript(ctx context.Context, key string, q request) (after state, granted bool, err error) {
+	args := pack(make([]byte, 0, 40), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
+	reply, err := takeScript.Run(ctx, l.store, []string{key}, args)
+	if err != nil || len(reply) != stateSize {
+		return state{}, false, cmp.Or(err, types.ErrDecode)
+	}
+	after, granted = decode([]byte(reply))
+	return after, granted, nil
+}
+
+// runFast applies q to k on the engine's fast path. If ok is false, nothing has changed.
+func (q request) runFast(ctx context.Context, e *engine.Engine, k *engine.Key) (d decision, m engine.CommitPoint, ok bool) {
+	if _, ok := e.Clock().(engine.SystemClock); !ok { // another clock could panic under the lock
+		return d, m, false
+	}
+	const someTTL = 1
+	c, old, _, ok := e.AcquireSet(ctx, k, stateSize, someTTL, 0)
+	if !ok {
+		return d, m, false
+	}
+	defer c.Guard()
+	// The clock is read under the lock, because a time before that of the last write would refill tokens twice.
+	if d, ok = q.decide(old, e.Wall().UnixMicro()); !ok {
+		c.Cancel()
+		return d, m, false
+	}
+	if c.CountLookup(old != nil); d.ttl != 0 {
+		c.PutString(k, old, d.appendTo(make([]byte, 0, stateSize)), d.at/1000+d.ttl)
+	} else {
+		c.Touch(old)
+	}
+	return d, c.Release(), true
+}
+
+// runInTx is like runFast, but uses a transaction.
+func (q request) runInTx(ctx context.Context, e *engine.Engine, k engine.Key) (d decision, m engine.CommitPoint, ok bool) {
+	const needs = runner.Writes | runner.Grows
+	if runner.Admit(ctx, e, needs) != nil {
+		return d, m, false
+	}
+	m, err := runner.RunKey(ctx, e, needs, k, func(tx *engine.Tx) error {
+		old, err := tx.LookupAs(k, engine.String)
+		if err != nil {
+			return err
+		}
+		if d, ok = q.decide(old, e.Wall().UnixMicro()); d.ttl == 0 {
+			return nil
+		}
+		tx.ForEdit()
+		return tx.PutString(k, d.appendTo(make([]byte, 0, stateSize)), tx.Now()+d.ttl)
+	})
+	return d, m, ok && err == nil
+}
+
+// A decision is the outcome of a request.
+type decision struct {
+	state
+	granted bool
+	ttl     int64 // in milliseconds, or 0 if the state need not be stored
+}
+
+// decide is takeScript in Go, for a key whose string is old, or that is missing if old is nil. now is in Unix
+// microseconds. ok is false if the string is not a valid state.
+func (q request) decide(old *engine.Entry, now int64) (d decision, ok bool) {
+	was := state{at: now}
+	if old != nil {
+		if was, ok = decodeValid(old.Bytes()); !ok {
+			return d, false
+		}
+	}
+	d.state = state{now, span{was.debt.micros - max(now-was.at, 0), was.debt.frac}}
+	if d.debt.micros < 0 {
+		d.debt = span{}
+	} else if d.debt.frac >= q.denom { // the limit has changed
+		d.debt = span{d.debt.micros + 1, 0}
+	}
+	if d.granted = !d.debt.exceeds(q.maxDebt); d.granted {
+		d.debt = span{d.debt.micros + q.cost.micros, d.debt.frac + q.cost.frac}
+		if d.debt.frac >= q.denom {
+			d.debt = span{d.debt.micros + 1, d.debt.frac - q.denom}
+		}
+	}
+	if d.granted && q.cost != (span{}) || now < was.at {
+		d.ttl = d.debt.micros/1000 + 2
+	}
+	return d, true
+}
