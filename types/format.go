@@ -40,11 +40,12 @@ func (c *codec[T]) appendMarshaled(dst []byte, v T) (b []byte, err error) {
 	case formatCustom:
 		b, err = c.appendCustom(dst, v)
 	case formatBinary:
-		b, err = msgpack.AppendBinary(dst, &v)
+		escaping := v // so that the other formats do not allocate
+		b, err = msgpack.AppendBinary(dst, &escaping)
 	case formatTime:
 		b, err = as[time.Time](v).AppendBinary(dst)
 	default:
-		b, err = msgpack.Append(dst, &v)
+		b, err = msgpack.AppendValue(dst, v)
 	}
 	switch err {
 	case nil:

@@ -8,19 +8,18 @@ import (
 	"unsafe"
 )
 
-// This file implements the fast path for decoding structs. Most fields are numbers and short strings, in the order
-// and format that Append produces. These are decoded without reflection. All other input, and all errors, are left
-// to the field's coder.
+// This file implements the fast paths for structs. Most fields are numbers and short strings, in the order and format
+// that Append produces. These are encoded and decoded without reflection. All other input, and all errors, are left to
+// the field's coder.
 
-// fastField describes how to decode a struct field without reflection.
+// fastField describes how to access a struct field without reflection.
 type fastField struct {
 	key    string       // the encoded field name
 	kind   reflect.Kind // Struct for time.Time; Invalid if the field needs its coder
 	offset uintptr      // offset in the struct
 }
 
-// newFastField returns the encoded name, offset and kind of field f of structType, which the decoder's fast path
-// uses to set the field without reflection.
+// newFastField returns the encoded name, offset and kind of field f of structType.
 func newFastField(f *field, structType reflect.Type) fastField {
 	var w writer
 	w.text(f.name)
@@ -37,6 +36,30 @@ func newFastField(f *field, structType reflect.Type) fastField {
 		s.kind = structType.Kind()
 	}
 	return s
+}
+
+// encodeFast encodes the field s of the addressable struct v, and reports whether the fast path applied.
+func (w *writer) encodeFast(s *fastField, v reflect.Value) bool {
+	if s.kind == reflect.Invalid {
+		return false
+	}
+	switch p := unsafe.Add(unsafe.Pointer(v.UnsafeAddr()), s.offset); s.kind {
+	case reflect.String:
+		w.text(*(*string)(p))
+	case reflect.Bool:
+		w.truth(*(*bool)(p))
+	case reflect.Int:
+		w.signed(int64(*(*int)(p)))
+	case reflect.Int64:
+		w.b = binary.BigEndian.AppendUint64(append(w.b, codeInt8+3), *(*uint64)(p))
+	case reflect.Float64:
+		w.double(*(*float64)(p))
+	case reflect.Struct:
+		w.time(*(*time.Time)(p))
+	default:
+		return false
+	}
+	return true
 }
 
 // decodeInOrder decodes up to n map entries into the struct v for as long as their names match the declared field

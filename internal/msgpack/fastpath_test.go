@@ -157,3 +157,44 @@ func TestFalseLengthsDoNotAllocate(t *testing.T) {
 		}
 	}
 }
+
+func TestFastPathEncodesLikeCoders(t *testing.T) {
+	k := statePool.New().(*state)
+	general := k.coderFor(reflect.TypeFor[scalars]()).(*record)
+	for i := range general.fastFields {
+		general.fastFields[i].kind = reflect.Invalid
+	}
+	for _, b := range someScalars(t, 200) {
+		v, err := Value[scalars](b)
+		require.NoError(t, err)
+		want, err := k.w.append(nil, general, reflect.ValueOf(&v).Elem())
+		require.NoError(t, err)
+		got, err := AppendValue(nil, v)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
+
+// registrant retains its receiver when it is marshaled.
+type registrant struct {
+	id       int
+	registry *[]*registrant
+}
+
+func (r *registrant) UnmarshalBinary([]byte) error { return nil }
+func (r *registrant) MarshalBinary() ([]byte, error) {
+	*r.registry = append(*r.registry, r)
+	return []byte{1}, nil
+}
+
+func TestAppendValueDoesNotReuseRetainedReceiver(t *testing.T) {
+	var registry []*registrant
+	for id := range 3 {
+		_, err := AppendValue(nil, registrant{id, &registry})
+		require.NoError(t, err)
+	}
+	require.Len(t, registry, 3)
+	for id, r := range registry {
+		require.Equal(t, id, r.id)
+	}
+}

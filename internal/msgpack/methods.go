@@ -84,14 +84,15 @@ type marshaler struct {
 }
 
 func (c *marshaler) encode(w *writer, v reflect.Value) error {
-	b, err := c.marshal(v)
+	b, err := c.marshal(w, v)
 	if err == nil {
 		w.octets(b)
 	}
 	return err
 }
 
-func (c *marshaler) marshal(v reflect.Value) (b []byte, err error) {
+func (c *marshaler) marshal(w *writer, v reflect.Value) (b []byte, err error) {
+	w.shared = true
 	if isNil(v) {
 		return nil, nil
 	}
@@ -135,7 +136,7 @@ type marshalOnlyCoder struct {
 }
 
 func (c *marshalOnlyCoder) encode(w *writer, v reflect.Value) error {
-	b, err := c.marshal(v)
+	b, err := c.marshal(w, v)
 	if err != nil {
 		return err
 	}

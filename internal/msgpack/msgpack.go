@@ -27,14 +27,7 @@ import (
 func Append(dst []byte, p any) (b []byte, err error) {
 	k, v := getState(p)
 	defer k.release(&err)
-	k.w.b, k.w.from, k.w.limit = dst, len(dst), maxLength
-	if err := k.coderFor(v.Type()).encode(&k.w, v); err != nil {
-		return dst, err
-	}
-	if k.w.memory > memoryBudget(len(k.w.b)-len(dst)) {
-		return dst, tooLarge(v.Type())
-	}
-	return k.w.b, nil
+	return k.w.append(dst, k.coderFor(v.Type()), v)
 }
 
 // Decode decodes b into the value that p points to, which must be zero. It does not retain b.

@@ -30,9 +30,17 @@ func (c *record) encode(w *writer, v reflect.Value) error {
 		}
 		w.dict(len(fields))
 	}
+	i := 0 // the index of f in c.fields
 	for _, f := range fields {
+		for c.fields[i] != f {
+			i++
+		}
+		s := &c.fastFields[i]
 		if !c.asArray {
-			w.text(f.name)
+			w.b = append(w.b, s.key...)
+		}
+		if v.CanAddr() && w.encodeFast(s, v) {
+			continue
 		}
 		at, ok := f.in(v, false)
 		if !ok {

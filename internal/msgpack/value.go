@@ -2,7 +2,7 @@ package msgpack
 
 import "reflect"
 
-// slot is a reusable destination for decoding a T. It saves the allocation that reflection would otherwise force.
+// slot is a reusable variable for encoding or decoding a T. It saves the allocation that reflection would otherwise force.
 type slot[T any] struct {
 	coder coder
 	at    *T
@@ -21,13 +21,33 @@ func Value[T any](b []byte) (v T, err error) {
 	if err = k.r.read(b, s.coder, reflect.ValueOf(s.at).Elem()); err == nil {
 		v = *s.at
 	}
-	if k.r.shared || k.r.delegated {
-		s.at = nil
-	} else {
-		var zero T
-		*s.at = zero
-	}
+	s.clear(k.r.shared || k.r.delegated)
 	return v, err
+}
+
+// AppendValue is like Append for the value v. It allocates a copy of v only if it calls a marshal method, which may
+// retain its receiver.
+func AppendValue[T any](dst []byte, v T) (b []byte, err error) {
+	k := statePool.Get().(*state)
+	defer k.release(&err)
+	s := slotOf[T](k)
+	if s.at == nil {
+		s.at = new(T)
+	}
+	*s.at = v
+	b, err = k.w.append(dst, s.coder, reflect.ValueOf(s.at).Elem())
+	s.clear(k.w.shared || k.w.delegated)
+	return b, err
+}
+
+// clear prepares the slot for the next call. If user code may have retained the variable, clear abandons it.
+func (s *slot[T]) clear(retained bool) {
+	if retained {
+		s.at = nil
+		return
+	}
+	var zero T
+	*s.at = zero
 }
 
 func slotOf[T any](k *state) *slot[T] {

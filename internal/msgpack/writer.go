@@ -27,6 +27,7 @@ type writer struct {
 	spare     []byte
 	enc       *msgpack.Encoder
 	delegated bool  // enc has written part of the output
+	shared    bool  // a marshal method has received a pointer into the value
 	refers    bool  // strings are interned, so map entries must not be reordered
 	from      int   // offset of the value in b
 	limit     int   // maximum encoded size
@@ -39,6 +40,18 @@ type visitKey struct {
 	t  reflect.Type
 	at uintptr
 	n  int
+}
+
+// append appends the encoding of the top-level value v to dst.
+func (w *writer) append(dst []byte, c coder, v reflect.Value) ([]byte, error) {
+	w.b, w.from, w.limit = dst, len(dst), maxLength
+	if err := c.encode(w, v); err != nil {
+		return dst, err
+	}
+	if w.memory > memoryBudget(len(w.b)-len(dst)) {
+		return dst, tooLarge(v.Type())
+	}
+	return w.b, nil
 }
 
 func (w *writer) reset() {
@@ -145,10 +158,11 @@ func (w *writer) truth(v bool) {
 
 // word writes the format code c followed by the low width bytes of n in big-endian order.
 func (w *writer) word(c byte, n uint64, width int) {
-	w.b = append(w.b, c)
+	b := append(w.b, c)
 	for width--; width >= 0; width-- {
-		w.b = append(w.b, byte(n>>(8*width)))
+		b = append(b, byte(n>>(8*width&63)))
 	}
+	w.b = b
 }
 
 // unsigned writes n in the shortest format.
