@@ -428,3 +428,19 @@ func TestCacheRefresh(t *testing.T) {
 		requireLookup(t, c, 2, "fresh")
 	})
 }
+
+func TestCacheLoadDoesNotWaitForOnRemove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := store.New(store.Options{})
+		defer s.Close()
+		removed := make(chan int)
+		c, err := types.NewCache(s, types.CacheOptions[int, int]{
+			LoadWithTTL: loadKeyAsTTL,
+			OnRemove:    func(key, _ int, _ types.CacheEventKind) { removed <- key },
+		})
+		require.NoError(t, err)
+		_, _, err = c.Get(t.Context(), -1) // a value with a negative TTL is not stored
+		require.NoError(t, err)
+		require.Equal(t, -1, <-removed)
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
@@ -25,9 +26,19 @@ type load[K comparable, V any] struct {
 	inTx   bool // the first caller is in a transaction of the store
 	done   chan struct{}
 
+	// The running call of the loader.
+	ctx    context.Context
+	cancel context.CancelFunc
+	call   *ctxcall.Call
+	began  time.Time // by the store's clock
+
 	// The results, which are valid once done is closed.
-	entries []*Entry[K, V] // by index of keys; nil if the source lacks the key
+	entries []*Entry[K, V] // by index of keys; nil if the source lacks the key; not valid if err is set
 	err     error
+
+	// The memory of keys and entries if there is one key.
+	oneKey   [1]K
+	oneEntry [1]*Entry[K, V]
 }
 
 // A loadRef identifies one key of a load.
@@ -43,7 +54,9 @@ const uncached = -never
 func (c *Cache[K, V]) HasLoader() bool { return c.o.Load != nil || c.o.LoadMany != nil }
 
 func (c *Cache[K, V]) newLoad(ctx context.Context, loader Loader[K, V]) *load[K, V] {
-	return &load[K, V]{loader: loader, inTx: c.eng.InTx(ctx), done: make(chan struct{})}
+	l := &load[K, V]{loader: loader, inTx: c.eng.InTx(ctx), done: make(chan struct{})}
+	l.keys = l.oneKey[:0]
+	return l
 }
 
 // Refresh loads key even if it is cached, and returns the result. It supersedes a running load, which may have read
@@ -62,10 +75,22 @@ func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], f
 	if e != nil {
 		return e, nil
 	}
-	if ref.load == l {
-		c.start(ctx, l)
+	if ref.load != l {
+		return ref.await(ctx)
 	}
-	return ref.await(ctx)
+	// The caller has to wait anyway, so it supervises the load for as long as it can.
+	end, _ := l.beginWait(ctx) // a load that has not begun is not part of a cycle
+	defer end()
+	c.begin(ctx, l)
+	if !c.supervise(l, ctx.Done()) {
+		c.superviseInBackground(l)
+		return nil, ctx.Err()
+	}
+	if w := c.complete(l); len(w.removed) > 0 { // the caller may hold a lock that Options.OnRemove needs
+		removals := w
+		go c.eng.Contained("loading into a cache", func() { c.commit(&removals) })()
+	}
+	return ref.result()
 }
 
 // claim returns the load that will provide key. That is a running load if the caller can share one. Otherwise claim
@@ -99,7 +124,7 @@ func (p *shard[K, V]) addToLoad(l *load[K, V], key K) loadRef[K, V] {
 	return ref
 }
 
-// await waits until the result for the key is available or ctx is done. If the loader panicked, await panics too.
+// await waits until the result for the key is available or ctx is done.
 func (r loadRef[K, V]) await(ctx context.Context) (*Entry[K, V], error) {
 	end, err := r.beginWait(ctx)
 	if err != nil {
@@ -110,7 +135,12 @@ func (r loadRef[K, V]) await(ctx context.Context) (*Entry[K, V], error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-r.done:
+		return r.result()
 	}
+}
+
+// result returns the result for the key, once the load is done. If the loader panicked, result panics too.
+func (r loadRef[K, V]) result() (*Entry[K, V], error) {
 	if r.err == nil {
 		return r.entries[r.index], nil
 	}
@@ -120,46 +150,74 @@ func (r loadRef[K, V]) await(ctx context.Context) (*Entry[K, V], error) {
 	return nil, r.err
 }
 
-// start runs l in a new goroutine.
+// start runs l in the background.
 func (c *Cache[K, V]) start(ctx context.Context, l *load[K, V]) {
-	go c.eng.Contained("loading into a cache", func() { c.run(ctx, l) })()
+	c.begin(ctx, l)
+	c.superviseInBackground(l)
 }
 
-// run calls the loader of l and stores the results. Canceling ctx does not cancel the call, because other callers may
-// be waiting for it. A call that exceeds LoadTimeout is abandoned.
-func (c *Cache[K, V]) run(ctx context.Context, l *load[K, V]) {
-	timeout := cmp.Or(c.o.LoadTimeout, time.Minute)
-	ctx, cancel := context.WithTimeout(l.context(context.WithoutCancel(ctx)), timeout)
-	defer cancel()
-	began, entries := c.eng.Clock().Now(), make([]*Entry[K, V], len(l.keys))
-	call := ctxcall.Go(func() error {
+func (c *Cache[K, V]) superviseInBackground(l *load[K, V]) {
+	go c.eng.Contained("loading into a cache", func() { c.superviseToEnd(l) })()
+}
+
+// superviseToEnd waits for the loader of l, which has begun, and stores the results.
+func (c *Cache[K, V]) superviseToEnd(l *load[K, V]) {
+	c.supervise(l, nil)
+	w := c.complete(l)
+	c.commit(&w)
+}
+
+func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.o.LoadTimeout, time.Minute) }
+
+// begin calls the loader of l in a new goroutine. Canceling ctx does not cancel the call, because other callers may be
+// waiting for it.
+func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
+	l.ctx, l.cancel = context.WithTimeout(l.context(context.WithoutCancel(ctx)), c.loadTimeout())
+	l.began, l.entries = c.eng.Clock().Now(), slices.Grow(l.oneEntry[:0], len(l.keys))[:len(l.keys)]
+	l.call = ctxcall.Go(func() error {
 		defer c.logPanic()
-		return c.callLoader(ctx, l, entries)
+		return c.callLoader(l.ctx, l, l.entries)
 	})
+}
+
+// supervise waits for the loader of l and sets l.err. It abandons a call that exceeds LoadTimeout or outlives the
+// cache. It reports false if interrupt was closed first.
+func (c *Cache[K, V]) supervise(l *load[K, V], interrupt <-chan struct{}) bool {
 	select {
-	case <-call.Done():
-		l.err = call.Outcome()
-	case <-ctx.Done():
-		l.err = fmt.Errorf("reside: cache loader did not return within %v: %w", timeout, ctx.Err())
+	case <-l.call.Done():
+		l.err = l.call.Outcome()
+	case <-l.ctx.Done():
+		l.err = fmt.Errorf("reside: cache loader did not return within %v: %w", c.loadTimeout(), l.ctx.Err())
 	case <-c.life.Done():
 		l.err = c.closedError()
+	case <-interrupt:
+		return false
 	}
-	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(began), 0)))
-	if c.loads.Add(1); l.err == nil {
-		l.entries = entries
-	} else if c.loadErrors.Add(1); c.o.OnRemove != nil {
+	return true
+}
+
+// complete stores the results of l and wakes its waiters. The caller must commit the returned write, which calls
+// Options.OnRemove. That cannot happen earlier, because the callback may itself wait for l.
+func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
+	defer l.cancel()
+	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(l.began), 0)))
+	if c.loads.Add(1); l.err != nil {
+		c.loadErrors.Add(1)
+	}
+	if l.err != nil && c.o.OnRemove != nil {
 		go func() { // an abandoned loader may still return values
-			<-call.Done()
-			c.discard(entries...)
+			<-l.call.Done()
+			c.discard(l.entries...)
 		}()
 	}
-	w := write[K, V]{holdRemoved: true} // Options.OnRemove may itself wait for l
+	w := write[K, V]{holdRemoved: true}
 	for i := range l.keys {
 		c.storeLoaded(&w, loadRef[K, V]{l, i})
 	}
+	c.commit(&w)
 	close(l.done)
 	w.holdRemoved = false
-	c.commit(&w)
+	return w
 }
 
 // logPanic logs a panic of a loader, because no caller may be waiting for it, and continues the panic. It must be
