@@ -61,8 +61,13 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 
 // get is the slow path of Get, which locks the key or runs in the handle's transaction.
 func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
+	k := s.keyAt(new(engine.Key))
+	if s.format() == formatString && s.tgt.InLocalTx(k) {
+		text, ok, err := command.GetInTx(ctx, s.tgt, k)
+		return as[T](text), ok, err
+	}
 	var r decoder[T]
-	c, k := s.c(), s.keyAt(new(engine.Key))
+	c := s.c()
 	err = command.Do(ctx, s.tgt, command.Get, *k, command.KeyArgs{Key: *k}, func(b []byte) error { return r.take(c, b) })
 	return r.finish(c, err)
 }
@@ -130,6 +135,9 @@ func (h *handle) setEncoded(ctx context.Context, b []byte, o *SetOptions) (writt
 		if written, m, ok := command.SetIfFast(ctx, h.tgt.Engine, &a, 0); ok {
 			return written, h.finishWrite(ctx, call, m)
 		}
+	} else if *o == (SetOptions{}) && h.tgt.InLocalTx(k) {
+		err = command.SetInTx(ctx, h.tgt, k, b)
+		return err == nil, err
 	}
 	r, err := command.Value(ctx, h.tgt, command.Set, *k, o.args(command.SetArgs{Key: *k, Value: b}))
 	return r.Written, err
