@@ -16,6 +16,8 @@ import (
 // to the number of keys in its stripe, which gives all keys the same chance of being sampled.
 
 const (
+	minBatchStore = 8192 // in a store with fewer keys, batches would lower the hit ratio
+
 	minBatch = 8  // a store whose batches would have fewer keys uses the candidate pool
 	maxBatch = 32 // keys in the batch of an average stripe
 
@@ -44,7 +46,7 @@ type sampled struct {
 // evictBatch evicts a batch of keys from the next stripe. If that stripe is leased, it adds the size of a batch to the
 // overdraft instead. It reports false if the caller must use the candidate pool to make progress.
 func (v *evictor) evictBatch(e *Engine, c *Config) bool {
-	if e.numKeys() < minBatch*batchDivisor {
+	if e.numKeys() < minBatchStore {
 		return false
 	}
 	s := &e.stripes[v.turn.Add(1)&uint32(len(e.stripes)-1)]
@@ -90,9 +92,15 @@ func (e *Engine) batchSize(mean float64) float64 {
 }
 
 // batchSamples returns the number of keys to sample for a batch of n. A sweep needs fewer samples than random choices
-// do, because it always visits the positions that it saw longest ago. The factor gives the hit ratios of the candidate
-// pool, and so of Redis, for the same Samples.
-func (c *Config) batchSamples(n int) int { return n + (c.samplesPerKey()-1)*(5*n+8)/8 }
+// do, because it always visits the positions that it saw longest ago. The factors give the hit ratios of the candidate
+// pool, and so of Redis, for the same Samples. More samples would make LRU more exact, and thus more vulnerable to scans.
+func (c *Config) batchSamples(n int) int {
+	sixteenths := 7
+	if c.Policy.lfu() || c.Policy.tinyLFU() {
+		sixteenths = 10
+	}
+	return n + (c.samplesPerKey()-1)*(sixteenths*n+16)/16
+}
 
 // postponeBatch adds the estimated size of a batch to the debt of the leased stripe s, and reports whether it did.
 func (v *evictor) postponeBatch(c *Config, s *stripe) bool {
