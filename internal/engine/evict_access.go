@@ -232,3 +232,19 @@ func (tx *Tx) Freq(e *Entry) uint8 {
 	}
 	return c.decayed(e.loadAccess(), uint32(tx.Now()/1000))
 }
+
+// recordAccess updates the access field of the entry. Other readers may share the lock.
+func (l *ReadGuard) recordAccess() {
+	c, chance := l.s.eng.config.Load(), 0.0
+	switch {
+	case !c.Policy.lfu():
+	case l.readers == nil:
+		chance = l.s.random().Float64()
+	default:
+		chance = l.s.eng.counters().random()
+	}
+	old := l.entry.loadAccess()
+	if is := c.nextAccess(l.s, old, l.second, chance); is != old {
+		atomic.StoreUint32(&l.entry.access, is)
+	}
+}

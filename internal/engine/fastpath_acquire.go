@@ -2,8 +2,6 @@ package engine
 
 import (
 	"context"
-	"math/rand/v2"
-	"sync/atomic"
 
 	"github.com/residedb/reside/internal/engine/bravo"
 )
@@ -85,22 +83,6 @@ func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
 		return ReadGuard{}
 	}
 	return ReadGuard{s, in, ent, second}
-}
-
-// recordAccess updates the access field of the entry. Other readers may share the lock.
-func (l *ReadGuard) recordAccess() {
-	c, chance := l.s.eng.config.Load(), 0.0
-	switch {
-	case !c.Policy.lfu():
-	case l.readers == nil:
-		chance = l.s.random().Float64()
-	default:
-		chance = rand.Float64()
-	}
-	old := l.entry.loadAccess()
-	if is := c.nextAccess(l.s, old, l.second, chance); is != old {
-		atomic.StoreUint32(&l.entry.access, is)
-	}
 }
 
 // Cancel releases the lock without counting a hit or a miss. It does nothing after Release, so it can be deferred to

@@ -54,11 +54,31 @@ func (e *Engine) AcquireWrite(ctx context.Context, k *Key, kind Kind, name event
 func (s *stripe) linkEmpty(k *Key, kind Kind, second uint32) *Entry {
 	c := WriteGuard{s: s}
 	defer c.Guard()
-	b := kind.collectionType().empty()
-	b.init(*k, kind, s.accessFast(k, nil, second))
+	sp := s.spaces[k.DB]
+	b, access := sp.spare, s.accessFast(k, nil, second)
+	if b != nil && kind == List && b.key == string(k.B) {
+		sp.spare, b.access, b.deadline = nil, access, 0
+	} else {
+		b = kind.collectionType().empty()
+		b.init(*k, kind, access)
+	}
 	s.link(b, k.DB)
 	c.s = nil
 	return &b.Entry
+}
+
+// maxSpareBytes is the size of the largest empty list that a space retains.
+const maxSpareBytes = 256
+
+// unlinkEmpty deletes the key of the empty collection b. A queue that is kept short becomes empty all the time, so the
+// space retains one list for linkEmpty. Only the same key reuses it, because b.key must not change.
+func (s *stripe) unlinkEmpty(b *object) {
+	sp := b.space
+	s.unlink(b.asKey(), &b.Entry)
+	if b.Kind() == List && !b.movedOut && len(b.key) <= maxPackedKey && b.coll.Bytes() <= maxSpareBytes {
+		b.List().Reuse()
+		sp.spare = b
+	}
 }
 
 // CountLookup counts a keyspace hit or miss, for a command whose lookup Redis counts as a read.
@@ -87,7 +107,7 @@ func (c *WriteGuard) Release() (m CommitPoint) {
 	switch b := c.b; {
 	case b == nil:
 	case b.coll.Len() == 0:
-		s.unlink(b.asKey(), &b.Entry)
+		s.unlinkEmpty(b)
 	case c.changed:
 		s.account(b, b.collectionOverhead()+b.coll.Bytes())
 	}

@@ -41,6 +41,7 @@ type space struct {
 	expiries expiryHeap // entries with a key or field TTL
 	mem      int64
 	snapshot *spaceSnapshot // the open snapshot's progress in this space, or nil
+	spare    *object        // the list that the fast path emptied last, or nil; see unlinkEmpty
 
 	volatile  int64 // number of keys with a TTL
 	cursor    int   // the next position that eviction samples; see stripe.sweep

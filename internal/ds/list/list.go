@@ -59,6 +59,9 @@ type block struct {
 // New returns an empty list.
 func New() *List { return new(List) }
 
+// Reuse makes a list that has become empty equivalent to a new one. It retains the capacity of the deque.
+func (l *List) Reuse() { *l = List{blocks: l.blocks} }
+
 // Len returns the number of elements.
 func (l *List) Len() int { return l.n }
 

@@ -1,0 +1,64 @@
+package types_test
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+)
+
+func TestSetOfStructDoesNotAllocate(t *testing.T) {
+	type user struct {
+		Name string
+		Tags []string
+	}
+	ctx, s := t.Context(), store.New(store.Options{})
+	defer s.Close()
+	h, v := types.NewString[user](s, "k"), user{"Ada", []string{"a"}}
+	requireMaxAllocs(t, 0, func() { _ = h.SetFor(ctx, v, time.Hour) })
+}
+
+func TestEmptiedListIsReusedWithoutItsState(t *testing.T) {
+	ctx, s := t.Context(), store.New(store.Options{})
+	defer s.Close()
+	for i := range 2000 { // the fast path declines in a stripe without keys
+		require.NoError(t, types.NewString[int](s, strconv.Itoa(i)).Set(ctx, 1))
+	}
+	memory, l := s.Stats().Memory, types.NewList[int](s, "queue")
+	push := func(l types.List[int]) {
+		n, err := l.PushBack(ctx, 1)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, n)
+	}
+	pop := func(l types.List[int]) {
+		_, ok, err := l.PopFront(ctx)
+		require.NoError(t, err)
+		require.True(t, ok)
+		require.Equal(t, memory, s.Stats().Memory)
+	}
+	push(l)
+	_, err := l.Expire(ctx, time.Hour)
+	require.NoError(t, err)
+	pop(l)
+	push(l)
+	removed, err := l.Persist(ctx)
+	require.NoError(t, err)
+	require.False(t, removed, "the new list must not inherit the TTL")
+	pop(l)
+
+	for i := range 2000 {
+		other := types.NewList[int](s, "queue"+strconv.Itoa(i))
+		push(other)
+		pop(other)
+	}
+	requireMaxAllocs(t, 1, func() {
+		_, _ = l.PushBack(ctx, 1)
+		_, _, _ = l.PopFront(ctx)
+	})
+	_, err = types.NewSet[int](s, "queue").Add(ctx, 1)
+	require.NoError(t, err)
+}
