@@ -28,7 +28,7 @@ type Options struct {
 	// The process uses about 2.5 times MaxMemory, because Go lets the heap double between garbage collections
 	// (GOGC=100); on an overloaded machine, the peak can exceed 3 times. To stay within 2 times, at the cost of more
 	// collection work, call debug.SetMemoryLimit with 1.5 times MaxMemory plus the needs of the rest of the
-	// program. While the typical size of collections, or of strings over 1 KiB, is shifting, the process can use
+	// program. While the typical size of collections, or of strings over 4 KiB, is shifting, the process can use
 	// about 4 times MaxMemory, because Go does not move objects and its heap fragments.
 	//
 	// A limit that is too low for any key, such as 1, rejects every write that adds data, even to an empty store.

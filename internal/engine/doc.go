@@ -68,8 +68,26 @@
 // A short string is written under the stripe lock alone ([Engine.SetFast], [Engine.IncrByFast]). A few elements of a
 // collection are read ([Engine.Acquire]) or changed ([Engine.AcquireWrite]) in the same way. Setting up a [Tx] would
 // cost more than these operations do. A fast write passes its effect to the journal as a transaction does, but it
-// notifies no listener, watcher or waiter. It reports failure if one of them may need the change, and the caller then
-// runs the command in a transaction.
+// notifies no listener, watcher or waiter.
+//
+// If a fast path declines, the caller runs the command in a transaction. Every locked fast path declines if:
+//
+//   - the call is in a transaction, its context is done, or the command would fail;
+//   - the stripe is locked or leased;
+//   - the key or one of its fields has expired, or has a TTL that only a custom clock can check;
+//   - a listener wants key misses, or the key is missing from a partial copy;
+//   - the engine is closed, stands for a remote store, or has lost data that a replica still has.
+//
+// A write also declines if:
+//
+//   - the key itself has a watcher, waiter or tracker, or a listener has selected the write's event for it;
+//   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
+//   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
+//   - the value is shared with a fork, or is a hash with field TTLs;
+//   - it sets or replaces a string over 4 KiB, creates a key over 255 bytes, or creates a sorted set or stream;
+//   - it removes elements from a missing key, or its expiration time is absolute.
+//
+// The fast path of a command may decline for rare options too, and the server uses none for CLIENT NO-TOUCH.
 //
 // # Shared reads
 //
@@ -94,16 +112,18 @@
 // until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft). Beyond that, writers wait for
 // the lease in [Engine.AwaitMemory].
 //
-// Redis's policies sample a few keys for each eviction and keep a pool of candidates. The TinyLFU policies also
-// remember the access frequency of evicted keys, because recognizing a key that returns improves the hit ratio more
-// than a larger sample does (package tinylfu).
+// A small store evicts one key at a time: like Redis, it samples a few keys and keeps a pool of candidates. A large
+// store evicts a batch from one stripe, so that most writes find free memory and take the fast path (evict_batch.go).
+// The TinyLFU policies also remember the access frequency of evicted keys, because recognizing a key that returns
+// improves the hit ratio more than a larger sample does (package tinylfu).
 //
 // # Expiration
 //
 // Each stripe keeps its entries with a TTL in a min-heap per database. An entry whose TTL is extended stays in place
 // until its old time has passed. A single timer fires for the earliest time in the heaps, at most ten times a second.
 // It deletes a small batch of keys or fields per lock acquisition, stripe after stripe, until none has expired. A
-// million keys that expire together therefore block no caller for long.
+// million keys that expire together therefore block no caller for long. A deleted entry may leave a hole in the heap,
+// which a new entry fills without reordering it.
 //
 // # Snapshots and recovery
 //
@@ -124,7 +144,7 @@
 //	notify_     events, WATCH, blocked callers, client tracking
 //	repl_       hooks for replication, the replica role, and the leader of a shard
 //	expire_     the expiry heap and timer
-//	evict_      access tracking and the memory overdraft
+//	evict_      access tracking, batches, the candidate pool and the memory overdraft
 //
 // The data layout is in stripe.go, index.go and entry.go.
 package engine

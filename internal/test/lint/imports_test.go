@@ -115,7 +115,7 @@ func layers() []row {
 		{"examples/...", []string{"types", "types/limiter", "types/queue", "store", "store/resp", "store/redistest",
 			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
 		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
-		{"internal/bench/...", []string{"types", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
+		{"internal/bench/...", []string{"types", "types/limiter", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
 }
 
