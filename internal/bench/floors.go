@@ -78,3 +78,13 @@ func (m measurement) below(step int, minRatio map[string]float64) (broken []stri
 	}
 	return broken
 }
+
+// everydayFloors returns a message for each measured operation of everydayOps that misses its floor.
+func everydayFloors(r results) (broken []string) {
+	for _, op := range everydayOps() {
+		if _, _, ratio := op.figures(r); ratio < op.floor {
+			broken = append(broken, fmt.Sprintf("%s: %s takes %.2f times Reside's time, not %.2f", op.name, op.peer, ratio, op.floor))
+		}
+	}
+	return broken
+}

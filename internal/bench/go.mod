@@ -3,6 +3,7 @@ module github.com/residedb/reside/internal/bench
 go 1.25.0
 
 require (
+	github.com/VictoriaMetrics/fastcache v1.13.2
 	github.com/google/btree v1.1.3
 	github.com/maypok86/otter/v2 v2.4.0
 	github.com/puzpuzpuz/xsync/v4 v4.5.0
@@ -12,6 +13,7 @@ require (
 	github.com/tidwall/buntdb v1.3.0
 	golang.org/x/arch v0.24.0
 	golang.org/x/perf v0.0.0-20260709024250-82a0b07e230d
+	golang.org/x/time v0.14.0
 	gonum.org/v1/plot v0.17.0
 )
 
@@ -25,6 +27,7 @@ require (
 	github.com/alicebob/miniredis/v2 v2.40.0
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/golang/freetype v0.0.0-20170609003504-e2365dfdc4a0 // indirect
+	github.com/golang/snappy v1.0.0 // indirect
 	github.com/klauspost/compress v1.20.2 // indirect
 	github.com/residedb/reside/store/miniredis v0.0.0
 	github.com/tidwall/gjson v1.14.3 // indirect
@@ -38,6 +41,7 @@ require (
 	github.com/yuin/gopher-lua v1.1.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/image v0.44.0 // indirect
+	golang.org/x/sys v0.47.0 // indirect
 	golang.org/x/text v0.41.0 // indirect
 )
 

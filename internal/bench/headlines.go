@@ -42,6 +42,9 @@ func (p page) headlines() []headline {
 		}
 		return formatMedian("%.0f thousand/s", thousands)
 	}
+	evicting := func(format, peer string) string {
+		return formatMedian(format, p[ofEveryday].pick(cpuUnit, everydayKeys(opEvictingSet, peer)...))
+	}
 	return []headline{
 		{fmt.Sprintf("`Get` of a random key among %d strings", handles.elements()),
 			timed(stringWorkload().name, "get, hit")},
@@ -49,6 +52,8 @@ func (p page) headlines() []headline {
 			timed(listWorkload().name, "pop front, copied")},
 		{"Memory per 16-byte key with a 16-byte value", [3]string{weight(reside), weight(oneMap), weight(redisPeer)}},
 		{fmt.Sprintf("CPU time of one garbage collection with %d keys", most), [3]string{collection(reside), collection(oneMap)}},
+		{"CPU time of a 200-byte write with a TTL to a full LRU cache",
+			[3]string{evicting("%.0f ns", reside) + evicting(" (fastcache, without TTLs or LRU: %.0f ns)", fastcachePeer)}},
 		{"GET over TCP (redis-benchmark, 50 clients)", [3]string{served("GET", resideServer), "", served("GET", redisServer)}},
 		{"SET over TCP (redis-benchmark, 50 clients)", [3]string{served("SET", resideServer), "", served("SET", redisServer)}},
 	}
@@ -65,7 +70,7 @@ func (p page) headlineTable() string {
 		fmt.Fprintf(&b, "| %s | %s |\n", h.what, strings.Join(h.figures[:], " | "))
 	}
 	var dates, machines []string
-	for _, name := range []string{ofHandles, ofMemory, ofGC, ofServers} {
+	for _, name := range []string{ofHandles, ofMemory, ofGC, ofServers, ofEveryday} {
 		date, machine, _ := strings.Cut(p[name].machine(), ": ")
 		dates, machines = append(dates, date), append(machines, machine)
 	}

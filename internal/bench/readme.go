@@ -29,6 +29,7 @@ const (
 
 	ofDurables       = "durables" // persistence
 	ofConfigurations = "configurations"
+	ofEveryday       = "everyday"
 )
 
 // headlinesPart names the generated section of the project's README.
@@ -40,7 +41,7 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	for _, name := range []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations} {
+	for _, name := range []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations, ofEveryday} {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
 			return nil, err
@@ -74,6 +75,8 @@ func part(name string, r results) string {
 		body = durableTable(r)
 	case ofConfigurations:
 		body = configurationTables(r)
+	case ofEveryday:
+		body = everydayTable(r)
 	}
 	return r.caption(name) + body
 }
@@ -92,6 +95,8 @@ func (r results) scale(name string) string {
 	switch n := r.elements(); name {
 	case ofHandles, ofConfigurations:
 		return fmt.Sprintf("%d elements, %s", n, turns)
+	case ofEveryday:
+		return fmt.Sprintf("%d calls per run, %s", n, turns)
 	case ofMemory:
 		return fmt.Sprintf("worst case between %d and %d elements, %s", n/2, n, turns)
 	}
