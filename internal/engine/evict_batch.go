@@ -29,7 +29,7 @@ const (
 // batch holds the reusable buffers for evicting from one stripe.
 type batch struct {
 	items   []dict.Item
-	samples []sampled // ordered by database
+	samples []sampled // in runs of one database
 	scores  []int64
 }
 
@@ -138,11 +138,21 @@ func (b *batch) sample(s *stripe, c *Config, n int) {
 	if c.Policy.volatile() {
 		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return !c.Policy.mayEvict(x.entry) })
 	}
+	if all := b.samples; len(all) > 0 && all[0].db != all[len(all)-1].db {
+		rotate(all, s.random().IntN(len(all))) // among equal scores the first is evicted, which must favor no database
+	}
 	now := s.eng.evictionTime(c)
 	for i := range b.samples {
 		x := &b.samples[i]
 		x.score = c.evictionScore(s, x.entry, now)
 	}
+}
+
+// rotate moves the first n samples to the end.
+func rotate(all []sampled, n int) {
+	slices.Reverse(all[:n])
+	slices.Reverse(all[n:])
+	slices.Reverse(all)
 }
 
 // sweep appends to items the given share of the entries of sp or, under a volatile policy, of its expiry heap.
@@ -264,7 +274,7 @@ func (s *stripe) prepareEviction(c *Config, victims []sampled) {
 }
 
 // evictAll evicts victims, which are entries of s, until enough memory is free. It updates the totals, which all
-// processors share, once per database.
+// processors share, once per run of one database.
 func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
 	s.beginWrite()
 	excess := s.eng.Memory() - (c.ceiling - c.ceiling/headroomDivisor)

@@ -73,7 +73,7 @@ func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
 		o.debts = append(o.debts, debt{stripe: s, lease: l})
 		d = &o.debts[len(o.debts)-1]
 	}
-	n = min(n, c.MaxMemory/debtDivisor-d.bytes)
+	n = max(min(n, c.MaxMemory/debtDivisor-d.bytes), 1) // a total of 0 means that there are no debts
 	d.bytes += n
 	o.total.Add(n)
 	return true
