@@ -48,8 +48,8 @@ func (o *owner) any() Ref {
 	return 0
 }
 
-func (o *owner) evacuate() {
-	o.Evacuate(func(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }, func(from, to Ref, b []byte) {
+func (o *owner) evacuate() (emptied []byte) {
+	return o.Evacuate(func(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }, func(from, to Ref, b []byte) {
 		x, ok := o.blocks[from]
 		if !ok {
 			require.Fail(o.t, "a block that nobody owns moves")
@@ -174,4 +174,66 @@ func TestCompactionWithoutChunks(t *testing.T) {
 	h.StartCompaction()
 	require.Len(t, h.Block(r), Size(maxBlock+1))
 	require.False(t, h.Compacting())
+}
+
+// TestClassesAreConsecutive checks that each block size has its own free list, and that no list is unused.
+func TestClassesAreConsecutive(t *testing.T) {
+	for c, size := class(1); size < maxBlock; {
+		next, larger := class(size + 1)
+		require.Equal(t, c+1, next, "class after %d bytes", size)
+		require.Equal(t, larger > 1024, next >= firstLongClass)
+		require.True(t, larger <= 1024 || larger%128 == 64, "expected an odd multiple of 64, got %d", larger)
+		c, size = next, larger
+	}
+	require.Equal(t, maxBlock, Size(maxBlock))
+}
+
+// newCompactingOwner returns a heap of many chunks whose compaction has just started.
+func newCompactingOwner(t *testing.T) *owner {
+	o := &owner{t: t, r: rand.New(rand.NewPCG(1, 0)), blocks: map[Ref]block{}}
+	for len(o.chunks) < 20 {
+		o.alloc(4 + 2*o.r.IntN(2500))
+	}
+	o.StartCompaction()
+	return o
+}
+
+func TestRecycleReusesChunks(t *testing.T) {
+	o := newCompactingOwner(t)
+	for range 3 { // later compactions traverse recycled chunks, which are not zeroed
+		emptied, reused, reserved := map[*byte]bool{}, 0, 0
+		for o.Compacting() {
+			chunk := o.evacuate()
+			emptied[&chunk[0]] = true
+			o.Recycle(chunk)
+			o.free(o.any())
+			o.alloc(4 + 2*o.r.IntN(2500))
+		}
+		o.check()
+		for _, chunk := range o.chunks {
+			if reserved += len(chunk); emptied[&chunk[0]] {
+				reused++
+			}
+		}
+		require.Greater(t, reused, len(o.chunks)/2, "expected most chunks to be reused")
+		require.EqualValues(t, reserved, o.Reserved())
+		require.True(t, o.recycled == nil, "expected no spare chunk after the compaction")
+		o.StartCompaction()
+	}
+}
+
+func TestRecycleIgnoresShortChunks(t *testing.T) {
+	o := newCompactingOwner(t)
+	o.Recycle(nil)
+	o.Recycle(make([]byte, chunkSize-unit))
+	require.True(t, o.recycled == nil, "expected no spare chunk")
+}
+
+func TestCloneDoesNotShareRecycledChunk(t *testing.T) {
+	o := newCompactingOwner(t)
+	o.Recycle(make([]byte, chunkSize))
+	twin := o.Clone()
+	_, a := o.Alloc(8)
+	_, b := twin.Alloc(8)
+	require.NotSame(t, &a[0], &b[0])
 }
