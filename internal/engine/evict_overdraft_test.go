@@ -173,3 +173,17 @@ func TestNoMemoryWhenLeasedKeysAreNotEvictable(t *testing.T) {
 	e.Configure(func(c *Config) { c.MaxMemory-- })
 	require.ErrorIs(t, e.AwaitMemory(t.Context()), ErrNoMemory)
 }
+
+// TestEmptyDebtEndsWithLease uses a limit so low that a stripe's debt is zero bytes. If that debt outlives the lease,
+// AwaitMemory never returns.
+func TestEmptyDebtEndsWithLease(t *testing.T) {
+	e := newEngine(t, Options{Stripes: 1})
+	put(t, e, "key")
+	release := holdByUpdate(t, e, 1)
+	e.Configure(func(c *Config) { c.Policy, c.MaxMemory = AllKeysLRU, 1 })
+	err := e.Evict()
+	release()
+	require.NoError(t, err)
+	require.ErrorIs(t, e.Evict(), ErrNoMemory)
+	require.Zero(t, e.Len(0), "expected the key to be evicted after the lease")
+}

@@ -165,3 +165,48 @@ func TestLockedReadRecordsAccess(t *testing.T) {
 		})
 	}
 }
+
+// TestFastPathsRecordOneAccess compares the access field after a fast path with that after a lookup in a transaction.
+func TestFastPathsRecordOneAccess(t *testing.T) {
+	ctx, value := t.Context(), []byte("value")
+	putString := func(tx *Tx, k Key) error { return tx.PutString(k, value, 0) }
+	putHash := func(tx *Tx, k Key) error { return errOf(tx.HashPut(k, value, value)) }
+	acquire := func(e *Engine, k *Key) bool {
+		l, _, ok := e.Acquire(ctx, k, Hash, 0)
+		if ok {
+			l.Release()
+		}
+		return ok
+	}
+	for name, c := range map[string]struct {
+		create func(*Tx, Key) error
+		access func(*Engine, *Key) bool
+	}{
+		"Acquire":        {putHash, acquire},
+		"shared Acquire": {putHash, func(e *Engine, k *Key) bool { beginSharedRead(t, e, *k).Commit(); return acquire(e, k) }},
+		"ExpireFast": {putString, func(e *Engine, k *Key) bool {
+			found, _, _ := e.ExpireFast(ctx, k, 1000, 0, func([]byte) {})
+			return found
+		}},
+		"Touch": {putString, func(e *Engine, k *Key) bool {
+			c, old, _, ok := e.AcquireSet(ctx, k, 1, 0, 0)
+			if ok {
+				c.Touch(old)
+				c.Release()
+			}
+			return ok
+		}},
+	} {
+		for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
+			clock, fast, slow := newFakeClock(), key("fast"), key("slow")
+			e := newEngine(t, Options{Clock: clock, Stripes: 1})
+			e.Configure(func(c *Config) { c.Policy, c.LFULogFactor = policy, 0 })
+			change(t, e, func(tx *Tx) error { return c.create(tx, fast) })
+			change(t, e, func(tx *Tx) error { return c.create(tx, slow) })
+			clock.advance(2 * time.Minute)
+			use(t, e, slow, 1)
+			require.True(t, c.access(e, &fast), "expected %s to apply under %v", name, policy)
+			require.Equal(t, e.stripes[0].lookup(slow).access, e.stripes[0].lookup(fast).access, "%s under %v", name, policy)
+		}
+	}
+}

@@ -107,7 +107,7 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 func TestUndoBytesMatchesHeap(t *testing.T) {
 	testenv.Sequential(t)
 	const n = 5000
-	small, big := []byte("value"), make([]byte, 2000)
+	small, big := []byte("value"), make([]byte, maxPackedValue+1)
 	for name, step := range map[string]func(tx *Tx, i int) error{
 		"short strings": func(tx *Tx, i int) error { return tx.PutString(key("k%d", i), small, 0) },
 		"long strings":  func(tx *Tx, i int) error { return tx.PutString(key("k%d", i), big, 0) },
