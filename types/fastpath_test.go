@@ -78,7 +78,7 @@ func TestFastWritesAwaitTheLog(t *testing.T) {
 func TestUnselectedEventsDoNotAllocate(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
 	writes, long := fastWrites(t, s), types.NewString[[]byte](s, "too long for the fast path")
-	value := make([]byte, 2000)
+	value := make([]byte, 5000)
 	all := func() {
 		for _, write := range writes {
 			_ = write()

@@ -167,3 +167,68 @@ func digestOf(t *testing.T, e *engine.Engine) engine.Digest {
 	require.NoError(t, err)
 	return d
 }
+
+// TestFastPathVariantsMatchOps covers the cases that random commands rarely reach. It runs each command on each kind of
+// key, with and without a TTL, and checks exactly when the fast path applies. VALUE stands for a value of up to 5 KiB.
+func TestFastPathVariantsMatchOps(t *testing.T) {
+	testenv.Sequential(t)
+	const packed, anyKind = "missing number packed", "missing number packed long hash list set zset stream"
+	for fastFor, lines := range map[string][]string{
+		packed: {
+			"get k", "getex k EX 5", "getex k PX 500000", "set k VALUE", "set k VALUE NX", "set k VALUE XX",
+			"set k VALUE NX EX 5", "set k VALUE XX PX 5", "set k VALUE KEEPTTL", "set k VALUE XX KEEPTTL",
+			"set k VALUE IFEQ 10", "setnx k VALUE", "setex k 5 VALUE", "psetex k 5 VALUE",
+		},
+		anyKind:          {"del k", "expire k 5", "pexpire k 500000"},
+		"missing number": {"decr k", "incrby k 95", "incrby k -11", "decrby k 7", "decrby k -7"},
+		"missing zset":   {"zscore k a", "zscore k b"},
+		"": {
+			"getex k", "getex k PERSIST", "getex k EXAT 5", "getex k EX 0", "set k v NX GET", "set k v XX EXAT 5",
+			"setex k 0 v", "psetex k 9223372036854775807 v", "expire k 0", "expire k -1", "expire k 5 GT", "expireat k 5",
+			"pexpire k 9223372036854775807", "incrby k 9223372036854775807",
+		},
+	} {
+		for _, line := range lines {
+			t.Run(line, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { compareVariant(t, line, strings.Fields(fastFor)) })
+			})
+		}
+	}
+}
+
+func compareVariant(t *testing.T, line string, fastFor []string) {
+	const maxPacked = 4096
+	fast, plain, table := newObserved(true), newObserved(true), command.NewTable(command.Defs())
+	defer fast.eng.Close()
+	defer plain.eng.Close()
+	run := func(line string) bool {
+		words := strings.Fields(line)
+		return compareFastPath(t, fast, plain, table.Find(words[0]), words)
+	}
+	sizes := []int{1}
+	if strings.Contains(line, "VALUE") {
+		sizes = []int{1, 1025, maxPacked - 1, maxPacked, maxPacked + 1, 5 << 10}
+	}
+	run("set k v") // the fast path does not create a database
+	for _, key := range [][2]string{
+		{"missing", "del k"}, {"number", "set k 10"}, {"packed", "set k " + strings.Repeat("p", maxPacked)},
+		{"long", "set k " + strings.Repeat("l", maxPacked+1)}, {"hash", "hset k a 1"}, {"list", "rpush k a"},
+		{"set", "sadd k a"}, {"zset", "zadd k 1.5 a"}, {"stream", "xadd k 1-1 a 1"},
+	} {
+		for _, ttl := range []string{"persist k", "expire k 100"} {
+			for _, size := range sizes {
+				run("del k")
+				run(key[1])
+				run(ttl)
+				handled := run(strings.Replace(line, "VALUE", strings.Repeat("v", size), 1))
+				if want := slices.Contains(fastFor, key[0]) && size <= maxPacked; !invariants.Enabled {
+					require.Equal(t, want, handled, "fast path for a %s key after %q, with %d bytes", key[0], ttl, size)
+				}
+				require.Equal(t, plain.eng.Dump(), fast.eng.Dump())
+				require.Equal(t, plain.eng.Stats(), fast.eng.Stats())
+				require.Equal(t, plain.eng.Memory(), fast.eng.Memory())
+				require.Equal(t, plain.eng.Keyspace(0), fast.eng.Keyspace(0))
+			}
+		}
+	}
+}
