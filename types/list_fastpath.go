@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -10,12 +11,20 @@ import (
 // pushFast is the fast path for pushing a single element that needs no encoding buffer. It returns the list's new
 // length. If ok is false, nothing has changed and the caller must run the command.
 func (l *List[T]) pushFast(ctx context.Context, end End, vs []T) (length int64, m engine.CommitPoint, ok bool) {
-	if len(vs) == 1 {
-		if b, ok := fastBytes(&l.handle, l.format(), vs[0], new([20]byte)); ok {
-			return command.PushFast(ctx, l.tgt.Engine, l.keyAt(new(engine.Key)), 0, end == Back, b)
-		}
+	if len(vs) != 1 {
+		return 0, m, false
 	}
-	return 0, m, false
+	var b []byte
+	if l.format() == formatString { // fastBytes is not inlined
+		v := as[string](vs[0])
+		b, ok = unsafe.Slice(unsafe.StringData(v), len(v)), len(v) <= engine.MaxString && l.tgt.Tx == nil
+	} else {
+		b, ok = fastBytes(&l.handle, l.format(), vs[0], new([20]byte))
+	}
+	if !ok {
+		return 0, m, false
+	}
+	return command.PushFast(ctx, l.tgt.Engine, l.keyAt(new(engine.Key)), 0, end == Back, b)
 }
 
 // popFast is the fast path for popping a single element. If handled is false, which includes a missing key, nothing has

@@ -23,7 +23,7 @@ const (
 // everydayOp is a common operation of a service, compared with one peer.
 type everydayOp struct {
 	name, peer string
-	floor      float64 // minimum ratio of the peer's time to Reside's, at 80% of the goal
+	floor      float64 // minimum ratio of the peer's time to Reside's
 	parallel   bool    // Reside's side uses 4 goroutines, and the table shows wall time
 	setup      everydaySetup
 }

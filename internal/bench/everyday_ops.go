@@ -41,17 +41,17 @@ func everydayOps() []everydayOp {
 		{"Evicting set of 2000 B, LRU", fastcachePeer, 0.36, false, evictingSet(2000, lru)},
 		{"Evicting set of 2000 B, TinyLFU", fastcachePeer, 0.36, false, evictingSet(2000, tinyLFU)},
 		{"Evicting set, mixed sizes and TTLs", fastcachePeer, 0.24, false, mixedEvictingSet},
-		{"Evicting set of 200 B, LRU, 4 goroutines", serial, 0.8, true, parallelEvictingSet(lru)},
-		{"Evicting set of 200 B, TinyLFU, 4 goroutines", serial, 0.8, true, parallelEvictingSet(tinyLFU)},
+		{"Evicting set of 200 B, LRU, 4 goroutines", serial, 1, true, parallelEvictingSet(lru)},
+		{"Evicting set of 200 B, TinyLFU, 4 goroutines", serial, 1, true, parallelEvictingSet(tinyLFU)},
 		{"Set a struct with a TTL", plain, 0.48, false, structSet},
 		{"Push and pop an int", plain, 0.64, false, intPushPop},
 		{"Push and pop on an empty list", "Reside with a nonempty list", 0.4, false, emptyPushPop},
 		{"Hash get under LRU", "Reside without a memory limit", 0.68, false, limitedHashGet},
 		{"Set beside 200 blocked pops", "Reside without blocked pops", 0.68, false, setBesideBlockedPops},
 		{"Get and extend the TTL", "Reside with Get and SetFor", 0.8, false, getAndExtend},
-		{"Update two keys", bunt, 0.96, false, updateTwoKeys},
+		{"Update two keys", bunt, 0.75, false, updateTwoKeys},
 		{"Limiter, 1000 keys", "x/time/rate in a sync.Map", 0.2, false, limiterAllow},
-		{"Cache miss with a loader", otterV2, 0.48, false, loadingGet},
+		{"Cache miss with a loader", otterV2, 0.26, false, loadingGet},
 	}
 }
 

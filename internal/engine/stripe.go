@@ -36,12 +36,14 @@ type stripe struct {
 
 // A space holds the keys of one database in one stripe. FLUSHDB and SWAPDB move spaces, not entries.
 type space struct {
-	db       int
-	keys     index
-	expiries expiryHeap // entries with a key or field TTL
+	// Every write uses the first fields, so they share a cache line with the start of the index.
 	mem      int64
 	snapshot *spaceSnapshot // the open snapshot's progress in this space, or nil
-	spare    *object        // the list that the fast path emptied last, or nil; see unlinkEmpty
+	keys     index
+
+	db       int
+	expiries expiryHeap // entries with a key or field TTL
+	spare    *object    // the list that the fast path emptied last, or nil; see unlinkEmpty
 
 	volatile  int64 // number of keys with a TTL
 	cursor    int   // the next position that eviction samples; see stripe.sweep
