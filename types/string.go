@@ -114,6 +114,8 @@ func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool
 		if b, ok := fastBytes(&s.handle, f, v, nil); ok {
 			return s.setEncoded(ctx, b, &o)
 		}
+	} else if !f.decodesUnderLock() && s.tgt.Remote == nil { // a slow codec
+		s.tgt.Engine.PrefetchIndex(s.tgt.DB, s.hash)
 	}
 	err = s.c().encode(v, func(b []byte) error {
 		written, err = s.setEncoded(ctx, b, &o)

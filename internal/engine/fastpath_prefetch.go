@@ -72,3 +72,14 @@ func (e *Engine) prefetchInsertion(c *Config, k *Key, n int, hasTTL bool) {
 	}
 	s.gate.Unlock()
 }
+
+// PrefetchIndex starts loading the index slots of a key into the CPU cache. Unlike Prefetch it does not wait for them, so
+// the cache miss overlaps with the caller's next work, such as encoding a value.
+func (e *Engine) PrefetchIndex(db int, hash uint64) {
+	if !OptimisticReads {
+		return
+	}
+	if _, _, v := e.beginRead(db, hash); v != nil {
+		v.words.Prefetch(hash)
+	}
+}

@@ -3,6 +3,7 @@ package dict
 import (
 	"unsafe"
 
+	"github.com/residedb/reside/internal/base/prefetch"
 	"github.com/residedb/reside/internal/ds/slab"
 )
 
@@ -58,6 +59,15 @@ func (v *View) First(hash uint64) (r slab.Ref, ok bool) {
 		return r, r != 0 || !p.overflow
 	}
 	return p.search(tag, i)
+}
+
+// Prefetch starts loading the slots that First reads for hash into the CPU cache.
+func (v *View) Prefetch(hash uint64) {
+	tag := uint32(hash)
+	p := &v.parts[uint64(tag)>>(v.shift&63)]
+	if i := uint64(tag<<(p.depth&31)) * uint64(p.homes) >> 32; i < uint64(p.n) {
+		prefetch.Range((*word)(unsafe.Add(p.words, i*8)), 65)
+	}
 }
 
 // probe8 searches eight index slots for the 32-bit hash tag. w must start at the slot where probing for tag begins.
