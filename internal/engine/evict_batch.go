@@ -21,6 +21,10 @@ const (
 	minBatch = 8  // a store whose batches would have fewer keys uses the candidate pool
 	maxBatch = 32 // keys in the batch of an average stripe
 
+	// Only the same stripe can reuse the memory that a batch frees. A batch that would exceed batchMemory therefore
+	// shrinks, by up to half.
+	batchMemory = 24 << 10
+
 	batchDivisor       = 512 // a batch evicts at most this fraction of the store's keys,
 	stripeBatchDivisor = 8   // and this fraction of its stripe's keys
 	headroomDivisor    = 256 // it stops when this fraction of MaxMemory is free
@@ -88,7 +92,8 @@ const recentStripes = 16
 
 // batchSize returns the number of keys to evict from an average stripe, which has mean evictable keys.
 func (e *Engine) batchSize(mean float64) float64 {
-	return min(maxBatch, mean/stripeBatchDivisor, mean*float64(len(e.stripes))/batchDivisor)
+	limit := min(max(batchMemory/e.meanEntrySize(), maxBatch/2), maxBatch)
+	return min(float64(limit), mean/stripeBatchDivisor, mean*float64(len(e.stripes))/batchDivisor)
 }
 
 // batchSamples returns the number of keys to sample for a batch of n. A sweep needs fewer samples than random choices

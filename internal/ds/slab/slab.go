@@ -15,7 +15,7 @@
 //
 // # Compaction
 //
-// A freed block serves only its own class, so free memory accumulates when blocks are freed or their sizes change.
+// A freed block serves only similar sizes, so free memory accumulates when blocks are freed or their sizes change.
 // The owner then compacts the heap: usually when it is Sparse, or as soon as it is Fragmented if the free memory
 // would escape a memory limit.
 //
@@ -73,6 +73,7 @@ type Heap struct {
 	old      [][]byte         // chunks of the previous era; nil once evacuated
 	recycled *[chunkSize]byte // see Recycle
 	visit    *Visit           // the open visit, or nil
+	padded   bool             // a block of this era has had padding
 	viewed   bool             // see View
 	usage                     // memory accounting
 }
@@ -125,6 +126,11 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 		}
 		return r, b[:n]
 	}
+	if c >= firstLongClass {
+		if r := h.allocPadded(c, size); r != 0 {
+			return r, h.Block(r)[:n]
+		}
+	}
 	if !h.reserve(size / unit) {
 		h.used -= int64(size)
 		return h.allocLarge(n)
@@ -132,7 +138,9 @@ func (h *Heap) Alloc(n int) (Ref, []byte) {
 	at := h.end
 	h.end += size / unit
 	r := h.era | Ref((len(h.chunks)-1)<<chunkBits+at)
-	return r, h.chunks[len(h.chunks)-1][at*unit : at*unit+n]
+	b := h.chunks[len(h.chunks)-1][at*unit:]
+	b[0] = 0 // the old contents of a recycled chunk could be mistaken for padding
+	return r, b[:n]
 }
 
 // Prefetch prefetches the free block that Alloc(n) would return, if there is one.
@@ -233,7 +241,7 @@ func (h *Heap) freeTail() {
 // size in allocation units.
 func markFree(b []byte, size int) {
 	b[0] = Free
-	b[1], b[2] = byte(size/unit), byte(size/unit>>8)
+	b[1], b[2], b[3] = byte(size/unit), byte(size/unit>>8), 0
 }
 
 // release pushes block r, whose memory is b, onto the free list of its size class.
@@ -325,6 +333,9 @@ func (h *Heap) Free(r Ref, n int) {
 		markFree(b, size)
 		return
 	}
+	if h.padded && size > 1024 {
+		b = h.withPadding(r, size)
+	}
 	h.release(r, b)
 }
 
@@ -344,8 +355,8 @@ func (h *Heap) Sparse() bool {
 }
 
 // Fragmented reports whether the owner should compact the heap. It is an alternative to NeedsCompaction that
-// tolerates less unused memory: it returns true once the free blocks exceed the slack, or if a compaction is
-// already in progress. It always returns false during a snapshot iteration.
+// tolerates less unused memory: it returns true once the free blocks exceed a sixth of the used ones, or if a
+// compaction is already in progress. It always returns false during a snapshot iteration.
 //
 // A compaction copies all used blocks, so at this threshold it copies at most six bytes for each free byte that it
 // reclaims.
@@ -353,21 +364,12 @@ func (h *Heap) Fragmented() bool {
 	if h.Compacting() {
 		return !h.Visited()
 	}
-	free, limit := h.reserved-h.used, max(h.slack(), smallHeap/2)
+	free, limit := h.reserved-h.used, max(h.used/6, smallHeap/2)
 	if free <= limit || h.Visited() || len(h.chunks) == 0 {
 		return false
 	}
 	unused := len(h.chunks[len(h.chunks)-1]) - h.end*unit
 	return free-int64(unused) > limit
-}
-
-// slack returns the number of bytes that free blocks may take before the heap is Fragmented. Blocks over 1 KiB need
-// more, because there are few in each class, so the demand for a class varies more.
-func (h *Heap) slack() int64 {
-	if len(h.free) > firstLongClass {
-		return h.used / 4
-	}
-	return h.used / 6
 }
 
 // Visited reports whether a snapshot iteration (a Visit) is in progress on the heap.
@@ -378,7 +380,7 @@ func (h *Heap) Visited() bool { return h.visit != nil }
 func (h *Heap) StartCompaction() {
 	h.freeTail()
 	h.old, h.chunks, h.first, h.free, h.end = slices.Clone(h.chunks), nil, nil, nil, 0 // a view may share the slice
-	h.viewed = false
+	h.viewed, h.padded = false, false
 	h.era ^= eraBit
 }
 
