@@ -432,7 +432,7 @@ func TestCacheRefresh(t *testing.T) {
 func TestCacheLoadDoesNotWaitForOnRemove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
-		defer s.Close()
+		defer func() { require.NoError(t, s.Close()) }()
 		removed := make(chan int)
 		c, err := types.NewCache(s, types.CacheOptions[int, int]{
 			LoadWithTTL: loadKeyAsTTL,

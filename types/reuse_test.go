@@ -17,14 +17,14 @@ func TestSetOfStructDoesNotAllocate(t *testing.T) {
 		Tags []string
 	}
 	ctx, s := t.Context(), store.New(store.Options{})
-	defer s.Close()
+	defer func() { require.NoError(t, s.Close()) }()
 	h, v := types.NewString[user](s, "k"), user{"Ada", []string{"a"}}
 	requireMaxAllocs(t, 0, func() { _ = h.SetFor(ctx, v, time.Hour) })
 }
 
 func TestEmptiedListIsReusedWithoutItsState(t *testing.T) {
 	ctx, s := t.Context(), store.New(store.Options{})
-	defer s.Close()
+	defer func() { require.NoError(t, s.Close()) }()
 	for i := range 2000 { // the fast path declines in a stripe without keys
 		require.NoError(t, types.NewString[int](s, strconv.Itoa(i)).Set(ctx, 1))
 	}

@@ -76,7 +76,7 @@ func (p page) headlineTable() string {
 	}
 	slices.Sort(dates)
 	slices.Sort(machines)
-	fmt.Fprintf(&b, "\nMeasured on %s, with %s.\n",
-		strings.Join(slices.Compact(dates), " and "), strings.Join(slices.Compact(machines), "; and with "))
+	fmt.Fprintf(&b, "\nMeasured between %s and %s, with %s.\n",
+		dates[0], dates[len(dates)-1], strings.Join(slices.Compact(machines), "; and with "))
 	return b.String()
 }

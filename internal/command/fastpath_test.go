@@ -183,7 +183,7 @@ func TestFastPathVariantsMatchOps(t *testing.T) {
 		"missing number": {"decr k", "incrby k 95", "incrby k -11", "decrby k 7", "decrby k -7"},
 		"missing zset":   {"zscore k a", "zscore k b"},
 		"": {
-			"getex k", "getex k PERSIST", "getex k EXAT 5", "getex k EX 0", "set k v NX GET", "set k v XX EXAT 5",
+			"getex k", "getex k PERSIST", "getex k EXAT 5", "getex k EX 0", "set k v NX GET", "set k v XX EXAT 5000000000",
 			"setex k 0 v", "psetex k 9223372036854775807 v", "expire k 0", "expire k -1", "expire k 5 GT", "expireat k 5",
 			"pexpire k 9223372036854775807", "incrby k 9223372036854775807",
 		},

@@ -29,6 +29,7 @@ type Config struct {
 	Notify       event.Classes // event classes that are published as keyspace notifications
 
 	ceiling     int64               // the most memory that is within MaxMemory; -1 if MaxMemory is too low for any key
+	small       bool                // see smallStripe
 	frequencies []tinylfu.Frequency // per stripe; nil unless the policy is TinyLFU
 }
 
@@ -77,6 +78,7 @@ func (e *Engine) Configure(change func(*Config)) {
 	if c.ceiling = c.MaxMemory; c.MaxMemory < minEntrySize {
 		c.ceiling = -1 // even an empty store is full, as in Redis, whose used memory is never zero
 	}
+	c.small = c.MaxMemory != 0 && c.MaxMemory < smallStripe*int64(len(e.stripes))
 	switch {
 	case !c.Policy.tinyLFU():
 		c.frequencies = nil

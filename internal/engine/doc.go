@@ -84,7 +84,7 @@
 //   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
 //   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
 //   - the value is shared with a fork, or is a hash with field TTLs;
-//   - it sets or replaces a string over 4 KiB, creates a key over 255 bytes, or creates a sorted set or stream;
+//   - it sets or replaces a string that is too long to be packed (see canPack), or creates a sorted set or stream;
 //   - it removes elements from a missing key, or its expiration time is absolute.
 //
 // The fast path of a command may decline for rare options too, and the server uses none for CLIENT NO-TOUCH.

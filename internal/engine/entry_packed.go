@@ -15,7 +15,21 @@ const (
 
 // canPack reports whether key and a value of n bytes are short enough to be stored as a packed string: one slab
 // block that holds the header, key and value.
-func canPack(key []byte, n int) bool { return len(key) <= maxPackedKey && n <= maxPackedValue }
+func (e *Engine) canPack(key []byte, n int) bool {
+	return len(key) <= maxPackedKey && e.canPackValue(n)
+}
+
+// canPackValue reports whether a new value of n bytes is short enough to be packed.
+func (e *Engine) canPackValue(n int) bool {
+	return n <= maxAlwaysPacked || n <= maxPackedValue && !e.config.Load().small
+}
+
+// If MaxMemory leaves each stripe less than smallStripe bytes, only short values are packed. The slab heap would hold so
+// few long ones that every few evictions would cause a compaction.
+const (
+	smallStripe     = 512 << 10
+	maxAlwaysPacked = 1024
+)
 
 // packedExpiry is stored between the header and the key of a packed string that has a TTL. It uses 32-bit fields
 // because blocks are only 4-byte aligned.

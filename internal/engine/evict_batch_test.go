@@ -380,3 +380,23 @@ func TestNthHighestMatchesSort(t *testing.T) {
 		require.Len(t, seen, n, "expected distinct samples")
 	}
 }
+
+func TestSmallStoreDoesNotPackLongValues(t *testing.T) {
+	e := New(Options{})
+	defer e.Close()
+	k, value := largeKey(0), make([]byte, 2000)
+	for _, limit := range []int64{0, 1 << 20, 32 << 20} {
+		e.Configure(func(c *Config) { c.MaxMemory = limit })
+		_, fast := e.SetFast(t.Context(), &k, value, 0, 0)
+		tx := e.BeginKey(k)
+		var err error
+		if !fast {
+			err = tx.PutString(k, value, 0)
+		}
+		ent, _ := tx.Lookup(k)
+		packed := ent.packed()
+		tx.Commit()
+		require.NoError(t, err)
+		require.Equal(t, limit != 1<<20, packed, "packing under a limit of %d", limit)
+	}
+}

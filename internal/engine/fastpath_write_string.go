@@ -13,7 +13,7 @@ import (
 // SetFast is the fast path of SET, for a key that is missing or holds a packed (short) string. ttl is in
 // milliseconds, or 0 for none. If ok is false, the caller must use a transaction.
 func (e *Engine) SetFast(ctx context.Context, k *Key, value []byte, ttl int64, second uint32) (m CommitPoint, ok bool) {
-	if len(value) > maxPackedValue {
+	if !e.canPackValue(len(value)) {
 		return m, false
 	}
 	if c := e.config.Load(); c.MaxMemory != 0 {
@@ -46,7 +46,7 @@ func (e *Engine) AcquireSet(ctx context.Context, k *Key, n int, ttl int64, secon
 	if ttl != 0 {
 		now = e.Now()
 	}
-	if n > maxPackedValue || ttl != 0 && !validTTL(now, ttl) {
+	if !e.canPackValue(n) || ttl != 0 && !validTTL(now, ttl) {
 		return c, nil, 0, false
 	}
 	c, old = e.lockFast(ctx, k, String, event.Set, true, now)
@@ -211,7 +211,7 @@ func (e *Engine) canSetMany(pairs []Pair) bool {
 	l := e.listeners.Load()
 	for i := range pairs {
 		k := &pairs[i].Key
-		if !canPack(k.B, len(pairs[i].Value)) || l != nil && l.wantsWrite(k, event.Set, true, false) {
+		if !e.canPack(k.B, len(pairs[i].Value)) || l != nil && l.wantsWrite(k, event.Set, true, false) {
 			return false
 		}
 		slots[i] = e.stripe(k.Hash).spaces[k.DB].keys.words.First(k.Hash)

@@ -135,7 +135,7 @@ func (tx *Tx) move(s *stripe, src Key, e *Entry, d *stripe, dst Key) {
 	if tx.keepUndo {
 		tx.saveKey(d, dst, nil)
 	}
-	if canPack(dst.B, p.n) {
+	if tx.eng.canPack(dst.B, p.n) {
 		d.add(dst, p, was.Bytes())
 	} else {
 		d.link(newLongString(dst, p, was.Bytes(), false), dst.DB)

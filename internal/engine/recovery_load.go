@@ -110,7 +110,7 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 		return ErrMalformed
 	}
 	p := packedSpec{k.B, len(value), deadline, form(encoding), l.tx.initialAccess(k)}
-	if !canPack(k.B, len(value)) {
+	if !l.s.eng.canPack(k.B, len(value)) {
 		l.s.link(newLongString(k, p, value, false), k.DB)
 		return nil
 	}

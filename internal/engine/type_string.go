@@ -66,7 +66,7 @@ func (tx *Tx) BuildString(k Key, n int, write func(piece []byte, at int)) error 
 		value = append(value, piece...)
 	}
 	p := packedSpec{k.B, n, 0, formRaw, tx.accessOf(k, e)}
-	if canPack(k.B, n) {
+	if tx.eng.canPack(k.B, n) {
 		e = s.pack(k, e, p, value)
 	} else {
 		e = tx.putLong(s, k, e, p, value, true)
@@ -84,7 +84,7 @@ func (tx *Tx) putString(k Key, value []byte, deadline int64, as form) error {
 		tx.saveKey(s, k, e)
 	}
 	p := packedSpec{k.B, len(value), deadline, as, tx.accessOf(k, e)}
-	if canPack(k.B, len(value)) {
+	if tx.eng.canPack(k.B, len(value)) {
 		e = s.pack(k, e, p, value)
 	} else {
 		e = tx.putLong(s, k, e, p, value, false)
@@ -220,7 +220,8 @@ func (tx *Tx) WriteString(k Key, offset int, b []byte) (int, error) {
 		old = e.Bytes()
 		p.n, p.deadline = max(p.n, len(old)), e.Deadline()
 	}
-	if canPack(k.B, p.n) && (e == nil || e.packed()) {
+	growing := p.n > max(len(old), maxAlwaysPacked) // an object has spare capacity for the next append
+	if tx.eng.canPack(k.B, p.n) && !growing && (e == nil || e.packed()) {
 		e = s.pack(k, e, p, old)
 		copy(e.Bytes()[offset:], b)
 	} else {

@@ -158,7 +158,8 @@ func (w *writer) truth(v bool) {
 
 // word writes the format code c followed by the low width bytes of n in big-endian order.
 func (w *writer) word(c byte, n uint64, width int) {
-	b := append(w.b, c)
+	b := w.b
+	b = append(b, c)
 	for width--; width >= 0; width-- {
 		b = append(b, byte(n>>(8*width&63)))
 	}

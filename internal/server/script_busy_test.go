@@ -129,7 +129,7 @@ func TestBusyScriptLocksMoreKeys(t *testing.T) {
 // its locks.
 func (s *Server) scriptHoldsKey() bool {
 	k := engine.StringKey("k")
-	if guard, _, free := s.eng.AcquireString(s.ctx, &k, 0); free {
+	if guard, _, free := s.eng.AcquireString(s.ctx, &k, 0, false); free {
 		guard.Cancel()
 		return false
 	}
