@@ -178,7 +178,13 @@ func (s *stripe) sweep(sp *space, p Policy, share float64, items []dict.Item) []
 	for i := range groups.all {
 		sp.keys.words.PrefetchGroup(i)
 	}
+	// The load of the table is uneven, so the number of groups is only an estimate. Too few samples would evict hot keys.
+	want := len(items) + s.round(share*float64(sp.keys.len()))
+	groups.n = groups.limit
 	for i := range groups.all {
+		if sp.cursor = i; len(items) >= want {
+			break
+		}
 		items = sp.keys.words.AppendGroup(items, i)
 	}
 	return items

@@ -400,3 +400,18 @@ func TestSmallStoreDoesNotPackLongValues(t *testing.T) {
 		require.Equal(t, limit != 1<<20, packed, "packing under a limit of %d", limit)
 	}
 }
+
+// The sizes include tables whose segments have just been split, and whose load is therefore uneven.
+func TestSweepReturnsRequestedNumberOfKeys(t *testing.T) {
+	e := New(Options{Stripes: 1})
+	defer e.Close()
+	for i := range 4000 {
+		tx := e.BeginKey(largeKey(i))
+		err := tx.PutString(largeKey(i), nil, 0)
+		s := &e.stripes[0]
+		items := s.sweep(s.space(0), AllKeysLRU, 0.1, nil)
+		tx.Commit()
+		require.NoError(t, err)
+		require.GreaterOrEqual(t, len(items), i/10)
+	}
+}
