@@ -119,7 +119,7 @@ func (v *evictor) postponeBatch(c *Config, s *stripe) bool {
 }
 
 // round rounds x up or down at random, so that the expected result is x.
-func (s *stripe) round(x float64) int { return int(float64(x) + s.random().Float64()) }
+func (s *stripe) round(x float64) int { return int(float64(x) + float64(s.random().Float64())) }
 
 func (b *batch) free() {
 	b.samples = resetSlice(b.samples)
