@@ -36,6 +36,8 @@
 // A job is as durable as any other write to the store:
 //
 //   - A crash loses the writes that the sync policy (Redis: appendonly and appendfsync) had not yet persisted.
+//   - If Redis crashes while it writes a script's changes to its AOF, a later restart can apply half of them, which
+//     loses jobs. Set aof-load-truncated to no, and repair such a file with redis-check-aof --fix.
 //   - Redis replicates asynchronously, so a failover can undo the latest writes: an added job is lost, and a running
 //     or finished job runs again. Set remote.Options.Wait to the number of replicas, so that Add succeeds only after
 //     all of them have the job.

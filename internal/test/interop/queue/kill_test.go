@@ -2,6 +2,7 @@ package queue
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -11,8 +12,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -82,6 +85,7 @@ func runChild(addr, dir string) (err error) {
 // A process is a child process that can be killed and started again.
 type process struct {
 	args, env []string
+	aof       string // the append-only file, if the process is a redis-server
 	cmd       *exec.Cmd
 	kills     int
 }
@@ -98,6 +102,19 @@ func (p *process) kill(t *testing.T) {
 	_ = p.cmd.Process.Kill()
 	if err := p.cmd.Wait(); p.cmd.ProcessState.Exited() {
 		t.Errorf("%s exited before it was killed: %v", p.args[0], err)
+	}
+}
+
+// repairAOF removes an incomplete transaction from the end of a killed redis-server's append-only file. A kill can
+// interrupt a write between two pages. Redis itself then removes only the last command, and at the next restart applies
+// the rest of that transaction together with a later one. Half of a claim deletes jobs.
+func repairAOF(t *testing.T, path string) {
+	cmd := exec.Command(oracle.LookPath(t, "redis-check-aof"), "--fix", path)
+	cmd.Stdin = strings.NewReader("y\n")
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	if bytes.Contains(out, []byte("truncated")) {
+		t.Logf("redis-check-aof: %s", out)
 	}
 }
 
@@ -121,6 +138,7 @@ func TestKilled(t *testing.T) {
 					"--save", "", "--appendonly", "yes", "--appendfsync", "always", "--logfile", "log",
 					"--auto-aof-rewrite-percentage", "0", // a rewrite's child process would survive the kill
 				}}
+				server.aof = filepath.Join(dir, "appendonlydir", "appendonly.aof.1.incr.aof")
 			}
 			testKilled(t, addr, []process{server, worker, worker})
 		})
@@ -170,6 +188,9 @@ func testKilled(t *testing.T, addr string, processes []process) {
 			}
 			p := &processes[victims[0]]
 			p.kill(t)
+			if p.aof != "" {
+				repairAOF(t, p.aof)
+			}
 			p.start(t, w)
 			p.kills++
 			victims, nextKill = victims[1:], count+1+random.IntN(2*meanGap)
