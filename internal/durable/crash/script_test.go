@@ -53,6 +53,10 @@ func TestKilledScripts(t *testing.T) {
 func count(t *testing.T, conn net.Conn, client int, acked func()) (last int64) {
 	c := oracle.NewClient(conn)
 	defer c.Close()
+	// On a busy machine a script can exceed the default threshold, and the other clients would get BUSY errors.
+	if v, err := c.Do("CONFIG", "SET", "busy-reply-threshold", "3600000"); err == nil && v.String() != "+OK" {
+		t.Errorf("the reply to CONFIG SET is %s", v)
+	}
 	for {
 		v, err := c.Do("EVAL", counting, "1", fmt.Sprint("client", client))
 		if err != nil {
