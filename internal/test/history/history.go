@@ -1,4 +1,4 @@
-// Package history generates random calls for tests, and checks that their results are linearizable.
+// Package history generates random calls for tests, and checks that their results are linearizable or serializable.
 package history
 
 import (
