@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/ds/slab"
@@ -46,9 +47,10 @@ type Snapshot struct {
 	Libraries Libraries // function libraries
 	ReplInfo  []byte    // exported with the snapshot if the caller sets it; see Tx.ReplInfo
 
-	eng   *Engine
-	id    uint32
-	parts []*snapshotPart
+	eng      *Engine
+	id       uint32
+	parts    []*snapshotPart
+	yielders sync.Pool // of *yielder; a time slice can span several parts
 }
 
 // Item describes a key in a snapshot.
@@ -141,6 +143,7 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Sna
 		e.lastSnapshotID++ // 0 is reserved for objects that no snapshot has seen
 	}
 	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
+	c.yielders.New = func() any { return &yielder{time.Now().Add(minTimeSlice)} }
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		p := &snapshotPart{stripe: s}
@@ -176,6 +179,8 @@ func (c *Snapshot) Visit(ctx context.Context, to Visitor) error {
 
 // VisitPart passes the keys in part i of the snapshot to the visitor. Every key is in exactly one part; see Parts.
 func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
+	y := c.yielders.Get().(*yielder)
+	defer c.yielders.Put(y)
 	for more := true; more; {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -187,6 +192,7 @@ func (c *Snapshot) VisitPart(ctx context.Context, i int, to Visitor) error {
 		if err := c.eng.Failure(); err != nil {
 			return err
 		}
+		y.yield()
 	}
 	return nil
 }
