@@ -248,7 +248,7 @@ var Keys = define(Info{Name: "keys", Group: "generic", Since: "1.0.0", Flags: Re
 		all := glob.All(a.Pattern)
 		found := sliceArena{list: [][]byte{}}
 		if all {
-			found.list = make([][]byte, 0, tx.Engine().Len(a.DB))
+			found.list = make([][]byte, 0, tx.Len(a.DB))
 		}
 		err := tx.EachEntry(a.DB, func(e *engine.Entry) error {
 			if all || glob.Match(a.Pattern, e.Key()) {

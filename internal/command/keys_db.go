@@ -9,7 +9,7 @@ import (
 // DBSize defines DBSIZE.
 var DBSize = define(Info{Name: "dbsize", Group: "server", Since: "1.0.0", Flags: ReadOnly | Fast, ACL: "keyspace",
 	Scope: ScopeNode, Summary: "Returns the number of keys of the database."},
-	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) (int64, error) { return tx.Engine().Len(a.DB), nil }, &reply.Int)
+	(*DBArgs).walk, func(tx *engine.Tx, a DBArgs) (int64, error) { return tx.DBSize(a.DB) }, &reply.Int)
 
 // FlushArgs are the arguments of FLUSHDB and FLUSHALL. ASYNC and SYNC free memory in the same way.
 type FlushArgs struct {

@@ -41,7 +41,7 @@ func MergeTemp(ctx context.Context, e *engine.Engine, m *Manager, temp *engine.E
 // libraries.
 func requireEmpty(tx *engine.Tx) (position int64, err error) {
 	for db := range tx.Engine().Databases() {
-		if tx.Engine().Len(db) > 0 {
+		if tx.Len(db) > 0 {
 			return 0, errNotEmpty
 		}
 	}

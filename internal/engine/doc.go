@@ -22,7 +22,8 @@
 //
 // Locks are held while an op (the function that implements a command) runs, but never while user code runs. User
 // code reserves its stripes with a [Lease], and other callers wait for the lease until their contexts are done.
-// Callers outside the engine begin transactions through package runner.
+// tx_queue.go explains the order in which they are served. Callers outside the engine begin transactions through
+// package runner.
 //
 // # Mutators
 //

@@ -31,7 +31,7 @@ type Engine struct {
 	all      []*stripe // pointers to the stripes, in lock order
 	shift    uint      // hash >> shift is the stripe's index
 	clock    Clock
-	counts   []atomic.Int64 // number of keys per database
+	counts   []atomic.Int64 // number of committed keys per database
 	replica  atomic.Bool    // see Options
 	seed     uint64
 	closed   atomic.Bool
@@ -107,8 +107,9 @@ type Engine struct {
 	memory    atomic.Int64 // bytes of all entries
 	peak      atomic.Int64 // highest value of memory before a decrease; see addMemory
 	_         [64]byte
-	cachedNow atomic.Int64 // see coarseNow
-	slowPath  atomic.Int64 // conditions that force the slow path: leases, closed, disabled, behind, miss listeners
+	cachedNow atomic.Int64  // see coarseNow
+	slowPath  atomic.Int64  // conditions that force the slow path: leases, closed, disabled, behind, miss listeners
+	tickets   atomic.Uint64 // see newTicket
 	_         [64]byte
 }
 
@@ -213,9 +214,6 @@ func (e *Engine) Log() *asynclog.Log { return e.log }
 
 // Databases returns the number of databases.
 func (e *Engine) Databases() int { return len(e.counts) }
-
-// Len returns the number of keys in db, including expired keys that have not been deleted yet. O(1).
-func (e *Engine) Len(db int) int64 { return e.counts[db].Load() }
 
 // Now returns the clock's time in Unix milliseconds.
 func (e *Engine) Now() int64 {

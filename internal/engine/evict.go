@@ -106,7 +106,7 @@ func (tx *Tx) OverLimit() bool {
 // ErrNoMemory if nothing more can be evicted.
 func (tx *Tx) AwaitMemory(ctx context.Context) (*Tx, error) {
 	for tx.OverLimit() {
-		e, undo := tx.eng, tx.keepUndo
+		e, undo := tx.eng, tx.multi
 		set := slices.Clone(tx.held)
 		tx.unlock()
 		if err := e.AwaitMemory(ctx); err != nil {

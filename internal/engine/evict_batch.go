@@ -298,7 +298,7 @@ func (tx *Tx) evictAll(s *stripe, c *Config, victims []sampled) {
 			sp.keys.remove(sp.keys.words.SlotOf(x.item))
 		}
 		sp.keys.words.ExpectChurn()
-		s.countRemoved(sp, int64(n), size)
+		s.countRemoved(sp, size)
 		victims, excess = victims[n:], excess-size
 	}
 }

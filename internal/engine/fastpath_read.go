@@ -90,9 +90,12 @@ func (s *stripe) endWrite() {
 	l.advance()
 }
 
-// updateView replaces the view of lock-free readers if it is outdated.
+// updateView counts the keys that were added or removed, and replaces the view of lock-free readers if it is outdated.
 func (s *stripe) updateView() {
-	for _, sp := range s.spaces {
+	for db, sp := range s.spaces {
+		if n := sp.takeUncounted(); n != 0 {
+			s.eng.counts[db].Add(n)
+		}
 		s.viewStale = s.viewStale || sp != nil && !sp.keys.viewCurrent()
 	}
 	if s.viewStale {
@@ -329,8 +332,8 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 	if in == nil && !s.gate.TryLockRaw() {
 		return
 	}
-	if sp := s.space(db); sp != nil {
-		if _, ent := sp.keys.find(unsafe.Slice(unsafe.StringData(key), len(key)), hash); ent != nil {
+	if s.lease.Load() == nil {
+		if ent := s.lookup(Key{unsafe.Slice(unsafe.StringData(key), len(key)), hash, db}); ent != nil {
 			atomic.CompareAndSwapUint32(&ent.access, old, is)
 		}
 	}

@@ -237,6 +237,7 @@ func (e *Engine) setMany(held []*stripe, pairs []Pair, second uint32) CommitPoin
 		s.put(k, old, value, 0, second)
 		c.Record(k, effect.StringPut, []int64{0, int64(formAuto)}, value)
 	}
+	c.s.tx.commitCounts(held)
 	if e.fireOnChange(); !c.logging {
 		c.s.commits++
 		return CommitPoint{}

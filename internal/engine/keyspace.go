@@ -203,35 +203,27 @@ func (tx *Tx) FlushDB(db int) (int64, error) {
 		return 0, err
 	}
 	tx.phase |= editing
-	n := tx.eng.Len(db)
+	n := tx.Len(db)
 	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
 	for i := range tx.eng.stripes {
 		s := &tx.eng.stripes[i]
 		if sp := s.space(db); sp != nil {
 			tx.signalDB(s, db)
-			s.dropSpace(sp)
+			tx.eng.addMemory(-sp.mem)
+			tx.setSpace(s, db, nil)
 			if tx.keepUndo {
 				tx.retained += int(sp.mem)
-				tx.onUndo(func() { s.restoreSpace(db, sp) })
+				tx.onUndo(func() {
+					tx.setSpace(s, db, sp)
+					tx.eng.addMemory(sp.mem)
+				})
 			}
 		}
 	}
 	tx.changes++
 	tx.logEffect(Key{DB: db}, effect.FlushDB, nil, nil)
 	return n, nil
-}
-
-func (s *stripe) dropSpace(sp *space) {
-	s.eng.addMemory(-sp.mem)
-	s.eng.counts[sp.db].Add(int64(-sp.keys.len()))
-	s.setSpace(sp.db, nil)
-}
-
-func (s *stripe) restoreSpace(db int, sp *space) {
-	s.setSpace(db, sp)
-	s.eng.addMemory(sp.mem)
-	s.eng.counts[db].Add(int64(sp.keys.len()))
 }
 
 // SwapDB exchanges the contents of databases a and b. It locks all stripes. (SWAPDB)
@@ -242,9 +234,9 @@ func (tx *Tx) SwapDB(a, b int) error {
 	tx.phase |= editing
 	tx.untrackAll()
 	tx.undoKeys = nil // the names now refer to other keys
-	tx.eng.swapDB(a, b)
+	tx.swapDB(a, b)
 	if tx.keepUndo {
-		tx.onUndo(func() { tx.eng.swapDB(a, b) })
+		tx.onUndo(func() { tx.swapDB(a, b) })
 	}
 	for i := range tx.eng.stripes {
 		s := &tx.eng.stripes[i]
@@ -256,16 +248,12 @@ func (tx *Tx) SwapDB(a, b int) error {
 	return nil
 }
 
-func (e *Engine) swapDB(a, b int) {
-	for i := range e.stripes {
-		s := &e.stripes[i]
+func (tx *Tx) swapDB(a, b int) {
+	for _, s := range tx.eng.all {
 		x, y := s.space(a), s.space(b)
-		s.setSpace(a, y)
-		s.setSpace(b, x)
+		tx.setSpace(s, a, y)
+		tx.setSpace(s, b, x)
 	}
-	n := e.counts[a].Load()
-	e.counts[a].Store(e.counts[b].Load())
-	e.counts[b].Store(n)
 }
 
 // signalDB marks keys of db in stripe s as modified, so that clients that watch them or are blocked on them are

@@ -122,7 +122,7 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 	if err := tx.NeedAll(); err != nil {
 		return nil, err
 	}
-	for total := tx.eng.Len(db); total > 0; total = tx.eng.Len(db) {
+	for total := tx.Len(db); total > 0; total = tx.Len(db) {
 		s, e := tx.eng.pick(db, tx.IntN(int(total)))
 		if tx.visible(e) {
 			return e, nil

@@ -3,10 +3,12 @@ package engine
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 )
 
 // Waiter is a caller that is blocked on keys that have no data for it yet, as in Redis's blocking commands. The
 // transaction that modifies a key serves the key's waiters in FIFO order, before any other caller can see the key.
+// The exception is a waiter that also needs a key that another transaction has leased. It is served when that lease ends.
 type Waiter struct {
 	Keys         []Key // keys to wait for; the waiter owns their bytes
 	ExtraKeys    []Key // other keys that Try touches, such as BLMOVE's destination
@@ -26,7 +28,8 @@ type Waiter struct {
 
 	done        chan struct{}
 	commitPoint CommitPoint
-	finished    bool // served or canceled; guarded by the stripe of Keys[0]
+	finished    bool        // served or canceled; guarded by the stripe of Keys[0]
+	deferred    atomic.Bool // serveDeferred has yet to call Try
 }
 
 // Park registers the blocked command w as waiting on its keys, and commits the transaction, which must hold all
@@ -146,11 +149,12 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 			return
 		case w.finished, !w.WakeOnDelete && (e == nil || e.Kind() != w.Kind): // Cancel leaves the queues one at a time
 		case t.redelivery && !w.WakeOnRedelivery:
-		case w.WakeOnDelete && !tx.holdsKeys(w.Keys):
-			e := tx.eng
-			go e.Contained("blocking command", func() { e.serveAsync(w) })()
-		default:
+		case t.deferredOnly && !w.deferred.Load():
+		case tx.canServe(w):
 			tx.attempt(w)
+		case !w.deferred.Swap(true):
+			e := tx.eng
+			go e.Contained("blocking command", func() { e.serveDeferred(w) })()
 		}
 	}
 }
@@ -159,6 +163,7 @@ func (tx *Tx) serveKey(t touch, q *waitQueue) {
 // but is logged as a separate transaction with its own sequence number. If Try returns ErrEmpty, there is still no
 // data, and w stays blocked. Otherwise attempt dequeues and wakes w.
 func (tx *Tx) attempt(w *Waiter) {
+	w.deferred.Store(false)
 	tx.reset()
 	tx.tracker, tx.now = nil, 0 // use the current time, however long this transaction took
 	err := w.Try(tx)
@@ -173,23 +178,26 @@ func (tx *Tx) attempt(w *Waiter) {
 	close(w.done)
 }
 
-func (tx *Tx) holdsKeys(keys []Key) bool {
-	return !slices.ContainsFunc(keys, func(k Key) bool { return !tx.holds(tx.eng.stripe(k.Hash)) })
+// canServe reports whether the transaction holds all keys that the blocked command w can touch.
+func (tx *Tx) canServe(w *Waiter) bool {
+	return !slices.ContainsFunc(w.stripes, func(s *stripe) bool { return !tx.holds(s) })
 }
 
-// serveAsync locks the keys of the blocked command w and retries it. It runs in its own goroutine after one of
-// those keys has expired or been evicted. The transaction that deleted the key cannot retry w itself, as an
-// ordinary write does, because it has not locked w's other keys.
-func (e *Engine) serveAsync(w *Waiter) {
-	tx, err := e.BeginCtx(context.Background(), w.Keys, false, false)
+// serveDeferred retries the blocked command w, which the transaction that changed one of its keys could not do: another
+// key of w was leased, or the change was an expiration or eviction, which locks only one stripe. serveDeferred runs in
+// its own goroutine. It serves earlier deferred waiters of the same keys first, because goroutines run in any order.
+func (e *Engine) serveDeferred(w *Waiter) {
+	tx, err := e.BeginCtx(context.Background(), slices.Concat(w.Keys, w.ExtraKeys), false, false)
+	for err == nil && slices.ContainsFunc(w.Keys, func(k Key) bool { return tx.lockWaiterKeys(e.stripe(k.Hash), k) != nil }) {
+		tx, err = tx.RestartCtx(context.Background())
+	}
 	if err != nil {
 		return
 	}
 	defer tx.End()
-	if !w.finished {
-		tx.serving, tx.phase = true, ending
-		tx.attempt(w)
-		tx.reset()
-		tx.phase = 0
+	for _, k := range w.Keys {
+		tx.modified = append(tx.modified, touch{s: e.stripe(k.Hash), hash: k.Hash, id: idOf(k), waitersOnly: true, deferredOnly: true})
 	}
+	tx.publish()
+	w.deferred.Store(false)
 }

@@ -102,7 +102,8 @@ func (e *Engine) BlockingKeys() (all, wakeOnDelete int64) {
 }
 
 // lockWaiterKeys locks every key that the commands blocked on k can touch, so that they can run at commit. It must
-// be called before k is changed, because locking may require the transaction to restart.
+// be called before k is changed, because locking may require the transaction to restart. It skips the stripes that
+// another transaction has leased; a command that needs one of those runs later, in serveDeferred.
 func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 	if !s.interest.hasWaiters() || tx.serving {
 		return nil
@@ -126,13 +127,15 @@ func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 	}
 	for n := q.first; n != nil; n = n.next {
 		for _, s := range n.w.stripes {
-			if err := tx.NeedStripe(int(s.index)); err != nil {
+			if _, err := tx.growUnlessLeased(s); err != nil {
 				return err
 			}
 		}
 		for _, k := range n.w.ExtraKeys {
-			if err := tx.lockQueueKeys(tx.eng.stripe(k.Hash).queue(idOf(k)), seen); err != nil {
-				return err
+			if s := tx.eng.stripe(k.Hash); tx.holds(s) {
+				if err := tx.lockQueueKeys(s.queue(idOf(k)), seen); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -144,8 +147,10 @@ func (tx *Tx) lockNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
 		if n == 0 {
 			continue
 		}
-		if err := tx.NeedStripe(i); err != nil {
+		if held, err := tx.growUnlessLeased(tx.eng.all[i]); err != nil {
 			return err
+		} else if !held {
+			continue
 		}
 		for _, q := range tx.eng.stripes[i].queuesOf(needs.extra[i]) {
 			if err := tx.lockQueueKeys(q, seen); err != nil {

@@ -29,10 +29,8 @@ func (s *stripe) peek(db int, f func(*index)) error {
 	if !s.lockUnlessLeased() {
 		ctx, cancel := context.WithTimeout(context.Background(), peekTimeout)
 		defer cancel()
-		for locked := false; !locked; locked = s.lockUnlessLeased() {
-			if s.awaitLease(ctx) != nil || ctx.Err() != nil {
-				return ErrLeased
-			}
+		if s.lock(); s.eng.awaitLeases(ctx, []*stripe{s}, false) != nil {
+			return ErrLeased
 		}
 	}
 	defer s.unlock()

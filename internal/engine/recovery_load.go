@@ -34,11 +34,9 @@ type loader struct {
 	tx     *Tx // transaction on the locked stripe
 	s      *stripe
 
-	// Totals for the packed strings added since the last change of stripe or database. All processors share the
-	// engine's counters, so they are updated in batches.
-	db   int
-	keys int64
-	mem  int64
+	// The size of the packed strings added since the last change of stripe. All processors share the engine's counter,
+	// so it is updated in batches.
+	mem int64
 }
 
 func (l *loader) load(ef *effect.Effect) error {
@@ -72,34 +70,19 @@ func (l *loader) load(ef *effect.Effect) error {
 
 // lockStripe locks the stripe of k, after releasing the previous stripe if it is a different one.
 func (l *loader) lockStripe(k Key) {
-	s := l.eng.stripe(k.Hash)
-	if s == l.s && k.DB == l.db {
-		return
-	}
-	if s != l.s {
+	if s := l.eng.stripe(k.Hash); s != l.s {
 		l.unlockStripe()
 		s.lock()
 		l.s, l.tx = s, s.beginAs(flags{replaying: true})
 	}
-	l.flushCounts()
-	l.db = k.DB
 }
 
-// unlockStripe flushes the batched counts and releases the loader's stripe, if it holds one.
+// unlockStripe adds the batched memory to the total and releases the loader's stripe, if it holds one.
 func (l *loader) unlockStripe() {
 	if l.s != nil {
-		l.flushCounts()
-		l.tx.Commit()
-		l.s, l.tx = nil, nil
-	}
-}
-
-// flushCounts adds the batched key and memory counts to the engine's counters.
-func (l *loader) flushCounts() {
-	if l.keys > 0 {
-		l.eng.counts[l.db].Add(l.keys)
 		l.eng.addMemory(l.mem)
-		l.keys, l.mem = 0, 0
+		l.tx.Commit()
+		l.s, l.tx, l.mem = nil, nil, 0
 	}
 }
 
@@ -121,7 +104,6 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 	n := e.size()
 	sp.mem += n
 	l.mem += n
-	l.keys++
 	if deadline != 0 {
 		sp.volatile++
 		sp.setExpiry(e, r, deadline)

@@ -82,7 +82,7 @@ func (s *stripe) forkTo(dst *stripe) {
 			forked := sp.fork()
 			dst.setSpace(db, forked)
 			dst.eng.addMemory(forked.mem)
-			dst.eng.counts[db].Add(int64(forked.keys.len()))
+			dst.eng.counts[db].Add(forked.takeUncounted())
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (tx *Tx) Keyspace(db int) Keyspace {
 	for _, s := range tx.held {
 		sum.add(s.space(db))
 	}
-	return sum.result(tx.eng.Len(db))
+	return sum.result(tx.Len(db))
 }
 
 // Keyspace returns the statistics of db, reading one stripe at a time. It does not wait for scripts or user

@@ -32,12 +32,14 @@ type stripe struct {
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	rng        *rand.Rand
 	contention bravo.Contention
+	requests   requestQueue // the callers that wait for a lease
 }
 
 // A space holds the keys of one database in one stripe. FLUSHDB and SWAPDB move spaces, not entries.
 type space struct {
 	// Every write uses the first fields, so they share a cache line with the start of the index.
 	mem      int64
+	counted  int            // the number of keys that are included in the totals; see takeUncounted
 	snapshot *spaceSnapshot // the open snapshot's progress in this space, or nil
 	keys     index
 
@@ -92,15 +94,11 @@ func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
 // awaitLease waits until the transaction that has leased (reserved) the stripe, if any, releases it, or until ctx
 // is done.
 func (s *stripe) awaitLease(ctx context.Context) error {
-	s.lock()
-	l := s.lease.Load()
-	if l == nil {
-		s.unlock()
-		return nil
+	tx, err := s.eng.beginOne(ctx, s)
+	if err == nil {
+		tx.unlock()
 	}
-	free := l.released()
-	s.unlock()
-	return s.eng.await(ctx, free)
+	return err
 }
 
 // tryLock tries to lock the stripe exclusively, and reports whether it succeeded. The caller may hold other
@@ -209,7 +207,6 @@ func (s *stripe) link(b *object, db int) {
 	if b.preimage != nil {
 		b.preimage.moveTo(s, b)
 	}
-	s.eng.counts[db].Add(1)
 	s.account(b, b.size())
 	s.schedule(b)
 }
@@ -220,7 +217,6 @@ func (s *stripe) add(k Key, p packedSpec, value []byte) *Entry {
 	s.beginWrite()
 	r, e := sp.keys.add(k.Hash, p)
 	e.setValue(value)
-	s.eng.counts[k.DB].Add(1)
 	s.register(sp, e, r)
 	return e
 }
@@ -271,14 +267,13 @@ func (s *stripe) unlink(k Key, e *Entry) {
 	s.beginWrite()
 	size := s.unregister(sp, e)
 	sp.keys.remove(at)
-	s.countRemoved(sp, 1, size)
+	s.countRemoved(sp, size)
 }
 
 // countRemoved updates the totals after keys with the given total size have been removed from sp.
-func (s *stripe) countRemoved(sp *space, keys, size int64) {
+func (s *stripe) countRemoved(sp *space, size int64) {
 	s.addMemory(sp, -size)
 	s.viewStale = s.viewStale || sp.keys.len() == 0
-	s.eng.counts[sp.db].Add(-keys)
 	s.needsCompaction = s.needsCompaction || s.sparse(sp)
 }
 

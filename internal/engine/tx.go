@@ -30,6 +30,8 @@ type Tx struct {
 	shared     *sharedTx  // set if the transaction holds a shared lock
 	want       *stripe    // the stripe that grow failed to lock
 	wantAll    bool       // NeedAll failed, so the restart locks all stripes
+	multi      bool       // the transaction may run several commands, as EXEC, a script or user code does
+	addedKeys  bool       // added has changed
 	skipStats  bool       // lookups count as neither hits nor misses
 	tracker    *Tracker   // the client's tracker, or nil
 
@@ -38,7 +40,9 @@ type Tx struct {
 	events   []Event // queued for delivery at commit
 	arena    arena   // scratch memory for results
 
-	_ [32]byte // pads the stripe to whole cache lines
+	added []int64 // keys added to each database, if addedKeys is set; see commitCounts
+
+	_ [56]byte // pads the stripe to whole cache lines
 }
 
 // flags holds the transaction state that is reset when a transaction begins.

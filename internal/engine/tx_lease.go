@@ -5,7 +5,6 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // Lease is a transaction that reserves its stripes while user code runs, for an unbounded time. No stripe is locked
@@ -20,18 +19,16 @@ import (
 // The lock ordering is the lease's mutex first, then the stripes in ascending order. No goroutine waits for a lease
 // while it holds a lock.
 type Lease struct {
-	eng   *Engine
-	ctx   leaseContext // the caller's context, which cancels every wait
-	ended atomic.Bool
+	eng    *Engine
+	ctx    leaseContext // the caller's context, which cancels every wait
+	ticket uint64       // see request
+	ended  atomic.Bool
 
 	mu  sync.Mutex // guards the contents of the leased stripes, and the fields below
 	tx  *Tx        // nil while no stripes are leased
 	err error      // the reason why the lease cannot continue
 
 	longDone chan struct{} // closed by LongTx.End; nil unless a slow script runs
-
-	wait sync.Mutex    // a leaf lock that serializes the calls of released
-	free chan struct{} // closed when the stripes are released; nil if there is no waiter
 }
 
 // leaseKey is the context key under which user code's context carries its lease.
@@ -48,7 +45,7 @@ func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
 // Init is like [Engine.Lease] for a zero Lease that the caller has allocated.
 func (l *Lease) Init(ctx context.Context, e *Engine) context.Context {
 	e.slowPath.Add(1)
-	l.eng, l.ctx = e, leaseContext{ctx, l}
+	l.eng, l.ctx, l.ticket = e, leaseContext{ctx, l}, e.newTicket()
 	return &l.ctx
 }
 
@@ -138,124 +135,52 @@ func (l *Lease) Begin(keys []Key, all bool) error {
 func (l *Lease) begin(set []*stripe, all bool, now int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.takeAll(set); err != nil {
+	if err := l.take(set); err != nil {
 		return err
-	}
-	if l.eng.closed.Load() {
-		l.release(set)
-		return l.eng.Err()
 	}
 	l.tx = beginHeld(set, all, true)
 	l.tx.now = now
 	return nil
 }
 
-// firstHold is the initial time for which takeAll keeps the stripes that it has while it waits for another.
-const firstHold = 10 * time.Millisecond
+// take leases all stripes in set, which must be in lock order, or none of them on error. l.mu must be held. It is
+// released while waiting, so that other goroutines can use lockMeta on l's stripes.
+func (l *Lease) take(set []*stripe) error {
+	var r *request
+	var err error
+	if lockStripes(set); contended(set) {
+		r = &request{ticket: l.ticket, long: true, holding: l.tx != nil}
+		if err = l.await(r, set); r.holding {
+			err = cmp.Or(l.check(), err)
+		}
+	}
+	if err = cmp.Or(err, l.eng.Err()); err == nil {
+		for _, s := range set {
+			s.lease.Store(l)
+		}
+	}
+	if r != nil {
+		r.leave(set)
+	}
+	unlockStripes(set)
+	return err
+}
 
-// takeAll leases the stripes in set in order, or none of them on error. l.mu must be held, and is released while
-// waiting.
-//
-// If another lease holds one of the stripes for long, keeping the earlier ones would block their keys too. takeAll
-// therefore releases them after a timeout, and starts over when the other lease has ended. The timeout doubles each
-// time, so that a series of leases cannot starve the caller.
-func (l *Lease) takeAll(set []*stripe) error {
-	hold := firstHold
-	for i := 0; i < len(set); {
-		free := l.tryTake(set[i])
-		if free == nil {
-			i++
-			continue
+// await calls r.wait without l.mu.
+func (l *Lease) await(r *request, set []*stripe) error {
+	for r.blocker(set) >= 0 {
+		l.mu.Unlock()
+		err := r.wait(l.ctx.Context, set)
+		if !l.mu.TryLock() { // for the lock order
+			unlockStripes(set)
+			l.mu.Lock()
+			lockStripes(set)
 		}
-		if i > 0 && !l.closesWithin(free, hold) {
-			l.release(set[:i])
-			i, hold = 0, 2*hold
-		}
-		if err := l.await(free); err != nil {
-			l.release(set[:i])
+		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// closesWithin waits up to d for the channel free to be closed or the lease's context to be done, and reports
-// whether either happened. l.mu must be held, and is released while waiting.
-func (l *Lease) closesWithin(free <-chan struct{}, d time.Duration) bool {
-	l.mu.Unlock()
-	defer l.mu.Lock()
-	late := make(chan struct{})
-	defer SystemClock{}.AfterFunc(d, func() { close(late) }).Stop() // real time, even if the engine's clock is stopped
-	select {
-	case <-free:
-	case <-l.ctx.Done():
-	case <-late:
-		return false
-	}
-	return true
-}
-
-// take leases s, and waits if another lease holds it. l.mu must be held.
-func (l *Lease) take(s *stripe) error {
-	for free := l.tryTake(s); free != nil; free = l.tryTake(s) {
-		if err := l.await(free); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// await waits until the channel free is closed, which means that another lease has released its stripes, or until
-// l's context is done. l.mu must be held. It is released while waiting, so that other goroutines can use lockMeta
-// on l's stripes.
-func (l *Lease) await(free <-chan struct{}) error {
-	l.mu.Unlock()
-	err := l.eng.await(l.ctx.Context, free)
-	l.mu.Lock()
-	return cmp.Or(l.err, err)
-}
-
-// tryTake leases s and returns nil. If another lease holds s, it instead returns a channel that is closed when that
-// lease releases it.
-func (l *Lease) tryTake(s *stripe) (free <-chan struct{}) {
-	s.lock()
-	if other := s.lease.Load(); other != nil {
-		free = other.released()
-	} else {
-		s.lease.Store(l)
-	}
-	s.unlock()
-	return free
-}
-
-// release ends the lease on the stripes in set, and wakes the goroutines that wait for them.
-func (l *Lease) release(set []*stripe) {
-	for _, s := range set {
-		s.lock()
-		s.lease.Store(nil)
-		s.unlock()
-	}
-	l.wake()
-}
-
-// released returns a channel that is closed when the lease releases its stripes. The caller must have locked one of
-// them.
-func (l *Lease) released() <-chan struct{} {
-	l.wait.Lock()
-	defer l.wait.Unlock()
-	if l.free == nil {
-		l.free = make(chan struct{})
-	}
-	return l.free
-}
-
-// wake wakes the goroutines that wait for a stripe of the lease. The caller must have ended the lease on all its
-// stripes. Each call of released has then returned, because it holds one of those stripes, so wake needs no lock.
-func (l *Lease) wake() {
-	if l.free != nil {
-		close(l.free)
-		l.free = nil
-	}
 }
 
 // Enter locks the lease and returns its transaction, which the caller may use until Leave. It fails if the
@@ -281,23 +206,33 @@ func (l *Lease) check() error {
 // Leave unlocks the lease after Enter.
 func (l *Lease) Leave() { l.mu.Unlock() }
 
-// grow leases the stripe s and adds it to l's transaction. If another lease holds s, grow waits for it when that is
-// safe, and otherwise returns ErrRestart.
-//
-// Waiting is unsafe in two cases. If l already holds a stripe with a higher index than s, waiting would break the
-// lock order. If l's transaction is running a slow script (a LongTx), its lease could be revoked during the wait.
-func (l *Lease) grow(s *stripe) error {
+// grow leases the stripe s and adds it to l's transaction. It returns ErrRestart if it would have to wait and that is
+// unsafe: see request.mustRestart. A slow script (a LongTx) never waits, because its lease could be revoked meanwhile.
+func (l *Lease) grow(s *stripe) (err error) {
 	tx := l.tx
-	if l.longDone == nil && s.index > tx.held[len(tx.held)-1].index {
-		if err := l.take(s); err != nil {
-			return err
+	if l.longDone == nil {
+		if err = l.take([]*stripe{s}); err == nil {
+			tx.hold(s)
 		}
-	} else if l.tryTake(s) != nil {
-		tx.want = s
-		return ErrRestart
+	} else if !l.tryGrow(s) {
+		err = ErrRestart
 	}
-	tx.hold(s)
-	return nil
+	if err == ErrRestart {
+		tx.want = s
+	}
+	return err
+}
+
+// tryGrow is like grow, but reports false instead of waiting.
+func (l *Lease) tryGrow(s *stripe) bool {
+	s.lock()
+	defer s.unlock()
+	if s.blocks(&request{ticket: l.ticket, long: true}) {
+		return false
+	}
+	s.lease.Store(l)
+	l.tx.hold(s)
+	return true
 }
 
 // claim locks the leased stripes and ends the lease on them. It returns the transaction, which now holds ordinary
@@ -307,9 +242,9 @@ func (l *Lease) claim() *Tx {
 	for _, s := range tx.held {
 		s.lock()
 		s.lease.Store(nil)
+		s.requests.wakeFirst()
 	}
 	l.tx = nil
-	l.wake()
 	return tx
 }
 
@@ -351,17 +286,6 @@ func (l *Lease) revoke() {
 	if l.tx != nil {
 		l.err = ErrClosed
 		l.claim().Rollback()
-	}
-}
-
-// await waits until the channel free is closed, which means that a lease has released its stripes. It returns ctx's
-// error if ctx is done first.
-func (e *Engine) await(ctx context.Context, free <-chan struct{}) error {
-	select {
-	case <-free:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

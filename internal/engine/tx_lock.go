@@ -33,18 +33,23 @@ func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 
 // beginOne starts a transaction on s. If s is leased, it waits until the lease releases it or ctx is done.
 func (e *Engine) beginOne(ctx context.Context, s *stripe) (*Tx, error) {
-	for {
-		s.lock()
-		l := s.lease.Load()
-		if l == nil {
-			return s.begin(), nil
-		}
-		free := l.released()
-		s.unlock()
-		if err := e.await(ctx, free); err != nil {
+	if s.lock(); s.lease.Load() != nil {
+		if err := e.awaitLeases(ctx, []*stripe{s}, false); err != nil {
 			return nil, err
 		}
 	}
+	return s.begin(), nil
+}
+
+// awaitLeases waits until no lease holds any of the stripes in set, which must be locked. If long is set, it also waits
+// for the starving callers in their queues. If ctx is done first, it unlocks the stripes and returns ctx's error.
+func (e *Engine) awaitLeases(ctx context.Context, set []*stripe, long bool) error {
+	r := &request{ticket: e.newTicket(), long: long}
+	err := r.wait(ctx, set)
+	if r.leave(set); err != nil {
+		unlockStripes(set)
+	}
+	return err
 }
 
 // unlessClosed returns tx and err, unless the engine was closed while tx was beginning. In that case it unlocks tx
@@ -83,12 +88,8 @@ func (e *Engine) begin(ctx context.Context, keys []Key, all, undo bool) (*Tx, er
 	switch {
 	case all:
 		return e.beginSet(ctx, e.all, true, undo)
-	case len(keys) == 1:
-		tx, err := e.beginOne(ctx, e.stripe(keys[0].Hash))
-		if err == nil {
-			tx.keepUndo = undo
-		}
-		return tx, err
+	case len(keys) == 1 && !undo:
+		return e.beginOne(ctx, e.stripe(keys[0].Hash))
 	}
 	var local [16]*stripe
 	return e.beginSet(ctx, sortStripes(e.stripesOf(local[:0], keys)), false, undo)
@@ -117,33 +118,20 @@ func sortStripes(set []*stripe) []*stripe {
 	return slices.Compact(set)
 }
 
-// beginSet starts a transaction on the stripes in set, which must be in lock order.
+// beginSet starts a transaction on the stripes in set, which must be in lock order. A transaction with undo may turn out
+// to be a slow script, so it does not overtake starving callers.
 func (e *Engine) beginSet(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
-	for i, s := range set {
-		s.lock()
-		if s.lease.Load() != nil {
-			for _, s := range set[:i+1] {
-				s.unlock()
-			}
-			return e.beginAfterLease(ctx, set, all, undo)
+	if lockStripes(set); contended(set) {
+		if err := e.awaitLeases(ctx, set, undo); err != nil {
+			return nil, err
 		}
 	}
 	return beginHeld(set, all, undo), nil
 }
 
-// beginAfterLease starts a transaction on the stripes in set when a long-running transaction has leased (reserved)
-// one of them. It is the slow path of beginSet. To avoid holding stripe locks during a long wait, it reserves the
-// stripes with a temporary lease of its own, and converts that into locks once it has them all.
-func (e *Engine) beginAfterLease(ctx context.Context, set []*stripe, all, undo bool) (*Tx, error) {
-	l, _ := e.Lease(ctx)
-	defer l.End()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.takeAll(set); err != nil {
-		return nil, err
-	}
-	l.tx = beginHeld(set, all, undo)
-	return l.claim(), nil
+// contended reports whether any of the locked stripes in set is leased or has a queue.
+func contended(set []*stripe) bool {
+	return slices.ContainsFunc(set, func(s *stripe) bool { return s.lease.Load() != nil || s.requests.first != nil })
 }
 
 // beginHeld starts a transaction on stripes that the caller has already locked or leased.
@@ -154,7 +142,7 @@ func beginHeld(set []*stripe, all, undo bool) *Tx {
 	}
 	tx := set[0].begin()
 	tx.held = append(tx.held, set[1:]...)
-	tx.all, tx.keepUndo = all, undo || waiting && !all
+	tx.all, tx.multi, tx.keepUndo = all, undo, undo || waiting && !all
 	return tx
 }
 
@@ -189,8 +177,8 @@ func (s *stripe) beginOn(tx *Tx, f flags) *Tx {
 	if tx.tracker != nil {
 		tx.tracker = nil
 	}
-	if tx.want != nil || tx.wantAll {
-		tx.want, tx.wantAll = nil, false
+	if tx.want != nil || tx.wantAll || tx.multi {
+		tx.want, tx.wantAll, tx.multi = nil, false, false
 	}
 	if listeners := s.eng.listeners.Load(); listeners != nil {
 		tx.listeners = listeners
@@ -250,6 +238,22 @@ func (tx *Tx) grow(s *stripe) error {
 	return nil
 }
 
+// growUnlessLeased adds s to the transaction unless another transaction has leased it, and reports whether the
+// transaction now holds s. It may return ErrRestart, but not for a lease.
+func (tx *Tx) growUnlessLeased(s *stripe) (held bool, err error) {
+	if tx.holds(s) {
+		return true, nil
+	}
+	if l := tx.held[0].lease.Load(); l != nil {
+		return l.tryGrow(s), nil
+	}
+	if err = tx.grow(s); err != nil && s.lease.Load() != nil {
+		tx.want = nil
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // hold inserts s, which the caller has acquired, into tx.held in lock order.
 func (tx *Tx) hold(s *stripe) {
 	i, _ := slices.BinarySearchFunc(tx.held, s.index, func(h *stripe, i int32) int { return int(h.index - i) })
@@ -294,7 +298,7 @@ func (tx *Tx) RestartCtx(ctx context.Context) (*Tx, error) {
 
 func (tx *Tx) restart(ctx context.Context) (*Tx, error) {
 	tx.Guard(tx.undoAll)
-	e, set, all, undo, now, by := tx.eng, tx.wanted(), tx.wantAll, tx.keepUndo, tx.now, tx.tracker
+	e, set, all, undo, now, by := tx.eng, tx.wanted(), tx.wantAll, tx.multi, tx.now, tx.tracker
 	if tx.shared != nil {
 		tx.shared.stats = stats{} // the lookups will be repeated and counted then
 	}
@@ -323,6 +327,9 @@ func (tx *Tx) unlock() {
 	tx.ResetArena() // so that an idle stripe retains little memory
 	if tx.listeners != nil {
 		tx.listeners = nil // so that an idle stripe does not retain listeners
+	}
+	if len(tx.held) > 1 || tx.all {
+		tx.commitCounts(tx.held)
 	}
 	if len(tx.held) == 1 {
 		if tx.shared == nil {

@@ -49,7 +49,10 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 // canOpen is the callback for bravo.Gate.RLockSlow. It returns the stripe's lookup count, and reports whether the
 // lock may switch to shared mode, which it must not while the stripe is leased.
 func (s *stripe) canOpen() (lookups int64, ok bool) {
-	return s.stats.hits + s.stats.misses, s.lease.Load() == nil
+	if s.lease.Load() != nil {
+		return 0, false // the lease, not the lock, guards the counters
+	}
+	return s.stats.hits + s.stats.misses, true
 }
 
 // openNow switches the stripe's lock to shared mode unless the stripe is leased. The invariants build uses it to

@@ -113,7 +113,7 @@ func scoreText(bits []byte) []byte {
 // datasetDigest returns the digest of all keys in all databases.
 func datasetDigest(tx *engine.Tx, databases int) (total digest, err error) {
 	for db := range databases {
-		if tx.Engine().Len(db) == 0 {
+		if tx.Len(db) == 0 {
 			continue
 		}
 		total.mixInt(uint32(db))
