@@ -356,10 +356,10 @@ func (e *Engine) accessAfterRead(c *Config, s *stripe, old uint32) uint32 {
 	return c.nextAccess(s, old, second, chance)
 }
 
-// random returns a pseudo-random number in [0, 1) by hashing t's hit count, which avoids writing to
-// memory. Calls therefore return the same number until another hit is counted.
+// random returns a pseudo-random number in [0, 1) by hashing a count of its calls. The hit count would not do, because
+// the shard depends on the depth of the stack, so the caller's hits may be counted in another one.
 func (t *readCounters) random() float64 {
-	x := uint64(t.hits().Load()) + uint64(uintptr(unsafe.Pointer(t)))
+	x := uint64(t[len(t)-1].Add(1)) + uint64(uintptr(unsafe.Pointer(t)))
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9 // the splitmix64 finalizer
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return float64((x^x>>31)>>11) / (1 << 53)
