@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
 	"github.com/residedb/reside/internal/ds/slab"
@@ -143,7 +142,7 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Sna
 		e.lastSnapshotID++ // 0 is reserved for objects that no snapshot has seen
 	}
 	c = &Snapshot{Position: tx.Position(), Libraries: e.Libraries(), eng: e, id: e.lastSnapshotID}
-	c.yielders.New = func() any { return &yielder{time.Now().Add(minTimeSlice)} }
+	c.yielders.New = func() any { return newYielder() }
 	for i := range e.stripes {
 		s := &e.stripes[i]
 		p := &snapshotPart{stripe: s}

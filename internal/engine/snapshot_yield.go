@@ -15,6 +15,8 @@ const (
 // caller that it wakes by unlocking a stripe would otherwise wait for preemption, which takes 10 ms or more.
 type yielder struct{ due time.Time }
 
+func newYielder() *yielder { return &yielder{time.Now().Add(minTimeSlice)} }
+
 // yield lets other goroutines run if the time slice has ended. The longer they run, the longer is the next slice, so
 // that a snapshot still finishes in a busy program.
 func (y *yielder) yield() {

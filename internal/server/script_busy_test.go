@@ -117,7 +117,7 @@ func TestBusyScriptLocksMoreKeys(t *testing.T) {
 	until(t, func() bool {
 		var stacks bytes.Buffer
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
-		return bytes.Contains(stacks.Bytes(), []byte("(*Lease).await+"))
+		return bytes.Contains(stacks.Bytes(), []byte("(*request).sleep+"))
 	})
 	require.NoError(t, lease.Rollback())
 	slow.want(":1\r\n")
