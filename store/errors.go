@@ -15,7 +15,7 @@ var (
 	// ErrWrongType is returned when a key holds a value of a type that the operation does not accept.
 	ErrWrongType = engine.ErrWrongType
 	// ErrInTx is returned by a call inside a transaction that would wait for that transaction. Join the transaction
-	// with the handle's In method, or use a context from outside the transaction.
+	// with the handle's In method. For a key that the transaction does not use, a context from outside also works.
 	ErrInTx = engine.ErrInTx
 	// ErrNoMemory is returned by a write when MaxMemory is reached and no key can be evicted.
 	ErrNoMemory = engine.ErrNoMemory

@@ -42,7 +42,7 @@ func (o *SortOptions) args(key engine.Key) command.SortArgs {
 // Redis: SORT, SORT_RO
 func (k keyspace) Sort(ctx context.Context, key string, o SortOptions) ([][]byte, error) {
 	a := o.args(k.key(key))
-	return command.Value(ctx, k.tgt, command.SortRO, a.Key, a) // the op returns copies
+	return command.ValueKeys(ctx, k.tgt, command.SortRO, []engine.Key{a.Key}, a) // the op returns copies
 }
 
 // SortTo stores the result of Sort as a list at dst, overwriting any value there, and returns the list's length. A

@@ -21,9 +21,9 @@ type Options struct {
 	// before a write runs. The store can exceed the limit by less than 1 percent plus the data of up to 64
 	// concurrent writes, which is under 2 percent if values are small relative to the limit.
 	//
-	// Keys that a running transaction or script has locked cannot be evicted. Until it ends, the store may exceed
-	// the limit by another sixteenth; beyond that, writes wait for it as long as their context allows. A
-	// transaction on up to four keys does not cause such a wait while there are other keys to evict.
+	// Keys that a running transaction or script has reserved cannot be evicted. If it has reserved all evictable keys,
+	// the store may exceed the limit by another sixteenth until it ends; beyond that, writes wait for it as long as
+	// their context allows.
 	//
 	// The process uses about 2.5 times MaxMemory, because Go lets the heap double between garbage collections
 	// (GOGC=100); on an overloaded machine, the peak can exceed 3 times. To stay within 2 times, at the cost of more

@@ -20,16 +20,19 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 // Update runs fn as an atomic, isolated transaction. Its changes are rolled back if fn returns an error or panics,
 // if ctx is done before fn returns, or if the store is closed; Close does not wait for fn.
 //
-// List the keys that are known in advance, so that they are locked at the start. Other keys are locked on first
+// List the keys that are known in advance, so that they are reserved at the start. Other keys are reserved on first
 // access, which may require rolling back and running fn again. fn should therefore have no side effects outside the
-// transaction.
+// transaction. If it uses only the listed keys, it runs once.
+//
+// Calls that need a reserved key wait until the transaction ends, as do calls on the whole store, such as Keys, Flush
+// and Save. Calls on other keys proceed.
 //
 // With the context that fn receives, a nested Update, a handle that has not joined the transaction, and any other
-// method of the store that takes a context fail with ErrInTx. With a context from outside, such a call waits for
-// the transaction until that context is done. Once Update has returned, fn's context behaves like ctx. Blocking calls
-// do not block inside a transaction: they fail with ErrEmpty.
+// method of the store that takes a context fail with ErrInTx. With a context from outside, such a call on a
+// reserved key waits until that context is done. Once Update has returned, fn's context behaves like ctx. Blocking
+// calls do not block inside a transaction: they fail with ErrEmpty.
 //
-// On a store opened by package remote no key is locked. Instead, fn runs again if another client changes a key that
+// On a store opened by package remote no key is reserved. Instead, fn runs again if another client changes a key that
 // it has read.
 //
 // Redis: MULTI, EXEC, DISCARD
@@ -37,12 +40,13 @@ func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Options{})
 }
 
-// View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly.
+// View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly. It shares its keys
+// with reads and other Views, and delays only writes.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
 }
 
-// transact runs fn as a transaction with the options p. At the start it locks the keys in names and the keys of
+// transact runs fn as a transaction with the options p. At the start it reserves the keys in names and the keys of
 // p.Watch, if that is set.
 func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runner.Options) error {
 	if s.tgt.Remote != nil {
@@ -61,14 +65,24 @@ func (s *Store) transact(ctx context.Context, fn TxFunc, names []string, p runne
 	if call := s.eng.StartCall(); call.Active() {
 		defer call.StopKeys(keys)
 	}
-	return runner.Update(ctx, s.eng, keys, p, func(ctx context.Context, in *runner.Session) error {
-		both := &struct { // one allocation instead of two
-			tx  Tx
-			tgt command.Target
-		}{tgt: command.Target{Engine: s.eng, Tx: in, DB: s.tgt.DB}}
-		both.tx.tgt = &both.tgt
-		return fn(ctx, &both.tx)
+	all := new(struct { // one allocation for a transaction that runs once
+		runner.Transaction
+		first txRun
 	})
+	return all.Update(ctx, s.eng, keys, p, func(ctx context.Context, in *runner.Session) error {
+		run := &all.first
+		if !all.IsFirst(in) {
+			run = new(txRun)
+		}
+		run.tgt.Engine, run.tgt.Tx, run.tgt.DB, run.tx.tgt = s.eng, in, s.tgt.DB, &run.tgt
+		return fn(ctx, &run.tx)
+	})
+}
+
+// txRun holds the Tx for one run of a transaction's function.
+type txRun struct {
+	tx  Tx
+	tgt command.Target
 }
 
 // transactRemotely implements transact for a store opened by package remote.

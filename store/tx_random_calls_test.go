@@ -36,6 +36,7 @@ var randomCalls = []struct {
 	{"script", (*worker).script}, {"move token", (*worker).moveToken}, {"wait for token", (*worker).waitForToken},
 	{"rename", (*worker).rename}, {"count names", (*worker).countNames},
 	{"fill cache", (*worker).fillCache}, {"read cache", (*worker).readCache}, {"whole store", (*worker).wholeStore},
+	{"large collection", (*worker).largeCollection},
 }
 
 // record runs f, and adds the transaction that f describes to the history unless f fails.
@@ -201,8 +202,8 @@ func (w *worker) command(ctx context.Context) error {
 	})
 }
 
-// incrScript increments the counters in ARGV[2:], whether or not they are in KEYS. It counts to ARGV[1] in the middle of
-// each increment.
+// incrScript increments the counters in ARGV[2:], whether or not they are in KEYS. It counts to ARGV[1] in the middle
+// of each increment.
 var incrScript = script.New[[]int64](fmt.Sprintf(`
 	local sums = {}
 	for i = 2, #ARGV do
@@ -311,15 +312,10 @@ func (w *worker) countNames(ctx context.Context) error {
 		n = int64(len(keys))
 	case 1:
 		err = s.View(ctx, func(ctx context.Context, tx *store.Tx) error {
-			seen := map[string]bool{}
-			for key, err := range tx.Scan(ctx, store.ScanOptions{}) {
-				if seen[key] = true; err != nil {
-					return err
-				}
-				w.pause()
-			}
-			n = int64(len(seen))
-			return nil
+			keys, err := scanAll(ctx, tx)
+			slices.Sort(keys)
+			n = int64(len(slices.Compact(keys)))
+			return err
 		})
 	}
 	if err == nil && n != numNames {

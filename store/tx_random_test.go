@@ -46,17 +46,14 @@ func TestRandomTransactions(t *testing.T) {
 		t.Run(fmt.Sprint(stripes, " stripes"), func(t *testing.T) {
 			testenv.Slow(t)
 			dir := t.TempDir()
-			s, err := store.Open(dir, store.WithStripes(store.Options{MaxMemory: 64 << 10, Eviction: store.VolatileLRU}, stripes))
+			s, err := store.Open(dir, store.WithStripes(store.Options{}, stripes))
 			require.NoError(t, err)
 			defer func() { _ = s.Close() }()
 			follower := store.New(store.WithStripes(store.Options{Follower: true}, stripes))
 			defer func() { _ = follower.Close() }()
 			defer follow(t, s, follower.Follower(), replicate.Options{}).stop()
-			_, err = types.NewList[int](s, tokenKeys[0]).PushBack(t.Context(), make([]int, numTokens)...)
-			require.NoError(t, err)
-			for i := range numNames {
-				put(t, s.Select(namesDB), fmt.Sprint(i))
-			}
+			createRandomTestKeys(t, s)
+			s.SetMaxMemory(s.Stats().Memory+64<<10, store.VolatileLRU)
 
 			require.NoError(t, history.CheckSerializable(runWorkers(t, s)))
 			requireTokens(t, s)
@@ -73,6 +70,18 @@ func TestRandomTransactions(t *testing.T) {
 			require.Equal(t, digest(t, follower), opened(t, copied))
 		})
 	}
+}
+
+func createRandomTestKeys(t *testing.T, s *store.Store) {
+	_, err := types.NewList[int](s, tokenKeys[0]).PushBack(t.Context(), make([]int, numTokens)...)
+	require.NoError(t, err)
+	put(t, s.Select(namesDB), numbered("", numNames)...)
+	for _, key := range largeKeys {
+		for i := 0; i < largeLen && err == nil; i++ {
+			err = addLarge(t.Context(), s.Select(largeDB), key, i)
+		}
+	}
+	require.NoError(t, err)
 }
 
 // runWorkers makes a fixed number of random calls on each of several goroutines, and returns the transactions on

@@ -1,8 +1,8 @@
 package store_test
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -20,14 +19,17 @@ import (
 
 const slowTx = 50 * time.Millisecond
 
-// inBubble runs f with a new store in a synctest bubble, and then lets all slow transactions end.
+// inBubble runs f in a synctest bubble, with a new store of one stripe and then with one of 64. It lets all slow
+// transactions end.
 func inBubble(t *testing.T, o store.Options, f func(t *testing.T, s *store.Store)) {
-	synctest.Test(t, func(t *testing.T) {
-		s := store.New(o)
-		defer time.Sleep(24 * time.Hour)
-		defer func() { _ = s.Close() }()
-		f(t, s)
-	})
+	for _, stripes := range []int{1, 64} {
+		synctest.Test(t, func(t *testing.T) {
+			s := store.New(store.WithStripes(o, stripes))
+			defer time.Sleep(24 * time.Hour)
+			defer func() { _ = s.Close() }()
+			f(t, s)
+		})
+	}
 }
 
 // incrFor increments keys in a transaction that lasts for d.
@@ -69,16 +71,6 @@ func duration(t *testing.T, f func() error) time.Duration {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-// distinctStripes returns n keys in different stripes of a default store.
-func distinctStripes(n int) (keys []string) {
-	for i := 0; len(keys) < n; i++ {
-		if key := fmt.Sprint("k", i); int(engine.HashString(key)>>58) == len(keys)+1 {
-			keys = append(keys, key)
-		}
-	}
-	return keys
-}
-
 func TestWaiterOutlastsOnlyEarlierTransactions(t *testing.T) {
 	for name, call := range map[string]func(ctx context.Context, s *store.Store) error{
 		"command":  func(ctx context.Context, s *store.Store) error { return errorOf(types.NewCounter(s, "a").Incr(ctx)) },
@@ -103,7 +95,7 @@ func TestWaiterOutlastsOnlyEarlierTransactions(t *testing.T) {
 // TestWaiterForSeveralKeysIsNotStarved keeps at least one of the keys in use at all times.
 func TestWaiterForSeveralKeysIsNotStarved(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		keys := distinctStripes(4)
+		keys := []string{"a", "b", "c", "d"}
 		for _, key := range keys {
 			repeat(func() error { return incrFor(s, slowTx, key) })
 			time.Sleep(slowTx / 4)
@@ -115,7 +107,7 @@ func TestWaiterForSeveralKeysIsNotStarved(t *testing.T) {
 
 func TestWaiterDoesNotDelayItsOtherKeys(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		keys := distinctStripes(2)
+		keys := []string{"a", "b"}
 		free, held := keys[0], keys[1]
 		begin(func() error { return incrFor(s, time.Hour, held) })
 		begin(func() error { return incrFor(s, 0, free, held) })
@@ -130,7 +122,7 @@ func TestWaiterDoesNotDelayItsOtherKeys(t *testing.T) {
 
 func TestCanceledWaiterWakesTheNext(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		keys := distinctStripes(2)
+		keys := []string{"a", "b"}
 		begin(func() error { return incrFor(s, time.Hour, keys[1]) })
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
 		defer cancel()
@@ -144,7 +136,7 @@ func TestCanceledWaiterWakesTheNext(t *testing.T) {
 func TestOlderTransactionWaitsForUnlistedKey(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		var runs [2]int
-		keys := distinctStripes(2)
+		keys := []string{"a", "b"}
 		for i := range runs {
 			begin(func() error {
 				return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
@@ -165,17 +157,20 @@ func TestOlderTransactionWaitsForUnlistedKey(t *testing.T) {
 func TestPushDoesNotWaitForOtherKeysOfBlockedCalls(t *testing.T) {
 	for _, inTx := range []bool{false, true} {
 		inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-			ctx, keys := t.Context(), distinctStripes(2)
+			ctx, keys := t.Context(), []string{"a", "b"}
 			pushed, held := types.NewList[int](s, keys[0]), types.NewList[int](s, keys[1])
 			popped := make([][]int, 12)
 			for i := range popped {
 				begin(func() (err error) {
-					_, popped[i], err = types.WaitPopFirst(ctx, types.Front, 1, pushed, held)
+					_, popped[i], err = types.WaitPopFirst(ctx, types.Front, 1, held, pushed)
 					return err
 				})
 			}
 			begin(func() error {
-				return s.Update(ctx, func(context.Context, *store.Tx) error { time.Sleep(slowTx); return nil }, held.Key())
+				return s.Update(ctx, func(ctx context.Context, tx *store.Tx) error {
+					defer time.Sleep(slowTx)
+					return cmp.Or(errorOf(held.In(tx).PushBack(ctx, -1)), errNo)
+				})
 			})
 			runs := 0
 			push := func(ctx context.Context, db store.DB) error {
@@ -198,11 +193,11 @@ func TestPushDoesNotWaitForOtherKeysOfBlockedCalls(t *testing.T) {
 
 func TestLenCountsCommittedKeys(t *testing.T) {
 	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		keys := distinctStripes(3)
+		keys := []string{"a", "b", "c"}
 		put(t, s, keys[0])
 		require.NoError(t, s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 			put(t, tx, keys[1:]...)
-			require.EqualValues(t, 1, bridge.Engine(s).Len(0))
+			require.EqualValues(t, 1, must(s.Len(t.Context())))
 			require.EqualValues(t, 3, must(tx.Len(ctx)))
 			require.NoError(t, tx.SwapDB(ctx, 0, 1))
 			require.NoError(t, tx.Flush(ctx))

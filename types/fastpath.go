@@ -13,6 +13,9 @@ import (
 // aliases v; for an integer it is decimal text written into the buffer number. ok is false for a value that is too
 // long, if h is in a transaction, and for other formats, which reach the fast path through command.Value.
 func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok bool) {
+	if h.tgt.Tx != nil {
+		return nil, false
+	}
 	switch f {
 	case formatString:
 		s := as[string](v)
@@ -24,7 +27,7 @@ func fastBytes[T any](h *handle, f format, v T, number *[20]byte) (b []byte, ok 
 	default:
 		return nil, false
 	}
-	return b, len(b) <= engine.MaxString && h.tgt.Tx == nil
+	return b, len(b) <= engine.MaxString
 }
 
 // secondFormat returns the format of the handle's second codec, which encodes the values of a hash.

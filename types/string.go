@@ -63,12 +63,18 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
 	k := s.keyAt(new(engine.Key))
 	if s.format() == formatString && s.tgt.InLocalTx(k) {
-		text, ok, err := command.GetInTx(ctx, s.tgt, k)
+		var text string
+		err = command.GetInTx(ctx, s.tgt, k, func(b []byte) error { text, ok = string(b), b != nil; return nil })
 		return as[T](text), ok, err
 	}
 	var r decoder[T]
 	c := s.c()
-	err = command.Do(ctx, s.tgt, command.Get, *k, command.KeyArgs{Key: *k}, func(b []byte) error { return r.take(c, b) })
+	take := func(b []byte) error { return r.take(c, b) }
+	if s.tgt.InLocalTx(k) {
+		err = command.GetInTx(ctx, s.tgt, k, take)
+	} else {
+		err = command.Do(ctx, s.tgt, command.Get, *k, command.KeyArgs{Key: *k}, take)
+	}
 	return r.finish(c, err)
 }
 

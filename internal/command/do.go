@@ -27,7 +27,10 @@ func (f Flags) Needs() (n runner.Needs) {
 	for _, x := range [...]struct {
 		flag Flags
 		need runner.Needs
-	}{{Write, runner.Writes}, {DenyOOM, runner.Grows}, {WholeStore, runner.AllKeys}, {DeletesKeys, runner.DeletesKeys}} {
+	}{
+		{Write, runner.Writes}, {DenyOOM, runner.Grows}, {WholeStore, runner.AllKeys}, {DeletesKeys, runner.DeletesKeys},
+		{ReadOnly, runner.ReadOnly},
+	} {
 		if f.Has(x.flag) {
 			n |= x.need
 		}
@@ -80,7 +83,7 @@ func Do[A, R any](ctx context.Context, t *Target, r *Def[A, R], key engine.Key, 
 // name of the key to the error.
 func (t *Target) runKey(ctx context.Context, needs runner.Needs, key *engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
-		return withKey(t.Tx.Run(ctx, needs, work), key)
+		return withKey(t.Tx.RunKey(ctx, needs, key, work), key)
 	}
 	if err := runner.Admit(ctx, t.Engine, needs); err != nil {
 		return err
@@ -120,7 +123,7 @@ func DoKeys[A, R any](ctx context.Context, t *Target, r *Def[A, R], keys []engin
 // the names of the keys to the error.
 func (t *Target) runKeys(ctx context.Context, needs runner.Needs, keys []engine.Key, work func(*engine.Tx) error) error {
 	if t.Tx != nil {
-		return WithKeys(t.Tx.Run(ctx, needs, work), keys...)
+		return WithKeys(t.Tx.Run(ctx, needs, keys, work), keys...)
 	}
 	if err := runner.Admit(ctx, t.Engine, needs); err != nil {
 		return err

@@ -32,7 +32,7 @@ func (t *Target) runWait(ctx context.Context, def *Base, spec *Wait, keys []engi
 	call := t.Engine.StartCall()
 	defer func() { call.StopKeys(keys) }()
 	if t.Tx != nil {
-		return WithKeys(t.Tx.Run(ctx, def.needs, work), keys...)
+		return WithKeys(t.Tx.Run(ctx, def.needs, keys, work), keys...)
 	}
 	if err := runner.Admit(ctx, t.Engine, def.needs); err != nil {
 		return err

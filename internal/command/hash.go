@@ -234,6 +234,9 @@ func hgetAll(fields, values bool) func(*engine.Tx, KeyArgs) ([][]byte, error) {
 		if h == nil {
 			return [][]byte{}, err
 		}
+		if err := tx.BeginRead(h, h.Len()); err != nil {
+			return nil, err
+		}
 		all := make([][]byte, 0, 2*h.Len())
 		h.Each(func(f, v []byte) bool {
 			if fields {

@@ -301,7 +301,8 @@ func lrange(tx *engine.Tx, a RangeArgs) (Span, error) {
 	if l == nil {
 		return Span{}, err
 	}
-	return a.span(l), nil
+	s := a.span(l)
+	return s, tx.BeginRead(l, s.n)
 }
 
 // AcquireRange is the fast path of LRANGE. The span is valid until the caller releases l. If ok is false, the
@@ -312,7 +313,11 @@ func AcquireRange(ctx context.Context, e *engine.Engine, k *engine.Key, first, l
 		return s, l, ok
 	}
 	a := RangeArgs{Start: first, Stop: last}
-	return a.span(obj.(*list.List)), l, true
+	if s = a.span(obj.(*list.List)); engine.IsLargeRead(obj, s.n) {
+		l.Cancel()
+		return Span{}, l, false
+	}
+	return s, l, true
 }
 
 // span returns the elements of l that the range selects.

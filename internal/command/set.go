@@ -153,7 +153,13 @@ var SMembers = define(Info{Name: "smembers", Group: "set", Since: "1.0.0", Flags
 	Summary: "Returns all members of a set."},
 	(*KeyArgs).read, func(tx *engine.Tx, a KeyArgs) ([][]byte, error) {
 		s, err := findSet(tx, a.Key)
-		return allMembers(s), err
+		if s != nil {
+			err = tx.BeginRead(s, s.Len())
+		}
+		if err != nil {
+			return nil, err
+		}
+		return allMembers(s), nil
 	}, &reply.Members)
 
 func allMembers(s *set.Set) [][]byte {

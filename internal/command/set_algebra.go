@@ -77,6 +77,7 @@ func storeSet(tx *engine.Tx, k engine.Key, members [][]byte) (int64, error) {
 	return int64(s.Len()), tx.Replace(k, engine.Set, s, 0)
 }
 
+// findSets looks up the sets that a command reads in full; see engine.Tx.BeginRead.
 func findSets(tx *engine.Tx, keys []engine.Key) ([]*set.Set, error) {
 	sets := make([]*set.Set, len(keys))
 	for i, k := range keys {
@@ -85,6 +86,14 @@ func findSets(tx *engine.Tx, keys []engine.Key) ([]*set.Set, error) {
 			return nil, err
 		}
 		sets[i] = s
+	}
+	for _, s := range sets {
+		if s == nil {
+			continue
+		}
+		if err := tx.BeginRead(s, s.Len()); err != nil {
+			return nil, err
+		}
 	}
 	return sets, nil
 }

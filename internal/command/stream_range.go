@@ -77,9 +77,10 @@ func xrange(read func(s *stream.Stream, first, last stream.ID, fn func(*stream.E
 		all := Entries{}
 		read(s, a.first, a.last, func(e *stream.Entry) bool {
 			all = append(all, *e)
-			return !a.HasCount || int64(len(all)) < a.Count
+			err = tx.BeginRead(s, len(all)) // the size of the range is not known in advance
+			return err == nil && (!a.HasCount || int64(len(all)) < a.Count)
 		})
-		return all, nil
+		return all, err
 	}
 }
 

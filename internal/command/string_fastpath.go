@@ -94,21 +94,21 @@ func (t *Target) InLocalTx(k *engine.Key) bool {
 	return t.Tx != nil && t.Remote == nil && !t.Engine.Observed() && len(k.B) <= engine.MaxString
 }
 
-// GetInTx runs GET in the transaction of t, and returns a copy of the value.
-func GetInTx(ctx context.Context, t *Target, k *engine.Key) (value string, ok bool, err error) {
-	err = t.Tx.Run(ctx, Get.untyped.needs, func(tx *engine.Tx) error {
+// GetInTx runs GET in the transaction of t, and passes the value to onResult, as Do does.
+func GetInTx(ctx context.Context, t *Target, k *engine.Key, onResult func([]byte) error) error {
+	return withKey(t.Tx.RunKey(ctx, Get.untyped.needs, k, func(tx *engine.Tx) error {
 		changes := Get.untyped.beforeOp(tx)
 		b, err := get(tx, KeyArgs{Key: *k})
-		Get.untyped.afterOp(tx, changes, err)
-		value, ok = string(b), b != nil
-		return err
-	})
-	return value, ok, withKey(err, k)
+		if Get.untyped.afterOp(tx, changes, err); err != nil {
+			return err
+		}
+		return onResult(b)
+	}), k)
 }
 
 // SetInTx runs SET without options in the transaction of t.
 func SetInTx(ctx context.Context, t *Target, k *engine.Key, value []byte) error {
-	return withKey(t.Tx.Run(ctx, Set.untyped.needs, func(tx *engine.Tx) error {
+	return withKey(t.Tx.RunKey(ctx, Set.untyped.needs, k, func(tx *engine.Tx) error {
 		changes := Set.untyped.beforeOp(tx)
 		err := tx.PutString(*k, value, 0)
 		Set.untyped.afterOp(tx, changes, err)

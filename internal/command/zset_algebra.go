@@ -94,6 +94,7 @@ func (a *ZAlgebraArgs) sources(tx *engine.Tx) ([]source, error) {
 
 func findSources(tx *engine.Tx, keys []engine.Key) ([]source, error) {
 	list := make([]source, len(keys))
+	var largest engine.Collection
 	for i, k := range keys {
 		e, err := tx.Lookup(k)
 		if err != nil {
@@ -102,9 +103,14 @@ func findSources(tx *engine.Tx, keys []engine.Key) ([]source, error) {
 		if list[i], err = newSource(e); err != nil {
 			return nil, err
 		}
-		list[i].weight = 1
+		if list[i].weight = 1; e != nil && (largest == nil || list[i].n > largest.Len()) {
+			largest = e.Collection()
+		}
 	}
-	return list, nil
+	if largest == nil {
+		return list, nil
+	}
+	return list, tx.BeginRead(largest, largest.Len())
 }
 
 func newSource(e *engine.Entry) (source, error) {

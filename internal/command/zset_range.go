@@ -174,10 +174,11 @@ func zrangeOp(tx *engine.Tx, a ZRangeArgs) (r Scores, err error) {
 	if z == nil {
 		return r, err
 	}
-	if from, n := a.window(z); n > 0 {
+	from, n := a.window(z)
+	if err = tx.BeginRead(z, n); err == nil && n > 0 {
 		r.Entries = entriesByRank(tx, z, from, n, !a.Rev)
 	}
-	return r, nil
+	return r, err
 }
 
 // window applies the range and LIMIT to z. It returns the rank of the first member to return, which is the highest

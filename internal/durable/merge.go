@@ -45,7 +45,7 @@ func requireEmpty(tx *engine.Tx) (position int64, err error) {
 			return 0, errNotEmpty
 		}
 	}
-	if len(tx.Engine().Libraries()) > 0 {
+	if len(tx.Libraries()) > 0 {
 		return 0, errNotEmpty
 	}
 	return tx.Position() + 1, nil

@@ -20,10 +20,25 @@
 // that fails, the lookup or mutator returns [ErrRestart]. The caller passes the error up, calls [Tx.Restart], which
 // undoes everything and locks the larger set, and runs its work again.
 //
-// Locks are held while an op (the function that implements a command) runs, but never while user code runs. User
-// code reserves its stripes with a [Lease], and other callers wait for the lease until their contexts are done.
-// tx_queue.go explains the order in which they are served. Callers outside the engine begin transactions through
-// package runner.
+// Callers outside the engine begin transactions through package runner.
+//
+// # Leases
+//
+// Locks are held while an op (the function that implements a command) runs, but never while user code runs. User code
+// reserves its keys with a [Lease], exclusively or, if it only reads, shared with other readers. It changes them in
+// place, with an undo log. A script that turns out to be slow converts its locks into a lease ([Tx.BeginLong]), and so
+// does a large read ([Tx.BeginRead]). The invariants are:
+//
+//  1. The stripe lock guards all stored data, except that a large read of a reserved collection needs no lock. No
+//     goroutine waits for a reservation while it holds a lock.
+//  2. Every path to a key checks its reservation: transactions, fast paths, expiration, eviction and the serving of
+//     blocked commands. A transaction checks its declared keys before it begins, so they never cause a restart.
+//  3. A key that is reserved for reading does not change, even if it expires.
+//  4. The seqlock version stays odd while a key of its stripe is reserved for writing. Key counts and function libraries
+//     are published at commit.
+//  5. A lease locks its stripes before it releases its keys, and commits or rolls back under those locks.
+//  6. Work on all keys, such as creating a snapshot or attaching a journal, waits for all leases.
+//  7. Waiters are served by age, and a lease that holds keys waits only for younger ones; see tx_queue.go.
 //
 // # Mutators
 //
@@ -74,14 +89,14 @@
 // If a fast path declines, the caller runs the command in a transaction. Every locked fast path declines if:
 //
 //   - the call is in a transaction, its context is done, or the command would fail;
-//   - the stripe is locked or leased;
+//   - the stripe is locked, or a lease has reserved the key for writing;
 //   - the key or one of its fields has expired, or has a TTL that only a custom clock can check;
 //   - a listener wants key misses, or the key is missing from a partial copy;
 //   - the engine is closed, stands for a remote store, or has lost data that a replica still has.
 //
 // A write also declines if:
 //
-//   - the key itself has a watcher, waiter or tracker, or a listener has selected the write's event for it;
+//   - the key is reserved or has a watcher, waiter or tracker, or a listener has selected the write's event for it;
 //   - the store is over MaxMemory, writes are paused or rejected, or the journal applies backpressure;
 //   - a snapshot has yet to finish the stripe, or the stripe is in shared mode or has no table for the database;
 //   - the value is shared with a fork, or is a hash with field TTLs;
@@ -109,9 +124,9 @@
 // only one per stripe passes the second; a caller that fails it unlocks and evicts again. Memory is not reserved in
 // advance, because a typed value would have to be encoded to learn its size.
 //
-// A key in a leased stripe cannot be evicted. When the policy chooses one, the store exceeds the limit by its size
-// until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft). Beyond that, writers wait for
-// the lease in [Engine.AwaitMemory].
+// Eviction skips reserved keys. If a lease has reserved a whole stripe, or no other key is left, the store instead
+// exceeds the limit until the lease ends, by at most a sixteenth of MaxMemory in total (see overdraft). Beyond that,
+// writers wait for the lease in [Engine.AwaitMemory].
 //
 // A small store evicts one key at a time: like Redis, it samples a few keys and keeps a pool of candidates. A large
 // store evicts a batch from one stripe, so that most writes find free memory and take the fast path (evict_batch.go).
@@ -137,7 +152,7 @@
 //
 // # Files
 //
-//	tx_         locking, commit, undo log, journal, leases, shared reads
+//	tx_         locking, commit, undo log, journal, leases and reservations, shared reads
 //	type_       the data types and their mutators
 //	fastpath_   reads and writes without a Tx
 //	snapshot_   copy-on-write snapshots, digests, forks

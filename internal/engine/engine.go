@@ -77,6 +77,7 @@ type Engine struct {
 
 	tracking tracking
 
+	multiTxPool  sync.Pool    // of *multiTx
 	sharedTxPool sync.Pool    // of *sharedTx
 	rngCount     atomic.Int64 // random number generators created for shared transactions
 
@@ -167,19 +168,17 @@ func (e *Engine) Close() {
 	}
 }
 
-// drain waits for the transaction that holds s in a closed engine, or revokes its lease. A slow script ends its lease
-// before it commits, and the next script of an EXEC may begin another, so drain checks again after each lease.
+// drain waits for the transaction that has locked s in a closed engine, and revokes the leases on its keys. A slow
+// script ends its lease before it commits, and the next script of an EXEC may begin another, so drain checks again
+// after each lease.
 func (s *stripe) drain() {
-	var revoked *Lease
 	for {
-		s.lock()
-		l := s.lease.Load()
-		s.unlock()
-		if l == nil || l == revoked {
+		var l *Lease
+		s.inspect(func() { l = scope{s: s, whole: true}.conflict(nil).conflict(nil, false) })
+		if l == nil {
 			return
 		}
 		l.revoke()
-		revoked = l
 	}
 }
 

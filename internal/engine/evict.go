@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,12 +13,18 @@ import (
 // not fit and nothing more can be evicted. The caller must not hold a transaction. O(1) while the store is within
 // the limit.
 //
-// If the keys to evict are leased, that is, reserved by a transaction that is running user code, Evict returns nil
+// If the keys to evict are reserved by a lease, such as a transaction that is running user code, Evict returns nil
 // instead of waiting. A nil result therefore does not guarantee free memory, and a caller that adds data must also
 // check [Tx.OverLimit] or use [Engine.AwaitMemory].
 func (e *Engine) Evict() error {
 	_, err := e.evict()
 	return err
+}
+
+// EvictUnreserved is like Evict, but also reports whether it has freed enough memory, which reserved keys can prevent.
+func (e *Engine) EvictUnreserved() (freed bool, err error) {
+	leased, err := e.evict()
+	return leased == nil && err == nil, err
 }
 
 // TryEvict is a best-effort Evict for a caller that adds no data. It returns immediately if another goroutine is
@@ -31,28 +36,29 @@ func (e *Engine) TryEvict() {
 }
 
 // AwaitMemory evicts keys until the entries fit in MaxMemory, and returns ErrNoMemory if nothing more can be
-// evicted. The caller must not hold or lease any stripe.
+// evicted. The caller must not hold a transaction or a lease.
 //
-// A key cannot be evicted while it is leased, that is, reserved by a transaction that is running user code. The
+// A key cannot be evicted while it is reserved by a lease, such as a transaction that is running user code. The
 // store may exceed MaxMemory by a small allowance on account of such keys. Once that allowance is used up,
 // AwaitMemory waits for a lease to end, whereas Evict would return. AwaitMemory returns ctx's error if ctx is done
 // first.
 func (e *Engine) AwaitMemory(ctx context.Context) error {
 	for {
-		s, err := e.evict()
-		if s == nil {
+		h, err := e.evict()
+		if h == nil {
 			return err
 		}
-		if err := s.awaitLease(ctx); err != nil {
+		if err := h.await(ctx); err != nil {
 			return err
 		}
+		h.s.unlock()
 	}
 }
 
 // evict evicts keys until the entries fit in MaxMemory, for Evict and AwaitMemory. If it cannot continue because a
-// long-running transaction has leased the keys to evict, it returns one of the leased stripes for the caller to
+// lease has reserved the keys to evict, it returns one of its reservations for the caller to
 // wait on.
-func (e *Engine) evict() (leased *stripe, err error) {
+func (e *Engine) evict() (leased *hold, err error) {
 	c := e.config.Load()
 	if !e.overLimit(c) {
 		return nil, nil
@@ -89,30 +95,33 @@ const slackDivisor = 128
 // Calling Evict before the transaction is not enough, because any number of writers can return from Evict together
 // and then all add data. OverLimit runs under the stripe lock, so at most one writer per stripe can have passed the
 // check without having added its data yet. That bounds the excess.
-func (tx *Tx) OverLimit() bool {
-	c := tx.eng.config.Load()
-	if c.MaxMemory == 0 || tx.eng.expiryPaused.Load() > 0 {
+func (tx *Tx) OverLimit() bool { return tx.eng.OverLimit() }
+
+// OverLimit is like [Tx.OverLimit] for a caller that holds no lock.
+func (e *Engine) OverLimit() bool {
+	c := e.config.Load()
+	if c.MaxMemory == 0 || e.expiryPaused.Load() > 0 {
 		return false
 	}
 	limit := c.ceiling
-	if tx.eng.canEvict(c) {
-		limit += limit/slackDivisor + tx.eng.evictor.overdraft.allowed(c)
+	if e.canEvict(c) {
+		limit += limit/slackDivisor + e.evictor.overdraft.allowed(c)
 	}
-	return tx.eng.Memory() > limit
+	return e.Memory() > limit
 }
 
 // AwaitMemory releases the transaction's stripes, evicts until the store is within MaxMemory, and returns a new
-// transaction on the same stripes. The old Tx must not be used again. On error no transaction remains; the error is
-// ErrNoMemory if nothing more can be evicted.
-func (tx *Tx) AwaitMemory(ctx context.Context) (*Tx, error) {
+// transaction on the same keys, which the caller must pass again. The old Tx must not be used again. On error no
+// transaction remains; the error is ErrNoMemory if nothing more can be evicted.
+func (tx *Tx) AwaitMemory(ctx context.Context, keys ...Key) (*Tx, error) {
 	for tx.OverLimit() {
-		e, undo := tx.eng, tx.multi
-		set := slices.Clone(tx.held)
+		e := tx.eng
+		set, p := tx.nextPlan(keys)
 		tx.unlock()
 		if err := e.AwaitMemory(ctx); err != nil {
 			return nil, err
 		}
-		next, err := e.beginSet(ctx, set, len(set) == len(e.stripes), undo)
+		next, err := e.beginSet(ctx, set, &p)
 		if tx, err = next.unlessClosed(err); err != nil {
 			return nil, err
 		}
@@ -139,18 +148,19 @@ type evictor struct {
 	pool      []candidate // ascending by score
 	order     []*stripe   // all stripes, reshuffled for each sample
 	rng       *rand.Rand
+	skipped   hold // a reserved key that the last sample has skipped, if its lease is not nil
 	overdraft overdraft
 }
 
 // mustEvict reports whether the entries exceed MaxMemory plus the overdraft, the excess allowed for keys that cannot be
-// evicted while a transaction leases their stripes.
+// evicted while they are reserved.
 func (v *evictor) mustEvict(e *Engine, c *Config) bool {
 	return e.Memory()-v.overdraft.allowed(c) > c.ceiling
 }
 
-// run evicts keys until mustEvict reports false. If it cannot continue until a lease ends, it returns one of the leased
-// stripes. It returns ErrNoMemory if no key can be evicted.
-func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
+// run evicts keys until mustEvict reports false. If it cannot continue until a lease ends, it returns one of its
+// reservations. It returns ErrNoMemory if no key can be evicted.
+func (v *evictor) run(e *Engine, c *Config) (leased *hold, err error) {
 	v.running.Add(1)
 	defer v.running.Add(-1)
 	if v.overdraft.total.Load() != 0 {
@@ -167,14 +177,14 @@ func (v *evictor) run(e *Engine, c *Config) (leased *stripe, err error) {
 }
 
 // evictOne evicts one key, if that is still necessary. Its results are those of run.
-func (v *evictor) evictOne(e *Engine, c *Config) (leased *stripe, err error) {
+func (v *evictor) evictOne(e *Engine, c *Config) (leased *hold, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !v.mustEvict(e, c) || !v.overdraft.exhausted(c) && v.evict(e, c) {
 		return nil, nil
 	}
-	if s := v.overdraft.largestDebtor(); s != nil || !v.mustEvict(e, c) {
-		return s, nil
+	if h := v.overdraft.largestDebtor(); h != nil || !v.mustEvict(e, c) {
+		return h, nil
 	}
 	return nil, ErrNoMemory
 }

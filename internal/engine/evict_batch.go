@@ -47,15 +47,17 @@ type sampled struct {
 	db    int
 }
 
-// evictBatch evicts a batch of keys from the next stripe. If that stripe is leased, it adds the size of a batch to the
-// overdraft instead. It reports false if the caller must use the candidate pool to make progress.
+// evictBatch evicts a batch of keys from the next stripe. If a lease has reserved that whole stripe, it adds the size
+// of a batch to the overdraft instead. It reports false if the caller must use the candidate pool to make progress.
 func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	if e.numKeys() < minBatchStore {
 		return false
 	}
 	s := &e.stripes[v.turn.Add(1)&uint32(len(e.stripes)-1)]
-	if !s.lockUnlessLeased() {
-		return v.postponeBatch(c, s)
+	if s.lock(); s.wholeHolder() != nil {
+		h := holdOf(scope{s: s, whole: true})
+		s.unlock()
+		return v.postponeBatch(c, h)
 	}
 	tx := s.begin()
 	defer tx.End()
@@ -107,15 +109,16 @@ func (c *Config) batchSamples(n int) int {
 	return n + (c.samplesPerKey()-1)*(sixteenths*n+16)/16
 }
 
-// postponeBatch adds the estimated size of a batch to the debt of the leased stripe s, and reports whether it did.
-func (v *evictor) postponeBatch(c *Config, s *stripe) bool {
-	size, l := s.eng.batchSize(float64(v.recentKeys.Load())/recentStripes), s.lease.Load()
-	if size < minBatch || l == nil {
+// postponeBatch adds the estimated size of a batch to the debt of the stripe of h, and reports whether it did.
+func (v *evictor) postponeBatch(c *Config, h hold) bool {
+	e := h.s.eng
+	size := e.batchSize(float64(v.recentKeys.Load()) / recentStripes)
+	if size < minBatch {
 		return false
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.overdraft.add(c, s, l, int64(size)*s.eng.meanEntrySize())
+	return v.overdraft.add(c, h, int64(size)*e.meanEntrySize())
 }
 
 // round rounds x up or down at random, so that the expected result is x.
@@ -142,6 +145,9 @@ func (b *batch) sample(s *stripe, c *Config, n int) {
 	}
 	if c.Policy.volatile() {
 		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return !c.Policy.mayEvict(x.entry) })
+	}
+	if s.reserved != nil {
+		b.samples = slices.DeleteFunc(b.samples, func(x sampled) bool { return s.isReserved(x.entry.KeyHash(), false) })
 	}
 	if all := b.samples; len(all) > 0 && all[0].db != all[len(all)-1].db {
 		rotate(all, s.random().IntN(len(all))) // among equal scores the first is evicted, which must favor no database

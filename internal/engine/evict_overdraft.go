@@ -6,15 +6,16 @@ import (
 )
 
 // The limits of the overdraft, as divisors of MaxMemory. Four stripes can reach their own limit
-// without exhausting the total, so a transaction on up to four keys does not stall other writers.
+// without exhausting the total, so a lease of up to four stripes does not stall other writers.
 const (
 	overdraftDivisor = 16
 	debtDivisor      = 64
 )
 
 // overdraft is the memory by which the store may exceed MaxMemory because keys that the policy
-// chose could not be evicted: their stripes were leased. Evicting other keys in their place would
-// drain the remaining stripes of keys that are in use.
+// chose could not be evicted: a lease had reserved their whole stripes. Evicting other keys in their
+// place would drain the remaining stripes of keys that are in use. Single reserved keys are in use
+// themselves, so eviction skips them, and charges them only if no other key is left.
 //
 // The debt of a stripe ends with its lease, and ordinary eviction then finds the keys again. Short leases
 // therefore accumulate little, however many there are.
@@ -27,9 +28,21 @@ type overdraft struct {
 
 // debt is the part of the overdraft that is due to one stripe.
 type debt struct {
-	stripe *stripe
-	lease  *Lease
-	bytes  int64
+	hold
+	bytes int64
+}
+
+// A hold identifies a reservation that keeps keys from being evicted.
+type hold struct {
+	scope
+	lease    *Lease
+	releases uint32 // lease.releases while the reservation lasts
+}
+
+// holdOf returns the hold of a lease on c, which must be reserved. The stripe must be locked.
+func holdOf(c scope) hold {
+	l := c.conflict(nil).conflict(nil, false)
+	return hold{c, l, l.releases.Load()}
 }
 
 // allowed returns the number of bytes by which the store may currently exceed MaxMemory because keys chosen for
@@ -48,7 +61,7 @@ func (o *overdraft) exhausted(c *Config) bool {
 // s has none.
 func (o *overdraft) find(s *stripe) *debt {
 	for i := range o.debts {
-		if o.debts[i].stripe == s {
+		if o.debts[i].s == s {
 			return &o.debts[i]
 		}
 	}
@@ -62,15 +75,15 @@ func (o *overdraft) atLimit(c *Config, s *stripe) bool {
 	return d != nil && d.bytes >= c.MaxMemory/debtDivisor
 }
 
-// add records that n bytes could not be evicted from s because the lease l holds it. It reports false, and records
-// nothing, if the amount for s has already reached the limit for one stripe.
-func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
-	if o.atLimit(c, s) {
+// add records that n bytes could not be evicted because of h. It reports false, and records
+// nothing, if the amount for its stripe has already reached the limit for one stripe.
+func (o *overdraft) add(c *Config, h hold, n int64) bool {
+	if o.atLimit(c, h.s) {
 		return false
 	}
-	d := o.find(s)
+	d := o.find(h.s)
 	if d == nil {
-		o.debts = append(o.debts, debt{stripe: s, lease: l})
+		o.debts = append(o.debts, debt{hold: h})
 		d = &o.debts[len(o.debts)-1]
 	}
 	n = max(min(n, c.MaxMemory/debtDivisor-d.bytes), 1) // a total of 0 means that there are no debts
@@ -83,7 +96,7 @@ func (o *overdraft) add(c *Config, s *stripe, l *Lease, n int64) bool {
 // that have since ended.
 func (o *overdraft) dropEnded() {
 	o.debts = slices.DeleteFunc(o.debts, func(d debt) bool {
-		ended := d.stripe.lease.Load() != d.lease
+		ended := d.lease.releases.Load() != d.releases
 		if ended {
 			o.total.Add(-d.bytes)
 		}
@@ -91,14 +104,14 @@ func (o *overdraft) dropEnded() {
 	})
 }
 
-// largestDebtor finds the lease that keeps the most bytes from being evicted, and returns one of its stripes. It
+// largestDebtor finds the lease that keeps the most bytes from being evicted, and returns one of its holds. It
 // returns nil if no lease is holding up eviction.
-func (o *overdraft) largestDebtor() (s *stripe) {
+func (o *overdraft) largestDebtor() (h *hold) {
 	sums, largest := map[*Lease]int64{}, int64(-1)
 	for _, d := range o.debts {
 		if sums[d.lease] += d.bytes; sums[d.lease] > largest {
-			s, largest = d.stripe, sums[d.lease]
+			h, largest = &d.hold, sums[d.lease]
 		}
 	}
-	return s
+	return h
 }

@@ -25,31 +25,34 @@ func fullOfColdKeys(t *testing.T, p Policy) *Engine {
 	return e
 }
 
-// holder locks the first n stripes until release is called.
+// holder reserves the first n stripes until release is called.
 type holder func(t *testing.T, e *Engine, n int) (release func())
 
-func firstStripes(e *Engine, n int) (keys []Key) {
+func needStripes(t *testing.T, tx *Tx, n int) {
 	for i := range n {
-		keys = append(keys, keyIn(e, i))
+		require.NoError(t, tx.NeedStripe(i))
 	}
-	return keys
 }
 
 func holdByUpdate(t *testing.T, e *Engine, n int) func() {
 	l, _ := e.Lease(context.Background())
-	require.NoError(t, l.Begin(firstStripes(e, n), false))
+	require.NoError(t, l.Begin(nil, false))
+	tx, err := l.Enter(t.Context(), nil, false, false)
+	require.NoError(t, err)
+	needStripes(t, tx, n)
+	l.Leave()
 	return func() {
 		require.NoError(t, l.Rollback())
 		l.End()
 	}
 }
 
-func holdByScript(_ *testing.T, e *Engine, n int) func() {
-	tx := e.Begin(firstStripes(e, n), false, true)
-	script := tx.BeginLong()
-	script.Enter() // in the middle of a command
+func holdByScript(t *testing.T, e *Engine, n int) func() {
+	tx := e.Begin(nil, false, true)
+	needStripes(t, tx, n)
+	script, err := tx.BeginLong()
+	require.NoError(t, err)
 	return func() {
-		script.Leave()
 		script.End()
 		tx.Commit()
 	}
@@ -80,7 +83,7 @@ func writeUntilBlocked(t *testing.T, e *Engine, prefix string, n int) (written [
 	cancel()
 	for i := 0; len(written) < n; i++ {
 		k := key("%s%05d", prefix, i)
-		if e.stripe(k.Hash).lease.Load() != nil {
+		if e.stripe(k.Hash).isReserved(k.Hash, false) {
 			continue
 		}
 		if err := setWithEviction(ctx, e, k); err != nil {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"math"
 	"slices"
 )
 
@@ -20,16 +19,14 @@ type candidate struct {
 	size  int64 // accounted bytes
 }
 
-// unknownDB marks a placeholder candidate that represents any key of a stripe that could not be sampled.
-const unknownDB = -1
-
-// evict deletes the best candidate for eviction, and reports false if there is none. If a long-running transaction
-// has leased (reserved) the key's stripe, evict cannot delete the key. It then lets the store exceed MaxMemory by
-// the key's size instead, and still reports true.
+// evict deletes the best candidate for eviction, and reports false if there is none. If a lease has reserved the
+// key's whole stripe, or all evictable keys are reserved, evict lets the store exceed MaxMemory by the size of a key
+// instead, and still reports true.
 func (v *evictor) evict(e *Engine, c *Config) bool {
 	if v.policy != c.Policy {
 		v.policy, v.pool = c.Policy, nil
 	}
+	defer func() { v.skipped = hold{} }()
 	for v.sample(e, c) > 0 {
 		for len(v.pool) > 0 {
 			last := len(v.pool) - 1
@@ -40,7 +37,7 @@ func (v *evictor) evict(e *Engine, c *Config) bool {
 			}
 		}
 	}
-	return false
+	return v.skipped.lease != nil && v.overdraft.add(c, v.skipped, e.meanEntrySize())
 }
 
 // sample offers about c.Samples keys to the candidate pool and returns the number examined. It visits stripes in
@@ -55,23 +52,27 @@ func (v *evictor) sample(e *Engine, c *Config) (seen int) {
 	return seen
 }
 
-// sampleStripe offers up to n keys of s to the candidate pool and returns the number examined.
+// sampleStripe offers up to n keys of s to the candidate pool and returns their number.
 func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
-	if v.overdraft.atLimit(c, s) {
+	s.lock()
+	defer s.unlock()
+	whole := s.wholeHolder() != nil
+	if whole && v.overdraft.atLimit(c, s) {
 		return 0
 	}
-	l, ok := s.tryLockMeta()
-	if !ok {
-		// A script is running in the stripe. Assume that the victim is there, as it is in a fair share of the samples.
-		v.offer(Key{DB: unknownDB, Hash: uint64(s.index) << s.eng.shift}, math.MaxInt64, s.eng.meanEntrySize())
-		return n
-	}
-	defer s.unlockMeta(l)
 	now := s.eng.evictionTime(c)
-	s.sample(c.Policy, n, func(sp *space, ent *Entry) {
-		v.offer(sp.keyOf(ent), c.evictionScore(s, ent, now), ent.Memory())
-		seen++
-	})
+	offer := func(sp *space, ent *Entry) (more bool) {
+		if k := sp.keyOf(ent); !whole && s.isReserved(k.Hash, false) {
+			v.skipped = holdOf(scope{s: s, hash: k.Hash})
+		} else {
+			v.offer(k, c.evictionScore(s, ent, now), ent.Memory())
+			seen++
+		}
+		return seen < n
+	}
+	if s.sample(c.Policy, n, offer); seen == 0 && s.reserved != nil {
+		s.allCandidates(c.Policy, offer)
+	}
 	return seen
 }
 
@@ -111,19 +112,15 @@ func (v *evictor) offer(k Key, score, size int64) {
 }
 
 // evictKey deletes the candidate x if it is still evictable and has not been accessed since it was sampled. If a
-// transaction has leased its stripe, evictKey instead adds its size to the overdraft (the allowed excess over
+// lease has reserved its whole stripe, evictKey instead adds its size to the overdraft (the allowed excess over
 // MaxMemory). It reports whether it did either.
 func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	s := e.stripe(x.hash)
 	s.lock()
-	if l := s.lease.Load(); l != nil {
-		s.unlock()
-		return v.overdraft.add(c, s, l, x.size)
-	}
 	tx := s.begin()
 	defer tx.End()
-	if x.id.db == unknownDB {
-		return false
+	if s.isReserved(x.hash, false) {
+		return s.wholeHolder() != nil && v.overdraft.add(c, holdOf(scope{s: s, hash: x.hash}), x.size)
 	}
 	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
 	ent := s.lookup(k)
@@ -137,7 +134,7 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 
 // sample calls fn with up to n random entries of the stripe, as candidates for eviction. Under a volatile policy it
 // picks only entries with a TTL.
-func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
+func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry) (more bool)) {
 	total := s.candidates(p)
 	if total <= n {
 		s.allCandidates(p, fn)
@@ -148,15 +145,15 @@ func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry)) {
 	}
 }
 
-// allCandidates calls fn with every entry of the stripe that policy p may evict.
-func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry)) {
+// allCandidates calls fn with every entry of the stripe that policy p may evict, until fn returns false.
+func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry) (more bool)) {
 	for _, sp := range s.spaces {
 		if sp.candidates(p) == 0 {
 			continue
 		}
 		for e := range sp.keys.all() {
-			if p.mayEvict(e) {
-				fn(sp, e)
+			if p.mayEvict(e) && !fn(sp, e) {
+				return
 			}
 		}
 	}

@@ -72,34 +72,49 @@ func (e *Engine) expire() int64 {
 }
 
 // expire deletes up to one batch of expired keys and fields. It returns the stripe's next expiration time, and
-// reports whether expired entries remain.
+// reports whether expired entries remain. It skips reserved keys, and then returns a time in the past.
 func (s *stripe) expire() (next int64, more bool) {
-	if !s.lockUnlessLeased() {
-		return s.eng.Now(), false // the stripe is leased; retry soon
-	}
+	s.lock()
 	tx := s.begin()
 	defer tx.End()
 	next = never
 	if s.eng.timer.off.Load() || s.eng.expiryPaused.Load() > 0 || s.eng.demoted {
 		return next, false
 	}
+	if s.wholeHolder() != nil {
+		return tx.Now(), false
+	}
 	left := expiryBatch
 	for _, sp := range s.spaces {
 		if sp == nil {
 			continue
 		}
-		for e, at := sp.nextExpiry(); e != nil; e, at = sp.nextExpiry() {
-			if at >= tx.expiryCutoff() {
-				next = min(next, at)
-				break
-			}
-			if left <= 0 {
-				return at, true
-			}
-			left -= tx.expireEntry(s, sp, e)
+		at, done := tx.expireSpace(s, sp, left)
+		if next, left = min(next, at), left-done; left <= 0 {
+			return next, true
 		}
 	}
 	return next, false
+}
+
+// expireSpace deletes expired keys and fields of sp until it has processed limit of them. It returns the next
+// expiration time, and the number processed.
+func (tx *Tx) expireSpace(s *stripe, sp *space, limit int) (next int64, done int) {
+	var reserved []*Entry // moved to the end of the heap meanwhile
+	e, next := sp.nextExpiry()
+	for ; e != nil && next < tx.expiryCutoff() && done < limit; e, next = sp.nextExpiry() {
+		if s.reserved != nil && s.isReserved(e.KeyHash(), false) {
+			reserved = append(reserved, e)
+			sp.setExpiry(e, 0, never)
+		} else {
+			done += tx.expireEntry(s, sp, e)
+		}
+	}
+	for _, e := range reserved {
+		sp.setExpiry(e, 0, e.dueAt())
+		next = min(next, e.dueAt())
+	}
+	return next, done
 }
 
 // expireEntry handles e, whose time in the expiry heap has passed, and returns the number of keys or fields that it
@@ -125,13 +140,13 @@ func (e *Engine) Overdue() (n int64) {
 	now := e.Now() + e.expiryOffset
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		l := s.lockMeta()
+		s.lock()
 		for _, sp := range s.spaces {
 			if sp != nil {
 				n += sp.overdue(0, now)
 			}
 		}
-		s.unlockMeta(l)
+		s.unlock()
 	}
 	return n
 }

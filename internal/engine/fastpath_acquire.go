@@ -69,7 +69,7 @@ func (e *Engine) acquire(ctx context.Context, k *Key, second uint32) ReadGuard {
 		if !s.gate.TryLockRaw() {
 			return ReadGuard{}
 		}
-		if s.gate.IsOpen() || s.lease.Load() != nil {
+		if s.gate.IsOpen() || s.isReserved(k.Hash, true) {
 			s.gate.Unlock()
 			return ReadGuard{}
 		}

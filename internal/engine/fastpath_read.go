@@ -16,10 +16,10 @@ import (
 //	reader   load version ▸ index word ▸ block ▸ copy the value ▸ same version? ▸ valid
 //	writer   lock ▸ version odd ▸ changes ▸ new view, if one is needed ▸ version even ▸ unlock
 //
-// The version is odd from the first change of a transaction until the stripe is unlocked, so no reader sees a
-// partial transaction. A reader falls back to the lock if the version is odd or has changed, or in any complex
-// case: a collection, a long string, or two keys with the same tag. It does not retry, because the writer may hold
-// the stripe for a long time.
+// The version is odd from the first change of a transaction until the stripe is unlocked and no lease can have
+// uncommitted changes in it, so no reader sees a partial transaction. A reader falls back to the lock if the version is
+// odd or has changed, or in any complex case: a collection, a long string, or two keys with the same tag. It does not
+// retry, because the writer may hold the stripe for a long time.
 //
 // Until the version has been validated, anything read may be garbage. Every length is therefore checked against the
 // bounds of its memory, which the view keeps from being freed.
@@ -84,6 +84,9 @@ func (s *stripe) endWrite() {
 	}
 	if s.moving {
 		s.updateView()
+	}
+	if s.reserved != nil && s.reserved.writers > 0 {
+		return // the stripe may have uncommitted changes
 	}
 	l := s.seqlock()
 	l.position, s.writing = s.seq, false
@@ -332,10 +335,8 @@ func (e *Engine) touchOptimistic(c *Config, db int, key string, hash uint64, old
 	if in == nil && !s.gate.TryLockRaw() {
 		return
 	}
-	if s.lease.Load() == nil {
-		if ent := s.lookup(Key{unsafe.Slice(unsafe.StringData(key), len(key)), hash, db}); ent != nil {
-			atomic.CompareAndSwapUint32(&ent.access, old, is)
-		}
+	if ent := s.lookup(Key{unsafe.Slice(unsafe.StringData(key), len(key)), hash, db}); ent != nil {
+		atomic.CompareAndSwapUint32(&ent.access, old, is)
 	}
 	if in != nil {
 		in.RUnlock(&s.gate, 0, 0)

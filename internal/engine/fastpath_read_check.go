@@ -12,10 +12,7 @@ const maxCheckedKeys = 64
 // checkSeqlock panics if packed strings were changed or moved without a call to beginWrite, which optimistic
 // readers would not detect. The invariants build calls it when the stripe is unlocked.
 func (s *stripe) checkSeqlock() {
-	if s.lease.Load() != nil {
-		return
-	}
-	if s.numKeys() > maxCheckedKeys {
+	if s.writing || s.numKeys() > maxCheckedKeys {
 		s.seqlock().fingerprint = 0
 		return
 	}

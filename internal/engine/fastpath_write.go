@@ -142,7 +142,7 @@ func (e *Engine) lockFast(ctx context.Context, k *Key, kind Kind, name event.Nam
 		return WriteGuard{}, nil
 	}
 	sp, logging := s.fastSpace(k.DB), e.Logging()
-	if sp == nil || s.observed(k) || e.blocksWrites() || !e.withinLimit() || logging && !e.journalAdmits() {
+	if sp == nil || s.isReserved(k.Hash, false) || s.observed(k) || e.blocksWrites() || !e.withinLimit() || logging && !e.journalAdmits() {
 		return s.decline()
 	}
 	_, old := sp.keys.find(k.B, k.Hash)
@@ -168,10 +168,10 @@ func (s *stripe) decline() (WriteGuard, *Entry) {
 	return WriteGuard{}, nil
 }
 
-// fastSpace returns the space of database db if the fast path may write to it, and otherwise nil. The caller must
-// hold the gate's mutex.
+// fastSpace returns the space of database db if the fast path may write to its unreserved keys, and otherwise nil. The
+// caller must hold the gate's mutex.
 func (s *stripe) fastSpace(db int) *space {
-	if s.gate.IsOpen() || s.lease.Load() != nil || db >= len(s.spaces) {
+	if s.gate.IsOpen() || db >= len(s.spaces) {
 		return nil
 	}
 	if sp := s.spaces[db]; sp != nil && sp.snapshot == nil {

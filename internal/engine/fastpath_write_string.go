@@ -197,7 +197,7 @@ func (e *Engine) tryLockAll(held []*stripe, pairs []Pair) (_ []*stripe, ok bool)
 			}
 			held = append(held, s)
 		}
-		if s.fastSpace(pairs[i].Key.DB) == nil || s.observed(&pairs[i].Key) {
+		if k := &pairs[i].Key; s.fastSpace(k.DB) == nil || s.isReserved(k.Hash, false) || s.observed(k) {
 			return held, false
 		}
 	}

@@ -125,7 +125,7 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 		},
 		"a lease": func(e *Engine) func() {
 			l, _ := e.Lease(t.Context())
-			require.NoError(t, l.Begin([]Key{k}, false))
+			require.NoError(t, l.Begin([]Key{k, h}, false))
 			return func() {
 				require.NoError(t, l.Rollback())
 				l.End()
@@ -194,9 +194,9 @@ func TestFastPathStaysEnabled(t *testing.T) {
 		"a watcher of another key in the stripe": func(e *Engine) {
 			require.NoError(t, e.Watch(ctx, new(Watch), keyIn(e, int(e.stripe(k.Hash).index))))
 		},
-		"a lease on another stripe": func(e *Engine) {
+		"a lease on another key in the stripe": func(e *Engine) {
 			l, _ := e.Lease(ctx)
-			require.NoError(t, l.Begin([]Key{{Hash: ^k.Hash}}, false))
+			require.NoError(t, l.Begin([]Key{{Hash: k.Hash + 1}}, false))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -21,10 +21,10 @@ func (tx *Tx) Len(db int) int64 {
 	return n
 }
 
-// DBSize returns the number of keys in db. A transaction of several commands locks all stripes, so that the result stays
-// valid until it ends. (DBSIZE)
+// DBSize returns the number of keys in db. A transaction of several commands locks all stripes, so that the result
+// stays valid until it ends. (DBSIZE)
 func (tx *Tx) DBSize(db int) (int64, error) {
-	if tx.multi {
+	if tx.multi != nil {
 		if err := tx.NeedAll(); err != nil {
 			return 0, err
 		}
@@ -54,11 +54,18 @@ func (tx *Tx) addKeys(db int, n int64) {
 	tx.addedKeys = true
 }
 
-// commitCounts adds the changes of tx in the given stripes to the engine's totals.
+// takeCounts moves the changes of tx in s to tx.added, so that unlocking s does not count them.
+func (tx *Tx) takeCounts(s *stripe) {
+	for db, sp := range s.spaces {
+		tx.addKeys(db, sp.takeUncounted())
+	}
+}
+
+// commitCounts adds the changes of tx, which has locked the given stripes, to the engine's totals.
 func (tx *Tx) commitCounts(stripes []*stripe) {
 	for _, s := range stripes {
-		for db := 0; s.moving && db < len(s.spaces); db++ {
-			tx.addKeys(db, s.spaces[db].takeUncounted())
+		if s.moving {
+			tx.takeCounts(s)
 		}
 	}
 	if !tx.addedKeys {

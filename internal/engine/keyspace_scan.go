@@ -77,7 +77,7 @@ func (tx *Tx) WithExpired(f func()) {
 func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*Entry)) (uint64, error) {
 	n := uint64(len(tx.eng.stripes))
 	i, inner := cursor%n, cursor/n
-	if err := tx.NeedStripe(int(i)); err != nil {
+	if err := tx.needForScan(tx.eng.all[i]); err != nil {
 		return 0, err
 	}
 	sp := tx.eng.stripes[i].space(db)
@@ -90,7 +90,7 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 			case !match(e.Key()):
 			case tx.visible(e):
 				fn(e)
-			default:
+			default: // if the key is reserved, the lookup waits and the step is repeated
 				expired = append(expired, KeyOf(tx.Copy(e.Key())).In(db))
 			}
 		})
@@ -105,6 +105,20 @@ func (tx *Tx) Scan(db int, cursor uint64, match func(key []byte) bool, fn func(*
 		return i + 1, nil
 	}
 	return 0, nil
+}
+
+// needForScan prepares the transaction for one step of a scan in s.
+//
+// A lease reserves all stripes at once, because it would otherwise block the first ones while it waits for each of the
+// others. A single command need not wait for leases that have only overwritten values, because it returns only names.
+func (tx *Tx) needForScan(s *stripe) error {
+	if tx.lease() != nil {
+		return tx.NeedAll()
+	}
+	if err := tx.lock(s); err != nil || tx.multi == nil && (s.reserved == nil || !s.reserved.moved) {
+		return err
+	}
+	return tx.NeedStripe(int(s.index))
 }
 
 // expireAll looks up each of the expired keys, which deletes them by lazy expiration.
@@ -127,7 +141,7 @@ func (tx *Tx) RandomEntry(db int) (*Entry, error) {
 		if tx.visible(e) {
 			return e, nil
 		}
-		if tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0 {
+		if tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0 || s.isShared(e.KeyHash()) {
 			return tx.randomLive(db)
 		}
 		k := s.space(db).keyOf(e)

@@ -45,7 +45,7 @@ func (l Libraries) with(x *Library) Libraries {
 	return slices.Insert(l, i, x)
 }
 
-// Libraries returns the function libraries, including uncommitted changes of a running transaction.
+// Libraries returns the committed function libraries.
 func (e *Engine) Libraries() Libraries {
 	if l := e.libraries.Load(); l != nil {
 		return *l
@@ -53,12 +53,20 @@ func (e *Engine) Libraries() Libraries {
 	return nil
 }
 
+// Libraries returns the function libraries, including the transaction's own changes.
+func (tx *Tx) Libraries() Libraries {
+	if tx.libraries != nil {
+		return *tx.libraries
+	}
+	return tx.eng.Libraries()
+}
+
 // PutLibrary stores l, replacing any library of the same name. It locks all stripes. (FUNCTION LOAD)
 func (tx *Tx) PutLibrary(l *Library) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
-	tx.setLibraries(tx.eng.Libraries().with(l))
+	tx.setLibraries(tx.Libraries().with(l))
 	tx.logEffect(Key{B: []byte(l.Name)}, effect.Library, nil, [][]byte{l.Source})
 	return nil
 }
@@ -68,7 +76,7 @@ func (tx *Tx) DropLibrary(name string) (bool, error) {
 	if err := tx.NeedAll(); err != nil {
 		return false, err
 	}
-	old := tx.eng.Libraries()
+	old := tx.Libraries()
 	i, ok := old.search(name)
 	if !ok {
 		return false, nil
@@ -80,7 +88,7 @@ func (tx *Tx) DropLibrary(name string) (bool, error) {
 
 // DropLibraries deletes all libraries. It locks all stripes if there are any. (FUNCTION FLUSH)
 func (tx *Tx) DropLibraries() error {
-	for _, l := range tx.eng.Libraries() {
+	for _, l := range tx.Libraries() {
 		if _, err := tx.DropLibrary(l.Name); err != nil {
 			return err
 		}
@@ -88,13 +96,17 @@ func (tx *Tx) DropLibraries() error {
 	return nil
 }
 
+// setLibraries makes l the function libraries when the transaction commits.
 func (tx *Tx) setLibraries(l Libraries) {
-	tx.phase |= editing
-	old := tx.eng.libraries.Swap(&l)
-	if tx.keepUndo {
-		tx.onUndo(func() { tx.eng.libraries.Store(old) })
-	}
+	tx.libraries = &l
 	tx.changes++
+}
+
+// commitLibraries publishes the transaction's changes to the function libraries.
+func (tx *Tx) commitLibraries() {
+	if tx.libraries != nil {
+		tx.eng.libraries.Store(tx.libraries)
+	}
 }
 
 func applyLibrary(tx *Tx, k Key, ef *effect.Effect) error {
@@ -126,7 +138,7 @@ func (e *Engine) mergeLibraries(src Libraries, keepExisting bool) error {
 	}
 	tx := e.beginAll(true)
 	for _, l := range src {
-		if keepExisting && e.Libraries().Find(l.Name) != nil {
+		if keepExisting && tx.Libraries().Find(l.Name) != nil {
 			continue
 		}
 		if err := tx.PutLibrary(l); err != nil {

@@ -72,8 +72,8 @@ func TestLibrariesAreImmutable(t *testing.T) {
 	require.True(t, was.Same(e.Libraries()))
 	tx := e.Begin(nil, true, true)
 	require.NoError(t, tx.PutLibrary(&Library{"b", nil}))
-	require.False(t, was.Same(e.Libraries()))
-	require.Same(t, was.Find("a"), e.Libraries().Find("a"))
+	require.False(t, was.Same(tx.Libraries()))
+	require.Same(t, was.Find("a"), tx.Libraries().Find("a"))
 	tx.Rollback()
 	require.True(t, was.Same(e.Libraries()))
 	change(t, e, func(tx *Tx) error {
@@ -83,4 +83,17 @@ func TestLibrariesAreImmutable(t *testing.T) {
 	})
 	require.Equal(t, "source of a", string(was.Find("a").Source))
 	require.Nil(t, e.Libraries().Find("a"))
+}
+
+func TestLibrariesChangeAtCommit(t *testing.T) {
+	e, l := newEngine(t, Options{}), &Library{Name: "lib", Source: []byte("source")}
+	change(t, e, func(tx *Tx) error { return tx.PutLibrary(l) })
+	tx := e.Begin(nil, true, true)
+	err := tx.DropLibraries()
+	own, others := tx.Libraries(), e.Libraries()
+	tx.Commit()
+	require.NoError(t, err)
+	require.Empty(t, own)
+	require.Equal(t, Libraries{l}, others)
+	require.Empty(t, e.Libraries())
 }

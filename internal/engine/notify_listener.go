@@ -84,14 +84,12 @@ func (e *Engine) ListenFor(ctx context.Context, f *EventFilter, listener Listene
 	}
 	sub := &subscription{f, listener}
 	replace(nil, sub)
-	for _, s := range e.all {
-		tx, err := e.beginOne(ctx, s)
-		if err != nil {
-			replace(sub, nil)
-			return nil, err
-		}
-		tx.unlock()
+	tx, err := e.begin(ctx, &plan{all: true, reader: true})
+	if err != nil {
+		replace(sub, nil)
+		return nil, err
 	}
+	tx.unlock()
 	return func() { replace(sub, nil) }, nil
 }
 

@@ -44,11 +44,14 @@ func (x *trackers) invalidate(key string, writer, self *Tracker) {
 	})
 }
 
-// TrackKeys records that t has read keys, so that it is notified of the next change to each. The transaction must
-// hold the keys. O(1) per key.
+// TrackKeys records that t has read keys, so that it is notified of the next change to each. It skips keys in stripes
+// that the transaction has not locked, which a command that failed early has not read. O(1) per key.
 func (tx *Tx) TrackKeys(t *Tracker, keys []Key) {
+	tx.relock()
 	for i := range keys {
-		tx.eng.stripe(keys[i].Hash).track(t, keys[i].B)
+		if s := tx.eng.stripe(keys[i].Hash); tx.holds(s) {
+			s.track(t, keys[i].B)
+		}
 	}
 }
 
@@ -149,9 +152,9 @@ func (e *Engine) TrimTracked(limit int64, self *Tracker) {
 	}
 	for n := excess(); n > 0; n = excess() {
 		s := &e.stripes[int(e.tracking.next.Add(1))%len(e.stripes)]
-		l := s.lockMeta()
+		s.lock()
 		s.trimTracked(min(n, trimBatch), self)
-		s.unlockMeta(l)
+		s.unlock()
 	}
 }
 
@@ -175,12 +178,12 @@ func (s *stripe) trimTracked(n int64, self *Tracker) {
 func (e *Engine) sweepTracked() {
 	for i := range e.stripes {
 		s := &e.stripes[i]
-		l := s.lockMeta()
+		s.lock()
 		if s.interest != nil {
 			s.sweepTracked()
 			s.dropIdleInterest()
 		}
-		s.unlockMeta(l)
+		s.unlock()
 	}
 }
 

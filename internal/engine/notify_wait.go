@@ -8,7 +8,7 @@ import (
 
 // Waiter is a caller that is blocked on keys that have no data for it yet, as in Redis's blocking commands. The
 // transaction that modifies a key serves the key's waiters in FIFO order, before any other caller can see the key.
-// The exception is a waiter that also needs a key that another transaction has leased. It is served when that lease ends.
+// The exception is a waiter that also needs a key that a lease has reserved. It is served when that lease ends.
 type Waiter struct {
 	Keys         []Key // keys to wait for; the waiter owns their bytes
 	ExtraKeys    []Key // other keys that Try touches, such as BLMOVE's destination
@@ -67,15 +67,15 @@ func (w *Waiter) CommitPoint() CommitPoint { return w.commitPoint }
 // running user code.
 func (e *Engine) Cancel(w *Waiter) bool {
 	s := e.stripe(w.Keys[0].Hash) // a transaction that serves w holds this stripe too
-	l := s.lockMeta()
+	s.lock()
 	first := !w.finished
 	w.finished = true
-	s.unlockMeta(l)
+	s.unlock()
 	if first {
 		w.retire(e, func(s *stripe, dequeue func()) {
-			l := s.lockMeta()
+			s.lock()
 			dequeue()
-			s.unlockMeta(l)
+			s.unlock()
 		})
 	}
 	return first
@@ -178,18 +178,24 @@ func (tx *Tx) attempt(w *Waiter) {
 	close(w.done)
 }
 
-// canServe reports whether the transaction holds all keys that the blocked command w can touch.
+// canServe reports whether the transaction has locked all keys that the blocked command w can touch, and no lease has
+// reserved them.
 func (tx *Tx) canServe(w *Waiter) bool {
-	return !slices.ContainsFunc(w.stripes, func(s *stripe) bool { return !tx.holds(s) })
+	unavailable := func(k Key) bool {
+		s := tx.eng.stripe(k.Hash)
+		return !tx.holds(s) || s.isReserved(k.Hash, false)
+	}
+	return !slices.ContainsFunc(w.Keys, unavailable) && !slices.ContainsFunc(w.ExtraKeys, unavailable)
 }
 
 // serveDeferred retries the blocked command w, which the transaction that changed one of its keys could not do: another
-// key of w was leased, or the change was an expiration or eviction, which locks only one stripe. serveDeferred runs in
-// its own goroutine. It serves earlier deferred waiters of the same keys first, because goroutines run in any order.
+// key of w was reserved, or the change was an expiration or eviction, which locks only one stripe. serveDeferred runs
+// in its own goroutine. It serves earlier deferred waiters of the same keys first, because goroutines run in any order.
 func (e *Engine) serveDeferred(w *Waiter) {
-	tx, err := e.BeginCtx(context.Background(), slices.Concat(w.Keys, w.ExtraKeys), false, false)
+	keys := slices.Concat(w.Keys, w.ExtraKeys)
+	tx, err := e.BeginCtx(context.Background(), keys, false, false)
 	for err == nil && slices.ContainsFunc(w.Keys, func(k Key) bool { return tx.lockWaiterKeys(e.stripe(k.Hash), k) != nil }) {
-		tx, err = tx.RestartCtx(context.Background())
+		tx, err = tx.RestartCtx(context.Background(), keys...)
 	}
 	if err != nil {
 		return

@@ -102,10 +102,10 @@ func (e *Engine) BlockingKeys() (all, wakeOnDelete int64) {
 }
 
 // lockWaiterKeys locks every key that the commands blocked on k can touch, so that they can run at commit. It must
-// be called before k is changed, because locking may require the transaction to restart. It skips the stripes that
-// another transaction has leased; a command that needs one of those runs later, in serveDeferred.
+// be called before k is changed, because locking may require the transaction to restart. It does not wait for
+// reserved keys; a command that needs one of those runs later, in serveDeferred. A lease calls lockServedKeys instead.
 func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
-	if !s.interest.hasWaiters() || tx.serving {
+	if !s.interest.hasWaiters() || tx.serving || tx.lease() != nil {
 		return nil
 	}
 	q := s.interest.waiters[keyID{k.DB, string(k.B)}]
@@ -113,6 +113,18 @@ func (tx *Tx) lockWaiterKeys(s *stripe, k Key) error {
 		return nil
 	}
 	return tx.lockQueueKeys(q, map[*waitQueue]bool{})
+}
+
+// lockServedKeys is like lockWaiterKeys for all keys that the transaction has changed. A lease calls it before it
+// commits, because it can still unlock its stripes to try again.
+func (tx *Tx) lockServedKeys() error {
+	seen := map[*waitQueue]bool{}
+	for _, t := range tx.modified {
+		if err := tx.lockQueueKeys(t.s.queue(t.id), seen); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // lockQueueKeys locks the stripes that the blocked commands in q need. Those commands can unblock others, so it
@@ -127,15 +139,13 @@ func (tx *Tx) lockQueueKeys(q *waitQueue, seen map[*waitQueue]bool) error {
 	}
 	for n := q.first; n != nil; n = n.next {
 		for _, s := range n.w.stripes {
-			if _, err := tx.growUnlessLeased(s); err != nil {
+			if err := tx.lock(s); err != nil {
 				return err
 			}
 		}
 		for _, k := range n.w.ExtraKeys {
-			if s := tx.eng.stripe(k.Hash); tx.holds(s) {
-				if err := tx.lockQueueKeys(s.queue(idOf(k)), seen); err != nil {
-					return err
-				}
+			if err := tx.lockQueueKeys(tx.eng.stripe(k.Hash).queue(idOf(k)), seen); err != nil {
+				return err
 			}
 		}
 	}
@@ -147,10 +157,8 @@ func (tx *Tx) lockNeeds(needs *waitNeeds, seen map[*waitQueue]bool) error {
 		if n == 0 {
 			continue
 		}
-		if held, err := tx.growUnlessLeased(tx.eng.all[i]); err != nil {
+		if err := tx.lock(tx.eng.all[i]); err != nil {
 			return err
-		} else if !held {
-			continue
 		}
 		for _, q := range tx.eng.stripes[i].queuesOf(needs.extra[i]) {
 			if err := tx.lockQueueKeys(q, seen); err != nil {

@@ -34,7 +34,7 @@ func (e *Engine) Watch(ctx context.Context, w *Watch, keys ...Key) error {
 		if w.contains(k) {
 			continue
 		}
-		tx, err := e.BeginKeyCtx(ctx, k)
+		tx, err := e.beginKey(ctx, k.Hash, true)
 		if err != nil {
 			return err
 		}
@@ -82,12 +82,12 @@ func (tx *Tx) isExpired(s *stripe, k Key) bool {
 func (e *Engine) Unwatch(w *Watch) {
 	for i, k := range w.keys {
 		s := e.stripe(k.Hash)
-		l := s.lockMeta()
+		s.lock()
 		if x := w.items[i]; x.at >= 0 {
 			s.interest.unwatch(idOf(k), x)
 		}
 		s.dropIdleInterest()
-		s.unlockMeta(l)
+		s.unlock()
 	}
 	w.keys, w.items, w.ids = nil, nil, nil
 	w.dirty.Store(false)

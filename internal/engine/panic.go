@@ -140,9 +140,9 @@ func (c *WriteGuard) Cancel() {
 	c.s = nil
 }
 
-// inspect calls f with exclusive access to the stripe, and unlocks it even if f panics. It does not wait for a
-// transaction that is running user code, so f must neither change keys nor expose uncommitted ones; see lockMeta.
+// inspect calls f with the stripe locked, and unlocks it even if f panics. See stripe.lock.
 func (s *stripe) inspect(f func()) {
-	defer s.unlockMeta(s.lockMeta())
+	s.lock()
+	defer s.unlock()
 	f()
 }

@@ -11,8 +11,8 @@ import (
 // access and delete no expired key. They lock one stripe at a time, for a bounded amount of work. Their callbacks run
 // under that lock: they must be brief, must not use the engine, and must copy the data that they retain.
 
-// ErrLeased is returned by Peek and PeekScan if a running transaction has leased (reserved) the stripe, whose keys may
-// therefore have uncommitted changes.
+// ErrLeased is returned by Peek and PeekScan if a running transaction has reserved a key that they would read, which
+// may therefore have uncommitted changes.
 var ErrLeased = errors.New("reside: the key is locked by a running transaction")
 
 const (
@@ -23,13 +23,20 @@ const (
 
 // peek calls f with the keys of database db in s, unless there are none.
 func (s *stripe) peek(db int, f func(*index)) error {
+	return scope{s: s, whole: true, shared: true}.peek(db, f)
+}
+
+// peek is like stripe.peek, but f may read only the keys in c.
+func (c scope) peek(db int, f func(*index)) error {
+	s := c.s
 	if err := s.eng.Err(); err != nil {
 		return err
 	}
-	if !s.lockUnlessLeased() {
+	if s.lock(); c.conflict(nil) != nil {
+		s.unlock()
 		ctx, cancel := context.WithTimeout(context.Background(), peekTimeout)
 		defer cancel()
-		if s.lock(); s.eng.awaitLeases(ctx, []*stripe{s}, false) != nil {
+		if c.await(ctx) != nil {
 			return ErrLeased
 		}
 	}
@@ -56,7 +63,7 @@ func (e *Entry) KeyHash() uint64 {
 // Peek calls fn with an unexpired entry of db whose key has the given hash, if there is one.
 func (e *Engine) Peek(db int, hash uint64, fn func(*Entry)) error {
 	cutoff := e.ExpiryCutoff()
-	return e.stripe(hash).peek(db, func(x *index) {
+	return e.keyScope(hash, true).peek(db, func(x *index) {
 		for at := x.words.First(hash); at.Found(); at = x.words.Next(at, hash) {
 			if ent := x.entry(at.Ref()); ent.KeyHash() == hash && ent.liveAt(cutoff) {
 				fn(ent)
@@ -95,8 +102,8 @@ func (e *Engine) PeekScan(db int, cursor uint64, fn func(at uint64, ent *Entry))
 //
 // The sample has about limit short strings and limit other entries. A few large keys can use most of the memory, so
 // fn is called for all collections and long strings: with weight 1 for those that use at least 1/limit of the engine's
-// memory, and with weight 0 for smaller ones that are not in the sample. Sample skips leased stripes and returns the
-// fraction of stripes that it has read.
+// memory, and with weight 0 for smaller ones that are not in the sample. Sample skips the stripes that may have
+// uncommitted changes, and returns the fraction of stripes that it has read.
 func (e *Engine) Sample(ctx context.Context, db, limit int, fn func(ent *Entry, weight float64)) (read float64, err error) {
 	quota, large := min(max(limit/len(e.stripes), 1), sampleBatch), e.Memory()/int64(limit)
 	for _, s := range e.all {

@@ -148,6 +148,7 @@ func (r *Recovery) run(rec Record) error {
 		return err
 	}
 	j.seq++
+	tx.commitLibraries()
 	tx.reset()
 	tx.ResetArena()
 	if r.records++; r.records%compactEvery == 0 {

@@ -127,7 +127,7 @@ func (e *Engine) takeSnapshot(ctx context.Context, onSnapshot func(*Tx)) (c *Sna
 			<-e.snapshotSem
 		}
 	}()
-	tx, err := e.begin(ctx, nil, true, false)
+	tx, err := e.begin(ctx, &plan{all: true})
 	if err != nil {
 		return nil, err
 	}

@@ -76,11 +76,11 @@ func (img *preimage) lock() (unlock func()) {
 		if s == nil {
 			return func() {}
 		}
-		l := s.lockMeta()
+		s.lock()
 		if s == img.home.Load() {
-			return func() { s.unlockMeta(l) }
+			return s.unlock
 		}
-		s.unlockMeta(l)
+		s.unlock()
 	}
 }
 

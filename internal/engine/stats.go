@@ -8,15 +8,15 @@ type Stats struct {
 	LazyFreed        int64 // see Tx.CountLazyFreed
 }
 
-// Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not block on a stripe
-// that is leased to a running transaction function.
+// Stats returns the sum of the counters of all stripes, which it reads one at a time. It does not wait for scripts or
+// user transactions.
 func (e *Engine) Stats() Stats {
 	t := Stats{Waiting: e.waiting.Load(), LazyFreed: e.freed.Load()}
 	t.addOptimisticReads(e)
 	for _, s := range e.all {
-		l := s.lockMeta()
+		s.lock()
 		t.add(&s.stats)
-		s.unlockMeta(l)
+		s.unlock()
 	}
 	return t
 }

@@ -1,9 +1,7 @@
 package engine
 
 import (
-	"context"
 	"math/rand/v2"
-	"sync/atomic"
 
 	"github.com/residedb/reside/internal/base/invariants"
 	"github.com/residedb/reside/internal/ds/slab"
@@ -25,14 +23,14 @@ type stripe struct {
 
 	spaces   []*space // indexed by database; nil until the database has a key here
 	eng      *Engine
-	interest *interest             // watchers and waiters, nil while there are none
-	lease    atomic.Pointer[Lease] // the lease that reserves the stripe for user code, or nil
+	interest *interest     // watchers and waiters, nil while there are none
+	reserved *reservations // nil while no key is reserved or waited for
 	index    int32
 
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	rng        *rand.Rand
 	contention bravo.Contention
-	requests   requestQueue // the callers that wait for a lease
+	idleTable  *reservations // the memory for reserved
 }
 
 // A space holds the keys of one database in one stripe. FLUSHDB and SWAPDB move spaces, not entries.
@@ -52,53 +50,29 @@ type space struct {
 	fieldTTLs int64 // number of hashes that have fields with a TTL
 }
 
-// lock locks the stripe exclusively. It does not check whether a long-running transaction has leased (reserved) the
-// stripe.
+// lock locks the stripe exclusively. It does not wait for leases, so the caller must neither change reserved keys nor
+// expose uncommitted ones.
 func (s *stripe) lock() {
 	if out := s.gate.Lock(); out != nil {
 		s.collectReaders(out)
 	}
 }
 
-// lockUnlessLeased locks the stripe and reports true, unless a long-running transaction has leased (reserved) it.
-// It is for work that can be retried later.
-func (s *stripe) lockUnlessLeased() bool {
+// leaseSpins is the number of times that lockSpinning tries the lock, which takes about a microsecond.
+const leaseSpins = 400
+
+// lockSpinning is like lock for a lease. sync.Mutex does not spin while other goroutines are runnable. A lease that
+// parked behind them would keep its keys meanwhile, and make the next transactions wait in turn.
+func (s *stripe) lockSpinning() {
+	for range leaseSpins {
+		if s.gate.TryLockRaw() {
+			if s.gate.IsOpen() {
+				s.collectReaders(s.gate.Revoke())
+			}
+			return
+		}
+	}
 	s.lock()
-	if s.lease.Load() == nil {
-		return true
-	}
-	s.unlock()
-	return false
-}
-
-// tryLockMeta gives the caller exclusive access to the stripe, as lockMeta does, even if a long-running transaction
-// has leased it. It reports false instead of waiting if that transaction is executing a command. On success the
-// caller must pass l to unlockMeta.
-func (s *stripe) tryLockMeta() (l *Lease, ok bool) {
-	for {
-		s.lock()
-		if l = s.lease.Load(); l == nil {
-			return nil, true
-		}
-		s.unlock()
-		if !l.mu.TryLock() {
-			return nil, false
-		}
-		if s.lease.Load() == l {
-			return l, true
-		}
-		l.mu.Unlock()
-	}
-}
-
-// awaitLease waits until the transaction that has leased (reserved) the stripe, if any, releases it, or until ctx
-// is done.
-func (s *stripe) awaitLease(ctx context.Context) error {
-	tx, err := s.eng.beginOne(ctx, s)
-	if err == nil {
-		tx.unlock()
-	}
-	return err
 }
 
 // tryLock tries to lock the stripe exclusively, and reports whether it succeeded. The caller may hold other
@@ -112,7 +86,7 @@ func (s *stripe) tryLock() bool {
 }
 
 func (s *stripe) unlock() {
-	if s.lease.Load() == nil && s.writing { // a lease's holder writes s.writing without this lock
+	if s.writing {
 		s.endWrite()
 	}
 	if invariants.Enabled && !s.eng.failed.Load() {

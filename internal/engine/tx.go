@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"slices"
 	"unsafe"
 
 	"github.com/residedb/reside/internal/base/invariants"
@@ -28,9 +29,13 @@ type Tx struct {
 	modified   []touch
 	listeners  *listeners // nil if there are none
 	shared     *sharedTx  // set if the transaction holds a shared lock
-	want       *stripe    // the stripe that grow failed to lock
+	multi      *multiTx   // set if the transaction may run several commands
+	conflicts  []scope    // the reserved keys that the transaction has failed to get
+	want       *stripe    // the stripe that the transaction failed to lock
 	wantAll    bool       // NeedAll failed, so the restart locks all stripes
-	multi      bool       // the transaction may run several commands, as EXEC, a script or user code does
+	flushAll   bool       // see MarkFlushAll
+	wantLease  bool       // see WantsLease
+	restarts   uint8      // see maxKeyRestarts
 	addedKeys  bool       // added has changed
 	skipStats  bool       // lookups count as neither hits nor misses
 	tracker    *Tracker   // the client's tracker, or nil
@@ -40,19 +45,20 @@ type Tx struct {
 	events   []Event // queued for delivery at commit
 	arena    arena   // scratch memory for results
 
-	added []int64 // keys added to each database, if addedKeys is set; see commitCounts
+	libraries *Libraries // nil unless the transaction has changed them
+	added     []int64    // keys added to each database, if addedKeys is set; see commitCounts
 
-	_ [56]byte // pads the stripe to whole cache lines
+	_ [24]byte // pads the stripe to whole cache lines
 }
 
 // flags holds the transaction state that is reset when a transaction begins.
 type flags struct {
-	all       bool // every stripe is held
+	all       bool // the transaction has all keys
+	reader    bool // the transaction only reads, and may share its keys with leases that do
 	replaying bool // applying effects, so keys expire only through explicit deletions
 	keepUndo  bool
 	logging   bool       // a journal is attached
 	flushed   bool       // all keys may have changed
-	flushAll  bool       // see MarkFlushAll
 	serving   bool       // serving waiters, whose keys are all locked already
 	phase     phase      // the steps in progress; see Interrupted
 	isNew     bool       // the current mutator's key did not exist
@@ -163,7 +169,8 @@ func (tx *Tx) LookupNoEffects(k Key) (*Entry, error) {
 //
 // A primary deletes an expired entry. A read-only replica only hides it. A writable replica, or an engine with
 // paused expiration, deletes it if edited is true and hides it otherwise. A transaction that replays a primary's
-// changes gets the expired entry, because the primary logs every deletion explicitly.
+// changes gets the expired entry, because the primary logs every deletion explicitly. A key that a lease has
+// reserved for reading is only hidden.
 func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 	e := s.lookup(k)
 	if e == nil && tx.eng.Partial() {
@@ -176,7 +183,7 @@ func (tx *Tx) lookupLive(s *stripe, k Key, edited bool) (*Entry, error) {
 		return e, nil
 	}
 	switch {
-	case tx.eng.readOnly(), !edited && (tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0):
+	case tx.eng.readOnly(), !edited && (tx.eng.replica.Load() || tx.eng.expiryPaused.Load() > 0), s.isShared(k.Hash):
 	case tx.shared != nil:
 		return nil, ErrRestart
 	default:
@@ -202,10 +209,13 @@ func (tx *Tx) deleteExpired(s *stripe, k Key, e *Entry) {
 
 // CanWriteBack reports whether a read command may modify a value in order to cache a computed result, as PFCOUNT
 // does. It always reports true for a transaction that replays a primary's commands. Otherwise it reports false if
-// the transaction holds a shared lock, if the engine is a replica, or if writes are currently paused, delayed, or
+// the transaction may share the key, if the engine is a replica, or if writes are currently paused, delayed, or
 // rejected because of a disk error.
 func (tx *Tx) CanWriteBack() bool {
 	e := tx.eng
+	if tx.reader && slices.ContainsFunc(tx.held, func(s *stripe) bool { return s.reserved != nil }) {
+		return false
+	}
 	return tx.replaying || tx.shared == nil && !e.replica.Load() && e.expiryPaused.Load() == 0 && e.diskErr.Load() == nil && !e.MustWaitToWrite()
 }
 
@@ -224,6 +234,9 @@ func (tx *Tx) edit(k Key, kind Kind) (*stripe, *Entry, error) {
 	s, err := tx.need(k.Hash)
 	if err != nil {
 		return nil, nil, err
+	}
+	if invariants.Enabled && s.isShared(k.Hash) && tx.reader {
+		panic("engine: attempt to modify a key that is reserved for reading")
 	}
 	e, err := tx.lookupLive(s, k, true)
 	if err != nil {

@@ -115,6 +115,7 @@ func (tx *Tx) Commit() (m CommitPoint) {
 
 // seal assigns the transaction its sequence number, writes its record to the journal, and delivers its events.
 func (tx *Tx) seal() {
+	tx.commitLibraries()
 	tx.assignSeq()
 	tx.deliverEvents()
 }
@@ -197,6 +198,9 @@ func (tx *Tx) reset() {
 	}
 	if len(tx.events) != 0 {
 		tx.events = resetSlice(tx.events)
+	}
+	if tx.libraries != nil {
+		tx.libraries = nil
 	}
 	tx.changes, tx.removals, tx.flushed, tx.mode = 0, 0, false, reading
 }

@@ -284,12 +284,12 @@ func (e *Engine) Position() int64 {
 // their commits separately, so it adds their counts to the last number that was assigned.
 func (e *Engine) sumCommits() (n int64) {
 	for i, s := range e.all {
-		l := s.lockMeta()
+		s.lock()
 		if i == 0 {
 			n = e.journal.seq
 		}
 		n += s.commits
-		s.unlockMeta(l)
+		s.unlock()
 	}
 	return n
 }

@@ -3,248 +3,261 @@ package engine
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
 
-// Lease is a transaction that reserves its stripes while user code runs, for an unbounded time. No stripe is locked
-// meanwhile; instead each stripe points to the lease:
+// Lease is a transaction that reserves its keys while user code runs, for an unbounded time. It locks stripes only for
+// each command, and for the commit:
 //
-//	Begin ▸ code ▸ Enter, op, Leave ▸ code ▸ Enter, op, Leave ▸ code ▸ Commit
+//	Begin ▸ code ▸ Enter, op, Leave ▸ code ▸ Enter, op, Leave ▸ code ▸ Claim, Commit
 //
-// A caller that needs a leased stripe waits until the lease releases it or the caller's context is done. Operations
-// that neither change nor expose keys (see stripe.lockMeta) take the lease's mutex instead of the stripe's lock.
-// Statistics can therefore be read, snapshots visited and waits canceled even if user code never returns.
+// Commands change the data in place, with an undo log. A caller that needs a reserved key waits until the lease
+// releases it or the caller's context is done. All other keys remain available, even if user code never returns.
 //
-// The lock ordering is the lease's mutex first, then the stripes in ascending order. No goroutine waits for a lease
-// while it holds a lock.
+// The lock ordering is the lease's mutex first, then the stripes in ascending order. No goroutine waits for a
+// reservation while it holds a lock.
 type Lease struct {
-	eng    *Engine
-	ctx    leaseContext // the caller's context, which cancels every wait
-	ticket uint64       // see request
-	ended  atomic.Bool
+	eng      *Engine
+	ctx      leaseContext // the caller's context, which cancels every wait
+	ticket   uint64       // see claimant
+	ended    atomic.Bool
+	releases atomic.Uint32 // the number of times that the lease has released its keys
 
-	mu  sync.Mutex // guards the contents of the leased stripes, and the fields below
-	tx  *Tx        // nil while no stripes are leased
-	err error      // the reason why the lease cannot continue
-
+	mu       sync.Mutex    // guards the fields below
+	tx       *multiTx      // nil outside a transaction
+	revoked  bool          // Close has rolled the transaction back
 	longDone chan struct{} // closed by LongTx.End; nil unless a slow script runs
 }
 
-// leaseKey is the context key under which user code's context carries its lease.
-type leaseKey struct{ e *Engine }
-
-// Lease returns a new Lease, with which a transaction can reserve stripes while user code runs. It holds no stripes
-// yet. The returned context is for that user code: CheckBegin uses it to detect calls that did not join the
-// transaction. The caller must call End.
-func (e *Engine) Lease(ctx context.Context) (*Lease, context.Context) {
-	l := new(Lease)
-	return l, l.Init(ctx, e)
-}
-
-// Init is like [Engine.Lease] for a zero Lease that the caller has allocated.
-func (l *Lease) Init(ctx context.Context, e *Engine) context.Context {
-	e.slowPath.Add(1)
-	l.eng, l.ctx, l.ticket = e, leaseContext{ctx, l}, e.newTicket()
-	return &l.ctx
-}
-
-// leaseContext is a context whose value for leaseKey is its lease. It is part of the Lease, which saves the allocation
-// of context.WithValue.
-type leaseContext struct {
-	context.Context
-	lease *Lease
-}
-
-// Value implements context.Context.
-func (c *leaseContext) Value(key any) any {
-	if key == (leaseKey{c.lease.eng}) {
-		return c.lease
-	}
-	return c.Context.Value(key)
-}
-
-// End ends the lease, which must not hold any stripes.
-func (l *Lease) End() {
-	if !l.ended.Swap(true) {
-		l.eng.slowPath.Add(-1)
-	}
-}
-
-// InTx reports whether ctx is the context of user code in a transaction that is still running; see Engine.Lease.
-func (e *Engine) InTx(ctx context.Context) bool {
-	if e.slowPath.Load() == 0 {
-		return false
-	}
-	l, _ := ctx.Value(leaseKey{e}).(*Lease)
-	return l != nil && !l.ended.Load()
-}
-
-// WithoutTx returns a context with the values of ctx that is not in a transaction, for work that the transaction
-// starts but does not wait for.
-func (e *Engine) WithoutTx(ctx context.Context) context.Context {
-	if !e.InTx(ctx) {
-		return ctx
-	}
-	return context.WithValue(ctx, leaseKey{e}, (*Lease)(nil))
-}
-
-// CheckBegin returns an error if a new operation must not start. That is so if the engine is closed or disabled, or
-// if ctx comes from the callback of a transaction that is still running. The latter happens when code inside Update
-// uses a key's handle without binding it to the transaction with In(tx). In the common case CheckBegin costs one
-// atomic load.
-func (e *Engine) CheckBegin(ctx context.Context) error {
-	if e.slowPath.Load() == 0 {
-		return nil
-	}
-	return e.checkBeginSlow(ctx)
-}
-
-func (e *Engine) checkBeginSlow(ctx context.Context) error {
-	switch {
-	case e.closed.Load():
-		return e.Err()
-	case e.InTx(ctx):
-		return ErrInTx
-	}
-	return e.disabledErr
-}
-
-// Disable makes CheckBegin reject every call with err. It is for an engine that is only a placeholder for remote
-// data, and must be called before the engine is used.
-func (e *Engine) Disable(err error) {
-	e.disabledErr = err
-	e.slowPath.Add(1)
-}
-
-// Begin starts the lease's transaction on the stripes of keys, or on all stripes if all is set.
-func (l *Lease) Begin(keys []Key, all bool) error {
-	var local [16]*stripe
-	set := local[:0]
-	if all {
-		set = l.eng.all
-	} else {
-		l.eng.prefetchKeys(keys)
-		set = sortStripes(l.eng.stripesOf(set, keys))
-	}
-	return l.begin(set, all, 0)
-}
-
-// begin leases the stripes in set and starts a transaction on them. The parameter now is the transaction's time in
-// Unix milliseconds, or 0 to use the clock.
-func (l *Lease) begin(set []*stripe, all bool, now int64) error {
+// Begin starts the lease's transaction and reserves keys. If shared is set, the transaction must not change anything,
+// and shares its keys with other readers.
+func (l *Lease) Begin(keys []Key, shared bool) error {
+	l.eng.prefetchKeys(keys)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.take(set); err != nil {
-		return err
+	m := l.open(shared)
+	if len(keys) == 0 || m.reserveUncontended(keys) {
+		return nil
 	}
-	l.tx = beginHeld(set, all, true)
-	l.tx.now = now
-	return nil
+	var local [8]scope
+	return l.reserveFirst(l.eng.appendScopes(local[:0], keys, false, shared))
 }
 
-// take leases all stripes in set, which must be in lock order, or none of them on error. l.mu must be held. It is
-// released while waiting, so that other goroutines can use lockMeta on l's stripes.
-func (l *Lease) take(set []*stripe) error {
-	var r *request
-	var err error
-	if lockStripes(set); contended(set) {
-		r = &request{ticket: l.ticket, long: true, holding: l.tx != nil}
-		if err = l.await(r, set); r.holding {
-			err = cmp.Or(l.check(), err)
+// open starts a transaction that has no keys yet. l.mu must be held.
+func (l *Lease) open(shared bool) *multiTx {
+	m := l.eng.newMultiTx()
+	l.tx, m.lease, m.tx.reader, m.unlocked, m.stripes = m, l, shared, true, m.stripes[:0]
+	return m
+}
+
+// reserveFirst reserves the first keys of the transaction, and ends the transaction on error. l.mu must be held.
+func (l *Lease) reserveFirst(scopes []scope) error {
+	m := l.tx
+	err := l.lockAll(context.Background(), scopes)
+	if l.tx == m {
+		if m.unlockStripes(); err != nil {
+			l.tx, m.lease = nil, nil
+			m.free()
 		}
 	}
-	if err = cmp.Or(err, l.eng.Err()); err == nil {
-		for _, s := range set {
-			s.lease.Store(l)
-		}
-	}
-	if r != nil {
-		r.leave(set)
-	}
-	unlockStripes(set)
 	return err
 }
 
-// await calls r.wait without l.mu.
-func (l *Lease) await(r *request, set []*stripe) error {
-	for r.blocker(set) >= 0 {
-		l.mu.Unlock()
-		err := r.wait(l.ctx.Context, set)
-		if !l.mu.TryLock() { // for the lock order
-			unlockStripes(set)
-			l.mu.Lock()
-			lockStripes(set)
-		}
-		if err != nil {
-			return err
+// EnterKey reserves k, locks its stripe, and returns the transaction, with which the caller may run one command until
+// Leave. It fails if the transaction has ended, the engine is closed, or ctx or the lease's context is done while
+// another lease holds k. It returns ErrRestart if waiting for that lease could deadlock.
+func (l *Lease) EnterKey(ctx context.Context, k *Key) (*Tx, error) {
+	if l.mu.Lock(); !l.running() {
+		return nil, l.stopped()
+	}
+	m := l.tx
+	s := l.eng.stripe(k.Hash)
+	m.oneCommand = true
+	if m.lockStripe(s); !s.reserved.heldBy(l, k.Hash, m.tx.reader) {
+		m.addStripe(s)
+		if err := l.reserve(ctx, []scope{{s: s, hash: k.Hash, shared: m.tx.reader}}); err != nil {
+			return l.entered(err)
 		}
 	}
-	return nil
+	m.last, m.hasLast = k.Hash, true
+	return &m.tx, nil
 }
 
-// Enter locks the lease and returns its transaction, which the caller may use until Leave. It fails if the
-// transaction has ended or the engine was closed meanwhile.
-func (l *Lease) Enter() (*Tx, error) {
-	l.mu.Lock()
-	if l.tx != nil && l.err == nil && !l.eng.failed.Load() {
-		return l.tx, nil
+// Enter is like EnterKey for any number of keys, or for all keys if all is set. It locks the stripes of all keys that
+// the lease has reserved, so the caller may use those too. If script is set, the caller may run several commands.
+func (l *Lease) Enter(ctx context.Context, keys []Key, all, script bool) (*Tx, error) {
+	if l.mu.Lock(); !l.running() {
+		return nil, l.stopped()
 	}
-	err := cmp.Or(l.check(), l.eng.Failure())
-	l.mu.Unlock()
-	return nil, err
+	var local [4]scope
+	scopes := l.eng.appendScopes(local[:0], keys, all, l.tx.tx.reader)
+	if len(scopes) == 0 && len(l.tx.reserved) == 0 {
+		scopes = append(scopes, l.eng.all[0].emptyScope()) // so that Close and Attach find the lease
+	}
+	l.tx.oneCommand = !script
+	return l.entered(l.lockAll(ctx, scopes))
+}
+
+// running reports whether the transaction can continue. l.mu must be held.
+func (l *Lease) running() bool { return l.tx != nil && !l.eng.failed.Load() }
+
+// stopped unlocks l.mu, and returns the reason why the transaction cannot continue.
+func (l *Lease) stopped() error {
+	defer l.mu.Unlock()
+	return cmp.Or(l.check(), l.eng.Failure())
+}
+
+// entered returns the results of Enter, whose reservations have ended with err.
+func (l *Lease) entered(err error) (*Tx, error) {
+	if err != nil {
+		l.Leave()
+		return nil, err
+	}
+	return &l.tx.tx, nil
 }
 
 // check returns an error if the lease's transaction has ended or been revoked. l.mu must be held.
 func (l *Lease) check() error {
-	if l.err == nil && l.tx == nil {
+	switch {
+	case l.revoked:
+		return ErrClosed
+	case l.tx == nil:
 		return ErrTxDone
 	}
-	return l.err
+	return nil
 }
 
-// Leave unlocks the lease after Enter.
-func (l *Lease) Leave() { l.mu.Unlock() }
+// Leave unlocks the stripes after Enter or EnterKey.
+func (l *Lease) Leave() {
+	if m := l.tx; m != nil {
+		m.unlockStripes()
+		m.tx.ResetArena()
+	}
+	l.mu.Unlock()
+}
 
-// grow leases the stripe s and adds it to l's transaction. It returns ErrRestart if it would have to wait and that is
-// unsafe: see request.mustRestart. A slow script (a LongTx) never waits, because its lease could be revoked meanwhile.
-func (l *Lease) grow(s *stripe) (err error) {
-	tx := l.tx
-	if l.longDone == nil {
-		if err = l.take([]*stripe{s}); err == nil {
-			tx.hold(s)
+// Extend handles ErrRestart from a command that has not changed anything. It waits for the key that the command has
+// discovered, so that only the command has to run again. It fails as Enter does, but the caller must still call Leave.
+func (l *Lease) Extend(ctx context.Context) error {
+	m := l.tx
+	if m.tx.want == nil && len(m.tx.conflicts) == 0 {
+		return ErrRestart
+	}
+	m.unlockStripes()
+	m.addWanted()
+	scopes := m.tx.conflicts
+	m.tx.conflicts = nil
+	return l.lockAll(ctx, scopes)
+}
+
+// lockAll reserves the scopes, and locks the stripes of all reservations. It may overwrite scopes.
+func (l *Lease) lockAll(ctx context.Context, scopes []scope) error {
+	m := l.tx
+	for _, c := range scopes {
+		m.addStripe(c.s)
+	}
+	m.lockStripes()
+	if len(m.reserved) > 0 {
+		scopes = slices.DeleteFunc(scopes, func(c scope) bool { return c.heldBy(l) })
+	}
+	return l.reserve(ctx, scopes)
+}
+
+// reserve reserves all scopes, or none on error. Their stripes must be locked, and are locked again after any wait.
+func (l *Lease) reserve(ctx context.Context, scopes []scope) error {
+	if slices.ContainsFunc(scopes, func(c scope) bool { return c.s.reserved != nil }) {
+		a := l.claimant()
+		if _, blocked := a.blocker(scopes...); blocked {
+			return l.wait(ctx, slices.Clone(scopes))
 		}
-	} else if !l.tryGrow(s) {
-		err = ErrRestart
 	}
-	if err == ErrRestart {
-		tx.want = s
+	return l.grant(scopes)
+}
+
+func (l *Lease) claimant() claimant { return claimant{lease: l, ticket: l.ticket, long: true} }
+
+// grant reserves the scopes, which must be available. It fails if the engine is closed, because Close may already have
+// passed their stripes.
+func (l *Lease) grant(scopes []scope) error {
+	m := l.tx
+	if len(m.reserved) == 0 {
+		if err := l.eng.Err(); err != nil {
+			return err
+		}
+		m.start()
 	}
+	for _, c := range scopes {
+		m.reserve(c)
+	}
+	return nil
+}
+
+// wait is the slow path of reserve. It releases l.mu meanwhile, so the transaction may have ended when it returns.
+func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
+	m := l.tx
+	r := &request{claimant: l.claimant(), holding: len(m.reserved) > 0, scopes: scopes, locks: slices.Clone(m.tx.held)}
+	if done := ctx.Done(); done == nil || done == l.ctx.Done() {
+		ctx = l.ctx.Context
+	} else {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(l.ctx.Context, cancel)()
+	}
+	releases := l.releases.Load()
+	for blocked := true; blocked && err == nil; _, blocked = r.blocker(scopes...) {
+		m.unlocked = true // for other goroutines, which find the stripes unlocked by the time that they lock them
+		l.mu.Unlock()
+		if err = r.wait(ctx); err != nil && err != ErrRestart {
+			err = cmp.Or(l.ctx.Err(), err)
+		}
+		if !l.mu.TryLock() { // for the lock order
+			unlockStripes(r.locks)
+			l.mu.Lock()
+			lockStripes(r.locks)
+		}
+		if l.releases.Load() != releases {
+			r.leave()
+			unlockStripes(r.locks)
+			return cmp.Or(l.check(), ErrTxDone)
+		}
+	}
+	m.tx.held, m.unlocked = append(m.tx.held[:0], r.locks...), false
+	if err == nil {
+		err = l.grant(scopes)
+	} else if err == ErrRestart {
+		m.tx.conflicts = append(m.tx.conflicts, scopes...)
+	}
+	r.leave()
 	return err
 }
 
-// tryGrow is like grow, but reports false instead of waiting.
-func (l *Lease) tryGrow(s *stripe) bool {
-	s.lock()
-	defer s.unlock()
-	if s.blocks(&request{ticket: l.ticket, long: true}) {
-		return false
-	}
-	s.lease.Store(l)
-	l.tx.hold(s)
-	return true
-}
-
-// claim locks the leased stripes and ends the lease on them. It returns the transaction, which now holds ordinary
-// stripe locks. l.mu must be held.
+// claim locks the stripes of the reserved keys, and those that their blocked commands need. It releases the keys, and
+// returns the transaction, which now relies on the locks. l.mu must be held.
 func (l *Lease) claim() *Tx {
-	tx := l.tx
-	for _, s := range tx.held {
-		s.lock()
-		s.lease.Store(nil)
-		s.requests.wakeFirst()
+	m, tx := l.tx, &l.tx.tx
+	if len(m.stripes) == 0 {
+		m.addStripe(l.eng.all[0])
 	}
-	l.tx = nil
+	for m.lockStripes(); len(tx.modified) > 0 && tx.lockServedKeys() != nil; m.lockStripes() {
+		for _, s := range tx.held {
+			m.addStripe(s)
+		}
+		m.addWanted()
+		m.unlockStripes()
+	}
+	if len(m.reserved) == 0 {
+		m.start()
+	}
+	for _, x := range m.reserved {
+		x.release(l)
+	}
+	l.releases.Add(1)
+	if l.tx, m.lease, m.reserved = nil, nil, m.reserved[:0]; cap(m.reserved) > maxRetainedScopes {
+		m.reserved = nil
+	}
 	return tx
 }
 
@@ -256,24 +269,38 @@ func (l *Lease) Claim() (*Tx, error) {
 	if err := l.check(); err != nil {
 		return nil, err
 	}
+	if len(l.tx.reserved) == 0 { // Close cannot find such a lease
+		return l.claim().unlessClosed(nil)
+	}
 	return l.claim(), nil
 }
 
-// Restart handles ErrRestart: it rolls the transaction back and begins it again. The new transaction holds the same
-// stripes as before, plus the stripe that the old one failed to acquire.
+// Restart handles ErrRestart: it rolls the transaction back and begins it again. The new transaction has reserved the
+// same keys as before, plus those that the old one failed to get.
 func (l *Lease) Restart() error {
-	tx, err := l.Claim()
-	if err != nil {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.check(); err != nil {
 		return err
 	}
-	tx.Guard(tx.undoAll)
-	set, all, now := tx.wanted(), tx.wantAll, tx.now
-	tx.unlock()
-	return l.begin(set, all, now)
+	m := l.tx
+	m.addWanted()
+	scopes, stripes := append(m.scopes(nil), m.tx.conflicts...), slices.Clone(m.stripes)
+	shared, now, restarts := m.tx.reader, m.tx.now, m.tx.restarts
+	l.claim().Abandon()
+	m = l.open(shared)
+	if m.stripes = stripes; len(scopes) == 0 {
+		return nil
+	}
+	err := l.reserveFirst(scopes)
+	if err == nil {
+		m.tx.now, m.tx.restarts = now, restarts
+	}
+	return err
 }
 
-// revoke rolls back the lease's transaction and releases its stripes. Close calls it so that it does not have to
-// wait for user code.
+// revoke rolls back the lease's transaction and releases its keys. Close calls it so that it does not have to wait for
+// user code.
 func (l *Lease) revoke() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -284,53 +311,16 @@ func (l *Lease) revoke() {
 		l.mu.Lock()
 	}
 	if l.tx != nil {
-		l.err = ErrClosed
+		l.revoked = true
 		l.claim().Rollback()
 	}
 }
 
-// lockMeta gives the caller exclusive access to the stripe, without waiting for a long-running transaction that has
-// leased (reserved) it. If the stripe is leased, lockMeta locks and returns the lease; otherwise it locks the
-// stripe and returns nil. The caller must neither change keys nor expose uncommitted ones, and must pass the result
-// to unlockMeta.
-func (s *stripe) lockMeta() *Lease {
-	for {
-		s.lock()
-		l := s.lease.Load()
-		if l == nil {
-			return nil
-		}
-		s.unlock()
-		l.mu.Lock()
-		if s.lease.Load() == l { // stable, because it changes only under l.mu
-			return l
-		}
-		l.mu.Unlock()
-	}
-}
-
-// unlockMeta releases the lock taken by lockMeta, which returned l.
-func (s *stripe) unlockMeta(l *Lease) {
-	if l == nil {
-		s.unlock()
-	} else {
-		l.mu.Unlock()
-	}
-}
-
-// Rollback undoes all changes and releases the stripes. The caller may then call Begin again.
+// Rollback undoes all changes and releases the keys. The caller may then call Begin again.
 func (l *Lease) Rollback() error {
 	tx, err := l.Claim()
 	if err == nil {
 		tx.Guard(func() { tx.Rollback() })
 	}
 	return err
-}
-
-// OverLimit reports whether the store is too far above MaxMemory for the lease's transaction to add data. See
-// [Tx.OverLimit].
-func (l *Lease) OverLimit() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.tx != nil && l.tx.OverLimit()
 }

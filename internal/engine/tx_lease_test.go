@@ -34,7 +34,7 @@ func move(l *Lease, from, to Key) error {
 
 // step adds n to the integer at k under l.
 func step(l *Lease, k Key, n int) error {
-	tx, err := l.Enter()
+	tx, err := l.EnterKey(context.Background(), &k)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func TestLeaseStress(t *testing.T) {
 	requireSum(t, e, keys)
 	require.EqualValues(t, 1, e.slowPath.Load(), "it is closed, and there is no lease")
 	for _, s := range e.all {
-		require.Nil(t, s.lease.Load())
+		require.Nil(t, s.reserved)
 	}
 }
 

@@ -1,51 +1,88 @@
 package engine
 
-import "context"
+import (
+	"context"
+	"math"
+)
 
-// LongTx is a transaction that runs a slow script. Its stripes are leased, so callers that wait for them can give
-// up, and statistics can be read between its commands.
+// LongTx is a transaction that runs a slow script. It has a lease on the keys that it has used, so other keys remain
+// available, and callers that wait for its keys can give up.
 type LongTx struct {
+	m        *multiTx
 	lease    *Lease
 	borrowed bool // the lease belongs to an enclosing Update
 }
 
-// BeginLong lets other goroutines read statistics while the transaction runs a slow script. It converts the
-// transaction's stripe locks into a lease, a reservation that still keeps other transactions out. Until the caller
-// calls End on the result, it may use the transaction only between Enter and Leave.
-func (tx *Tx) BeginLong() *LongTx {
-	l := tx.held[0].lease.Load()
-	g := &LongTx{l, l != nil}
-	if l == nil {
-		l, _ = tx.eng.Lease(context.Background())
-		l.mu.Lock()
-		g.lease, l.tx = l, tx
-		for _, s := range tx.held {
-			s.lease.Store(l)
-			s.unlock()
-		}
+// BeginLong unlocks the transaction's stripes while it runs a slow script, and reserves its keys instead. Until the
+// caller calls End on the result, it may use the transaction only between Enter and Leave. BeginLong does nothing and
+// returns nil unless the transaction began with undo.
+//
+// Most scripts are short, so they overtake all waiters, as single commands do. If this one has overtaken a starving
+// waiter, BeginLong returns ErrRestart, and the restarted transaction waits its turn.
+func (tx *Tx) BeginLong() (*LongTx, error) {
+	m := tx.multi
+	if m == nil {
+		return nil, nil
 	}
-	l.longDone = make(chan struct{})
-	l.mu.Unlock()
-	return g
+	if m.lease == nil && !m.queued && m.hasOvertaken() {
+		m.queued, tx.conflicts = true, append(tx.conflicts, m.used...)
+		return nil, ErrRestart
+	}
+	g := &LongTx{m, m.lease, m.lease != nil}
+	if !g.borrowed {
+		g.lease, _ = tx.eng.Lease(context.Background())
+		g.lease.mu.TryLock() // always succeeds, because no other goroutine knows the lease
+		g.lease.tx, m.lease = m, g.lease
+		m.reserve(tx.held[0].emptyScope()) // so that Close finds the lease
+		for _, c := range tx.eng.appendScopes(m.used, nil, tx.all, false) {
+			m.reserve(c)
+		}
+		m.stripes = append(m.stripes[:0], tx.held...)
+	}
+	g.lease.longDone = make(chan struct{})
+	g.Leave()
+	return g, nil
 }
 
-// Enter locks the lease, so that one command can use the transaction until Leave.
-func (g *LongTx) Enter() { g.lease.mu.Lock() }
+// hasOvertaken reports whether a starving caller waits for a key that the transaction has used.
+func (m *multiTx) hasOvertaken() bool {
+	a := claimant{ticket: math.MaxUint64, long: true}
+	_, blocked := a.blocker(m.used...)
+	return blocked
+}
 
-// Leave unlocks the lease after a command, so that statistics can be read again.
-func (g *LongTx) Leave() { g.lease.mu.Unlock() }
+// Enter locks stripes for one command, which can use the transaction until Leave. key is the command's only key, or nil
+// if it may use others.
+func (g *LongTx) Enter(key []byte) {
+	g.lease.mu.Lock()
+	if g.m.oneCommand = true; key != nil {
+		g.m.lockStripe(g.lease.eng.stripe(HashOf(key)))
+	} else {
+		g.m.lockStripes()
+	}
+}
+
+// Leave unlocks the stripes after a command.
+func (g *LongTx) Leave() {
+	g.m.unlockStripes()
+	g.m.oneCommand = false
+	g.lease.mu.Unlock()
+}
 
 // End returns the transaction to its locking state before BeginLong.
 func (g *LongTx) End() {
-	l := g.lease
+	l, m := g.lease, g.m
 	l.mu.Lock()
 	close(l.longDone)
-	l.longDone = nil
-	if !g.borrowed {
-		l.claim()
-		l.mu.Unlock()
-		l.End()
+	if l.longDone = nil; g.borrowed {
+		m.lockStripes()
+		return
 	}
+	m.addWanted()
+	m.used = m.scopes(m.used[:0])
+	l.claim()
+	l.mu.Unlock()
+	l.End()
 }
 
 // ScriptBusy reports whether a script or function that is running on the engine has exceeded busy-reply-threshold. It

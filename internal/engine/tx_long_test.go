@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -10,14 +12,38 @@ import (
 func TestCloseWaitsForCommitOfLongTx(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, closed := New(Options{}), make(chan struct{}, 1)
-		tx := e.BeginKey(key("k"))
+		tx := e.Begin([]Key{key("k")}, false, true)
 		defer tx.Commit()
-		first := tx.BeginLong()
+		first, _ := tx.BeginLong()
 		go func() { e.Close(); closed <- struct{}{} }()
 		synctest.Wait()
 		first.End()
-		defer tx.BeginLong().End()
+		second, _ := tx.BeginLong()
+		defer second.End()
 		synctest.Wait()
 		require.Empty(t, closed)
+	})
+}
+
+func TestSlowScriptDoesNotOvertakeWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, a, b := newEngine(t, Options{}), key("a"), key("b")
+		l, _ := e.Lease(t.Context())
+		defer l.End()
+		require.NoError(t, l.Begin([]Key{b}, false))
+		go func() { e.Begin([]Key{a, b}, false, false).Commit() }()
+		time.Sleep(2 * starvationThreshold)
+		start := time.Now()
+		tx := e.Begin([]Key{a}, false, true)
+		short := time.Since(start)
+		_, overtook := tx.BeginLong()
+		tx = tx.Restart(a)
+		script, err := tx.BeginLong()
+		script.End()
+		tx.Commit()
+		require.NoError(t, cmp.Or(err, l.Rollback()))
+		require.Zero(t, short)
+		require.ErrorIs(t, overtook, ErrRestart)
+		require.Equal(t, firstPatience-2*starvationThreshold, time.Since(start))
 	})
 }

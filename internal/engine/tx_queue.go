@@ -2,62 +2,76 @@ package engine
 
 import (
 	"context"
+	"math"
+	"slices"
 	"time"
 )
 
-// This file decides the order in which callers get leased stripes.
+// This file decides the order in which callers get reserved keys.
 //
-// Each caller has a ticket, which records its age. It takes all the stripes that it needs at once, or waits in their
-// queues while it holds nothing. The queues are sorted by ticket, so the oldest waiter is first in all of its queues and
-// waits only for the current holders.
+// Each caller has a ticket, which records its age. It takes all the keys that it needs at once, or waits in their
+// queues while it holds nothing. The queues are sorted by ticket, so the oldest waiter is first in all of its queues
+// and waits only for the current holders.
 //
-// A single command is too short to delay a waiter, so it ignores the queues. A caller that may hold its stripes for long
-// can overtake a waiter only until that waiter is starving, as with sync.Mutex. Strict order would cost a goroutine
-// switch for each contended transaction.
+// A single command or a short script is too short to delay a waiter, so it ignores the queues. A caller that may hold
+// its keys for long can overtake a waiter only until that waiter is starving, much as with sync.Mutex. Strict order
+// would cost a goroutine switch for each contended transaction.
 //
-// A lease that discovers another key already holds stripes. It avoids deadlock by the wait-die rule: it waits only for
-// younger leases, and otherwise restarts with its old ticket. The oldest lease therefore never restarts.
+// A lease that discovers another key already holds keys. It avoids deadlock by the wait-die rule: it waits only for
+// younger leases, and otherwise restarts with its old ticket. The oldest lease can therefore always wait.
 
 const (
-	// starvationThreshold is the time after which a waiter can no longer be overtaken.
+	// starvationThreshold is the time for which the first waiter of a queue can be overtaken. Counting from its arrival
+	// instead would keep a long queue of short transactions in strict order forever, at a third of the throughput.
 	starvationThreshold = time.Millisecond
 
-	// firstPatience is the initial time for which a caller that waits for one stripe stays in the queues of its other
-	// stripes. After that it leaves them until the one stripe is free, so that a slow lease does not delay the callers of
-	// unrelated stripes. The time doubles with each attempt, so that a series of leases cannot starve the caller.
+	// If a queue has not moved for slowHolder, none of its waiters can be overtaken any more.
+	slowHolder = 5 * time.Millisecond
+
+	// firstPatience is the initial time for which a caller that waits for one key stays in the queues of its other
+	// keys. After that it leaves them until the one key is free, so that a slow lease does not delay the callers of
+	// unrelated keys. The time doubles with each attempt, so that a series of leases cannot starve the caller.
 	firstPatience = 10 * time.Millisecond
 )
 
-// A request is a caller's attempt to get stripes that may be leased.
-type request struct {
-	ticket  uint64
-	long    bool // the caller may hold the stripes for long, and must therefore respect the queues
-	holding bool // the caller has already leased other stripes
-
-	since  time.Time     // the start of the wait, in real time even if the engine's clock is stopped
-	wakeup chan struct{} // signaled when the request may be able to proceed
-	places []place       // one for each stripe
+// A claimant identifies a caller that needs keys which may be reserved.
+type claimant struct {
+	lease  *Lease // nil unless the caller will reserve the keys
+	ticket uint64
+	long   bool // the caller may hold the keys for long, and must therefore respect the queues
+	queued bool // the caller has had to wait, and no longer overtakes
 }
 
-// A place is the position of a request in the queue of one stripe. It is guarded by that stripe's lock.
+// A request is a claimant that waits.
+type request struct {
+	claimant
+	holding bool      // the lease has already reserved other keys
+	scopes  []scope   // the keys that the caller needs
+	locks   []*stripe // in lock order; includes the stripes of scopes
+
+	wakeup chan struct{} // signaled when the request may be able to proceed
+	places []place
+}
+
+// A place is the position of a request in the queue of one reservation.
 type place struct {
 	r          *request
-	queued     bool
+	in         *reservation
 	prev, next *place
 }
 
 // requestQueue is a list of requests, oldest first.
-type requestQueue struct{ first, last *place }
+type requestQueue struct {
+	first, last *place
+	moved       time.Time // when first became the first, in real time even if the engine's clock is stopped
+	starving    uint64    // requests up to this ticket have waited for a slow holder
+}
 
 // newTicket returns a ticket that is younger than all earlier ones.
 func (e *Engine) newTicket() uint64 { return e.tickets.Add(1) }
 
-// insert adds p to the queue, unless it is there already.
-func (q *requestQueue) insert(p *place) {
-	if p.queued {
-		return
-	}
-	p.queued, p.prev, p.next = true, q.last, nil
+func (q *requestQueue) insert(p *place, now time.Time) {
+	p.prev, p.next = q.last, nil
 	if q.last != nil && q.last.r.ticket > p.r.ticket { // a request that returns is usually among the oldest
 		for p.next = q.first; p.next.r.ticket < p.r.ticket; {
 			p.next = p.next.next
@@ -69,23 +83,21 @@ func (q *requestQueue) insert(p *place) {
 	} else {
 		p.next.prev = p
 	}
-	if p.prev != nil {
+	if p.prev == nil {
+		if q.first == nil {
+			q.moved = now
+		}
+		q.first = p
+	} else {
 		p.prev.next = p
-		return
 	}
-	if q.first != nil && q.first.r.holding {
-		q.wakeFirst() // it must not wait behind an older request
-	}
-	q.first = p
 }
 
-// remove deletes p from the queue, if it is there.
 func (q *requestQueue) remove(p *place) {
-	if !p.queued {
-		return
-	}
 	if p.prev == nil {
-		q.first = p.next
+		if q.first = p.next; q.first != nil {
+			q.advance()
+		}
 	} else {
 		p.prev.next = p.next
 	}
@@ -94,125 +106,200 @@ func (q *requestQueue) remove(p *place) {
 	} else {
 		p.next.prev = p.prev
 	}
-	p.queued, p.prev, p.next = false, nil, nil
 }
 
-// wakeFirst wakes the oldest request. That request wakes the next one when it leaves the queue.
-func (q *requestQueue) wakeFirst() {
-	if q.first != nil {
+// advance records that the first request has left, and that others remain.
+func (q *requestQueue) advance() {
+	now := time.Now()
+	if now.Sub(q.moved) >= slowHolder {
+		q.starving = q.last.r.ticket
+	}
+	q.moved = now
+}
+
+// wake wakes the first request in each queue that overlaps with x. That request wakes the next one when it leaves.
+//
+// If onlyHolders is set, x has a new holder or waiter. No request can proceed because of that, but one that holds other
+// keys must check whether it may still wait.
+func (x *reservation) wake(onlyHolders bool) {
+	if !x.whole {
+		x.queue.wakeFirst(onlyHolders)
+		x.s.reserved.whole.queue.wakeFirst(onlyHolders)
+		return
+	}
+	x.scope(nil).overlapping(func(y *reservation) bool {
+		y.queue.wakeFirst(onlyHolders)
+		return false
+	})
+}
+
+func (q *requestQueue) wakeFirst(onlyHolders bool) {
+	if p := q.first; p != nil && (p.r.holding || !onlyHolders) {
 		select {
-		case q.first.r.wakeup <- struct{}{}:
+		case p.r.wakeup <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// precedes reports whether the queue has a request that r must not overtake.
-func (q *requestQueue) precedes(r *request) bool {
-	if !r.long || q.first == nil || q.first.r.ticket >= r.ticket {
-		return false
-	}
-	return r.places != nil || time.Since(q.first.r.since) >= starvationThreshold
+// mustFollow reports whether the queue of x has a request that a must not overtake.
+func (a *claimant) mustFollow(x *reservation) bool {
+	q := &x.queue
+	return q.first != nil && q.first.r.ticket < a.ticket &&
+		(a.queued || q.first.r.ticket <= q.starving || time.Since(q.moved) >= starvationThreshold)
 }
 
-// blocks reports whether r has to wait for the stripe, which must be locked.
-func (s *stripe) blocks(r *request) bool { return s.lease.Load() != nil || s.requests.precedes(r) }
-
-// blocker returns the index of a stripe in set for which r has to wait, or -1. It prefers a leased stripe.
-func (r *request) blocker(set []*stripe) int {
-	found := -1
-	for i, s := range set {
-		if s.lease.Load() != nil {
-			return i
-		}
-		if found < 0 && s.requests.precedes(r) {
-			found = i
-		}
+// mode returns c in the mode in which a would get it.
+func (a *claimant) mode(c scope) scope {
+	if a.lease != nil && c.shared {
+		return c.forLease()
 	}
-	return found
+	return c
 }
 
-// mustRestart reports whether waiting for s could deadlock, because r holds other stripes and would wait for an older
-// caller.
-func (r *request) mustRestart(s *stripe) bool {
-	l, first := s.lease.Load(), s.requests.first
-	return r.holding && (l != nil && l.ticket < r.ticket || first != nil && first.r.ticket < r.ticket)
-}
-
-// wait waits until r can have all stripes in set, which must be in lock order. The stripes are locked before and after
-// the call, but not during the wait. The caller must then call leave. The error is that of ctx, or ErrRestart if r must
-// not wait.
-func (r *request) wait(ctx context.Context, set []*stripe) error {
-	if r.blocker(set) < 0 {
-		return nil
-	}
-	if r.places == nil {
-		r.since, r.wakeup, r.places = time.Now(), make(chan struct{}, 1), make([]place, len(set))
-	}
-	for patience := firstPatience; ; patience *= 2 {
-		for i, s := range set {
-			r.places[i].r = r
-			s.requests.insert(&r.places[i])
+// blocker reports whether a has to wait for any of the scopes, and returns the smallest scope that shows it. It prefers
+// one that is held to one that only has a queue.
+func (a *claimant) blocker(scopes ...scope) (at scope, blocked bool) {
+	for _, c := range scopes {
+		if c.s.reserved == nil {
+			continue
 		}
-		blocker, err := r.waitForAll(ctx, set, patience)
-		if blocker < 0 || err != nil {
-			return err
+		c = a.mode(c)
+		x := c.conflict(a.lease)
+		held := x != nil
+		if !held && !blocked && a.long {
+			x = c.overlapping(a.mustFollow)
 		}
-		r.leaveExcept(set, blocker)
-		for set[blocker].blocks(r) && err == nil {
-			err = r.sleep(ctx, set, nil)
+		if x == nil {
+			continue
 		}
-		if err != nil || r.blocker(set) < 0 {
-			return err
+		if at, blocked = c, true; !x.whole {
+			at.hash, at.whole = x.hash, false
 		}
-	}
-}
-
-// waitForAll waits in the queues of all stripes in set. If there are several, it gives up after the time d. It returns
-// the index of a stripe that still blocks r, or -1.
-func (r *request) waitForAll(ctx context.Context, set []*stripe, d time.Duration) (blocker int, err error) {
-	var timeout <-chan time.Time
-	if len(set) > 1 {
-		t := time.NewTimer(d)
-		defer t.Stop()
-		timeout = t.C
-	}
-	for start := time.Now(); err == nil; err = r.sleep(ctx, set, timeout) {
-		if blocker = r.blocker(set); blocker < 0 || timeout != nil && time.Since(start) >= d {
+		if held {
 			break
 		}
-		if r.mustRestart(set[blocker]) {
-			return blocker, ErrRestart
+	}
+	return at, blocked
+}
+
+// mustRestart reports whether waiting for the scopes could deadlock, because r holds other keys and would wait for an
+// older caller.
+func (r *request) mustRestart(scopes []scope) bool {
+	older := func(l *Lease) bool { return l != nil && l.ticket < r.ticket }
+	return r.holding && slices.ContainsFunc(scopes, func(c scope) bool {
+		c = r.mode(c)
+		return c.overlapping(func(x *reservation) bool {
+			return older(x.writer) || !c.shared && slices.ContainsFunc(x.readers, older) || r.mustFollow(x)
+		}) != nil
+	})
+}
+
+// wait waits until r can have all of its scopes. The stripes are locked before and after the call, but not during the
+// wait. The caller must then call leave. The error is that of ctx, or ErrRestart if r must not wait.
+func (r *request) wait(ctx context.Context) error {
+	if !r.queued {
+		r.queued, r.wakeup = true, make(chan struct{}, 1)
+	}
+	if len(r.scopes) == 1 && !r.scopes[0].whole {
+		_, _, err := r.waitFor(ctx, r.scopes, 0)
+		return err
+	}
+	for patience := firstPatience; ; patience *= 2 {
+		at, blocked, err := r.waitFor(ctx, r.scopes, patience)
+		if !blocked || err != nil {
+			return err
+		}
+		if _, _, err := r.waitFor(ctx, []scope{at}, 0); err != nil {
+			return err
 		}
 	}
-	return blocker, err
 }
 
-// sleep unlocks the stripes in set until r is woken, the timeout fires or ctx is done.
-func (r *request) sleep(ctx context.Context, set []*stripe, timeout <-chan time.Time) error {
-	unlockStripes(set)
-	defer lockStripes(set)
-	select {
-	case <-r.wakeup:
-	case <-timeout:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	return nil
-}
-
-// leave removes r from the queues of the stripes in set, which must be locked.
-func (r *request) leave(set []*stripe) { r.leaveExcept(set, -1) }
-
-func (r *request) leaveExcept(set []*stripe, except int) {
-	for i := range r.places {
-		if s := set[i]; i != except && r.places[i].queued {
-			s.requests.remove(&r.places[i])
-			if s.lease.Load() == nil {
-				s.requests.wakeFirst()
+// waitFor moves r to the queues of the scopes, and waits until none of them blocks r, or until the timeout d unless
+// that is 0. It returns the results of blocker.
+func (r *request) waitFor(ctx context.Context, scopes []scope, d time.Duration) (at scope, blocked bool, err error) {
+	var timeout <-chan time.Time
+	for slept, late := false, false; err == nil; slept = true {
+		if at, blocked = r.blocker(scopes...); !blocked || late {
+			break
+		}
+		if r.mustRestart(scopes) {
+			return at, true, ErrRestart
+		}
+		if !slept {
+			if r.moveTo(scopes); d != 0 {
+				t := time.NewTimer(d)
+				defer t.Stop()
+				timeout = t.C
 			}
 		}
+		late, err = r.sleep(ctx, timeout)
 	}
+	return at, blocked, err
+}
+
+// sleep unlocks the stripes until r is woken, the timeout fires or ctx is done.
+func (r *request) sleep(ctx context.Context, timeout <-chan time.Time) (late bool, err error) {
+	unlockStripes(r.locks)
+	defer lockStripes(r.locks)
+	select {
+	case <-r.wakeup:
+		return false, nil
+	case <-timeout:
+		return true, nil
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+}
+
+// moveTo adds r to the queues of the scopes, and removes it from its previous queues.
+func (r *request) moveTo(scopes []scope) {
+	places, now := make([]place, len(scopes)), time.Now()
+	for i, c := range scopes {
+		x := c.reservation()
+		x.wake(true)
+		places[i] = place{r: r, in: x}
+		x.queue.insert(&places[i], now)
+		x.s.reserved.waiting++
+	}
+	r.leave()
+	r.places = places
+}
+
+// leave removes r from its queues. The stripes must be locked.
+func (r *request) leave() {
+	for i := range r.places {
+		p := &r.places[i]
+		p.in.queue.remove(p)
+		p.in.s.reserved.waiting--
+		p.in.vacated()
+	}
+	r.places = nil
+}
+
+// await waits until no lease conflicts with any of the scopes. If long is set, it also waits for the starving callers
+// in their queues. The stripes in locks must be locked, and include those of the scopes. If ctx is done first, await
+// unlocks them and returns ctx's error.
+func (e *Engine) await(ctx context.Context, locks []*stripe, scopes []scope, long bool) error {
+	a := claimant{ticket: math.MaxUint64, long: long}
+	if _, blocked := a.blocker(scopes...); !blocked {
+		return nil
+	}
+	a.ticket = e.newTicket()
+	r := &request{claimant: a, scopes: slices.Clone(scopes), locks: slices.Clone(locks)}
+	err := r.wait(ctx)
+	if r.leave(); err != nil {
+		unlockStripes(locks)
+	}
+	return err
+}
+
+// await waits until no lease conflicts with c. It returns ctx's error if ctx is done first, and otherwise locks the
+// stripe.
+func (c scope) await(ctx context.Context) error {
+	c.s.lock()
+	return c.s.eng.await(ctx, []*stripe{c.s}, []scope{c}, false)
 }
 
 func lockStripes(set []*stripe) {

@@ -38,31 +38,28 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 			return s.beginShared(in).unlessClosed(nil)
 		}
 	}
-	if s.lease.Load() == nil {
-		return s.begin().unlessClosed(nil)
+	if !s.isReserved(k.Hash, true) {
+		return s.beginAs(flags{reader: true}).unlessClosed(nil)
 	}
 	s.unlock()
-	tx, err := e.beginOne(ctx, s)
+	tx, err := beginOne(ctx, e.keyScope(k.Hash, true))
 	return tx.unlessClosed(err)
 }
 
 // canOpen is the callback for bravo.Gate.RLockSlow. It returns the stripe's lookup count, and reports whether the
-// lock may switch to shared mode, which it must not while the stripe is leased.
+// lock may switch to shared mode, which it must not while the stripe has reservations.
 func (s *stripe) canOpen() (lookups int64, ok bool) {
-	if s.lease.Load() != nil {
-		return 0, false // the lease, not the lock, guards the counters
-	}
-	return s.stats.hits + s.stats.misses, true
+	return s.stats.hits + s.stats.misses, s.reserved == nil
 }
 
-// openNow switches the stripe's lock to shared mode unless the stripe is leased. The invariants build uses it to
+// openNow switches the stripe's lock to shared mode unless it has reservations. The invariants build uses it to
 // exercise shared reads.
 func (s *stripe) openNow() {
 	if s.gate.IsOpen() {
 		return
 	}
 	s.lock()
-	if s.lease.Load() == nil {
+	if s.reserved == nil {
 		s.gate.UnlockOpen()
 	} else {
 		s.unlock()
@@ -74,13 +71,14 @@ func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 	x, _ := s.eng.sharedTxPool.Get().(*sharedTx)
 	if x == nil {
 		x = new(sharedTx)
-		x.tx.shared = x
+		x.tx.eng, x.tx.shared = s.eng, x
 	}
 	x.readers = readers
 	if x.tx.one[0] != s {
-		x.tx.holdOne(s)
+		x.tx.held = append(x.tx.emptyHeld(), s)
 	}
-	return s.beginOn(&x.tx, flags{})
+	x.tx.init(flags{reader: true})
+	return &x.tx
 }
 
 // end releases the shared lock and returns x to the pool.

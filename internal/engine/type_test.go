@@ -136,7 +136,7 @@ func TestCustomDataType(t *testing.T) {
 	defer fork.Close()
 	err := runner.Update(t.Context(), r.eng, nil, runner.Options{}, func(ctx context.Context, s *runner.Session) error {
 		add := func(tx *engine.Tx) error { return tx.AddNote(engine.KeyOf([]byte("m")), []byte("friday")) }
-		require.NoError(t, s.Run(ctx, runner.Writes, add))
+		require.NoError(t, s.Run(ctx, runner.Writes, nil, add))
 		return left
 	})
 	require.ErrorIs(t, err, left)

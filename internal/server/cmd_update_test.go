@@ -67,7 +67,7 @@ var errUndone = errors.New("undone")
 func inUpdate(s *Server, keys []engine.Key, f func()) error {
 	return runner.Update(context.Background(), s.eng, keys, runner.Options{}, func(ctx context.Context, in *runner.Session) error {
 		for _, k := range keys {
-			if err := in.Run(ctx, runner.Writes, func(tx *engine.Tx) error { return tx.PutString(k, []byte("2"), 0) }); err != nil {
+			if err := in.RunKey(ctx, runner.Writes, &k, func(tx *engine.Tx) error { return tx.PutString(k, []byte("2"), 0) }); err != nil {
 				return err
 			}
 		}

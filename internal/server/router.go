@@ -137,7 +137,7 @@ func (*standalone) isReplica() bool               { return false }
 func (*standalone) addLinks(*repl.Status)         {}
 func (*standalone) guaranteedReplicas() int64     { return 0 }
 func (a *standalone) engines() []*engine.Engine   { return a.own[:] }
-func (a *standalone) catalog() *scripting.Catalog { return a.srv.scripts.Catalog() }
+func (a *standalone) catalog() *scripting.Catalog { return a.srv.scripts.Catalog(nil) }
 
 // clustered reports whether the server is a node of any kind of cluster.
 func (s *Server) clustered() bool { return s.cluster.state().clustered }

@@ -113,7 +113,7 @@ var (
 
 func (c *conn) callFunction(a fcallArgs, readOnly bool) (r reply.None, err error) {
 	for {
-		f := c.registry().Catalog().Lookup(a.script)
+		f := c.registry().Catalog(c.tx).Lookup(a.script)
 		if f == nil {
 			return r, errNoFunction
 		}
@@ -137,7 +137,7 @@ func (c *conn) declaredFlags(cmd *command.Named, code []byte) lua.Flags {
 			return script.Flags
 		}
 	case "fcall", "fcall_ro":
-		if f := c.registry().Catalog().Lookup(code); f != nil {
+		if f := c.registry().Catalog(c.tx).Lookup(code); f != nil {
 			return f.Flags
 		}
 	}

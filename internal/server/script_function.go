@@ -48,7 +48,9 @@ func functionDefs() []command.Command {
 func (c *conn) registry() *scripting.Registry { return c.srv.scripts.RegistryOf(&c.script) }
 
 // catalog returns the function libraries that FUNCTION LIST and FUNCTION DUMP cover.
-func (c *conn) catalog() *scripting.Catalog { return cmp.Or(c.routing.catalog, c.registry().Catalog()) }
+func (c *conn) catalog() *scripting.Catalog {
+	return cmp.Or(c.routing.catalog, c.registry().Catalog(c.tx))
+}
 
 // changeLibraries runs change, which modifies the function libraries, in a transaction on the whole store. During
 // EXEC it uses the client's current transaction.
@@ -84,7 +86,7 @@ func (a *loadFunctionsArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) loadFunctions(a loadFunctionsArgs) (string, error) {
-	l, err := c.registry().CompileLibrary(bytes.Clone(a.code), a.replace)
+	l, err := c.registry().CompileLibrary(c.tx, bytes.Clone(a.code), a.replace)
 	if err != nil {
 		return "", err
 	}
@@ -159,7 +161,7 @@ func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error
 	}
 	libs := make([]*scripting.Library, len(sources))
 	for i, s := range sources {
-		if libs[i], err = c.registry().CompileLibrary(s, true); err != nil { // Restore checks the names
+		if libs[i], err = c.registry().CompileLibrary(c.tx, s, true); err != nil { // Restore checks the names
 			return r, err
 		}
 	}

@@ -117,14 +117,16 @@ func (c *conn) mayWrite() error {
 	return c.eng.Admit(c.srv.ctx)
 }
 
-// keyWait is the context in which a client waits for key locks. It is canceled when the server closes,
+// keyWait is the context in which a client waits for reserved keys. It is canceled when the server closes,
 // and with a BUSY error when another client's script becomes busy.
 type keyWait struct {
 	context.Context // the server's context until the first wait
 	c               *conn
 }
 
+// Done is called just before the client blocks, so it also frees the event loop for the other clients.
 func (w *keyWait) Done() <-chan struct{} {
+	w.c.sock.HandOver()
 	w.Context = w.c.srv.scripts.UntilBusy(&w.c.script)
 	return w.Context.Done()
 }

@@ -63,7 +63,7 @@ func (s *shards) catalog() *scripting.Catalog { return unionCatalog(s.routes().c
 func unionCatalog(forks []*fork) *scripting.Catalog {
 	var all []*scripting.Catalog
 	for _, f := range forks {
-		all = append(all, f.registry.Catalog())
+		all = append(all, f.registry.Catalog(nil))
 	}
 	return scripting.Union(all)
 }

@@ -70,7 +70,7 @@ type keysView struct {
 	Kinds       []string
 	Rows        []keyRow
 	Examined    int64
-	Skipped     bool   // a leased stripe was not searched
+	Skipped     bool   // a stripe with reserved keys was not searched
 	Exhausted   bool   // the search has used its budget
 	First, Next string // links to other pages, or ""
 }

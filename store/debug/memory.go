@@ -23,7 +23,7 @@ const (
 
 type memoryView struct {
 	Tiles                      []fact
-	Exact, Partial, ShowKeys   bool // all keys were read; leased stripes were skipped
+	Exact, Partial, ShowKeys   bool // all keys were read; stripes with reserved keys were skipped
 	Sampled                    int64
 	Types, Databases, Prefixes []group
 	Biggest                    []keyRow

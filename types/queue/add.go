@@ -34,6 +34,7 @@ type Tx[T any] struct {
 }
 
 // In returns a handle that adds jobs inside the transaction tx, so that they exist only if the transaction commits.
+// Add them last in a slow transaction, because from then on the queue's other users wait for it.
 //
 // On a remote store the transaction is optimistic. It is rerun if another client adds or claims a job of this
 // queue meanwhile, so on a very busy queue it can fail with [store.ErrChanged]. On a cluster, the transaction's

@@ -76,7 +76,7 @@ func (c *Caller) Run(ctx context.Context, t *command.Target, s *lua.Script) (rep
 	if t.Tx == nil {
 		err = c.runInNewTx(ctx, s)
 	} else {
-		err = t.Tx.Run(ctx, 0, func(tx *engine.Tx) error {
+		err = t.Tx.Run(ctx, runner.Undo, c.Keys, func(tx *engine.Tx) error {
 			c.client.WriteErr = cmp.Or(t.Tx.Check(runner.Writes), t.Tx.DiskFull())
 			c.client.OOM = t.Tx.Check(runner.Grows) == engine.ErrNoMemory
 			return c.runInTx(tx, s)

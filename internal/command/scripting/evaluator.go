@@ -185,7 +185,7 @@ func (e *Evaluator) interpret() error {
 	if f == nil {
 		return e.in.Run(e, e, e.job.Script, e.keys, e.job.Args, e.result)
 	}
-	if e.tx.Engine().Libraries().Find(f.library.Name) != f.library.Library {
+	if e.tx.Libraries().Find(f.library.Name) != f.library.Library {
 		return ErrReplaced
 	}
 	return e.in.Call(e, e, e.loaded.Functions[f.index], e.keys, e.job.Args, e.result)
@@ -197,13 +197,25 @@ func (e *Evaluator) Do(argv [][]byte, proto int) []byte {
 		return nil
 	}
 	if e.longTx != nil {
-		e.longTx.Enter()
+		e.longTx.Enter(e.onlyKey(argv))
 		defer e.longTx.Leave()
 	}
 	if e.Interceptor != nil {
 		return e.Interceptor.Intercept(e, argv, proto)
 	}
 	return e.Execute(argv, proto)
+}
+
+// onlyKey returns the key of the command in argv if it can use no other key, and otherwise nil.
+func (e *Evaluator) onlyKey(argv [][]byte) []byte {
+	cmd, _ := e.table().FindCalled(argv)
+	if e.Interceptor != nil || cmd == nil || len(cmd.Spec.Keys) != 1 {
+		return nil
+	}
+	if k := &cmd.Spec.Keys[0]; k.Plain() && k.End() == k.Begin && k.Begin < len(argv) {
+		return argv[k.Begin]
+	}
+	return nil
 }
 
 // Execute runs a command in the script's transaction. Unlike Do, it does not offer the command to the Interceptor
@@ -356,7 +368,9 @@ func (e *Evaluator) elapsed() time.Duration { return time.Since(e.start) }
 // script's locks become able to cancel their wait. After busy-reply-threshold, the script is marked as busy.
 func (e *Evaluator) checkDuration(d time.Duration) {
 	if d >= longTxThreshold && e.longTx == nil {
-		e.longTx = e.tx.BeginLong()
+		if e.longTx, e.abortErr = e.tx.BeginLong(); e.abortErr != nil {
+			return
+		}
 	}
 	if e.busyOn == nil && d.Milliseconds() > e.session.BusyThreshold() {
 		e.rt.markBusy(e)

@@ -59,9 +59,12 @@ const (
 )
 
 // Catalog returns the current libraries. It compiles them on first use after any change, whether that came
-// from a client, a primary or a dump file.
-func (r *Registry) Catalog() *Catalog {
+// from a client, a primary or a dump file. It includes the uncommitted changes of tx, which may be nil.
+func (r *Registry) Catalog(tx *engine.Tx) *Catalog {
 	all := r.eng.Libraries()
+	if tx != nil && tx.Engine() == r.eng {
+		all = tx.Libraries()
+	}
 	if c := r.catalog.Load(); c != nil && c.source.Same(all) {
 		return c
 	}
@@ -176,14 +179,14 @@ func (c *Catalog) checkSize(limit int64, added ...*Library) error {
 }
 
 // CompileLibrary compiles a library for Load or Restore, and retains source. Unless replace is true,
-// it fails without running the source if a library with the same name exists.
-func (r *Registry) CompileLibrary(source []byte, replace bool) (*Library, error) {
+// it fails without running the source if a library with the same name exists for tx, which may be nil.
+func (r *Registry) CompileLibrary(tx *engine.Tx, source []byte, replace bool) (*Library, error) {
 	name, err := shebang.Library(source)
 	if err != nil {
 		return nil, replyError(err)
 	}
 	if !replace {
-		if err := r.Catalog().checkName(name, false); err != nil {
+		if err := r.Catalog(tx).checkName(name, false); err != nil {
 			return nil, err
 		}
 	}
@@ -195,7 +198,7 @@ func (r *Registry) Load(tx *engine.Tx, l *Library, replace bool) error {
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
-	c := r.Catalog()
+	c := r.Catalog(tx)
 	if err := c.checkName(l.Name, replace); err != nil {
 		return err
 	}
@@ -223,7 +226,7 @@ func (r *Registry) Restore(tx *engine.Tx, libs []*Library, policy RestorePolicy)
 	if err := tx.NeedAll(); err != nil {
 		return err
 	}
-	c := r.Catalog()
+	c := r.Catalog(tx)
 	if policy == Flush {
 		c = &Catalog{}
 	}

@@ -28,6 +28,7 @@ const (
 	Undo                          // may fail after a change, and so needs an undo log
 	SharedRead                    // only reads, so other readers may share the key's lock
 	DeletesKeys                   // only deletes whole keys
+	ReadOnly                      // is one command that only reads, and so does not wait for a View
 )
 
 // Has reports whether n includes any flag in x.
@@ -89,18 +90,22 @@ func Check(ctx context.Context, e *engine.Engine) error {
 func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work Work) (engine.CommitPoint, error) {
 	var tx *engine.Tx
 	var err error
-	if n.Has(SharedRead) {
+	keys := []engine.Key{key}
+	switch {
+	case n.Has(SharedRead):
 		tx, err = e.ReadKeyCtx(ctx, key)
-	} else {
+	case n.Has(ReadOnly):
+		tx, err = e.ReadCtx(ctx, keys, false)
+	default:
 		tx, err = e.BeginKeyCtx(ctx, key)
 	}
 	if err != nil {
 		return engine.CommitPoint{}, err
 	}
-	if tx, err = ensureMemory(ctx, tx, n); err != nil {
+	if tx, err = ensureMemory(ctx, tx, n, keys); err != nil {
 		return engine.CommitPoint{}, err
 	}
-	return run(ctx, tx, work)
+	return run(ctx, tx, keys, work)
 }
 
 // Run runs work in a transaction on the given keys, and returns the commit point to pass to AwaitCommit.
@@ -108,29 +113,35 @@ func Run(ctx context.Context, e *engine.Engine, n Needs, keys []engine.Key, work
 	if n.Has(Undo) && e.Log().Timing() { // EXEC, a script, or the like
 		defer e.Log().Start().Stop("commands")
 	}
-	tx, err := e.BeginCtx(ctx, keys, n.Has(AllKeys), n.Has(Undo))
+	var tx *engine.Tx
+	var err error
+	if n&(ReadOnly|Writes|Undo) == ReadOnly {
+		tx, err = e.ReadCtx(ctx, keys, n.Has(AllKeys))
+	} else {
+		tx, err = e.BeginCtx(ctx, keys, n.Has(AllKeys), n.Has(Undo))
+	}
 	if err != nil {
 		return engine.CommitPoint{}, err
 	}
-	if tx, err = ensureMemory(ctx, tx, n); err != nil {
+	if tx, err = ensureMemory(ctx, tx, n, keys); err != nil {
 		return engine.CommitPoint{}, err
 	}
-	return run(ctx, tx, work)
+	return run(ctx, tx, keys, work)
 }
 
 // ensureMemory returns a transaction in which work with the requirements n can run within MaxMemory. Normally that
 // is tx. But if the work adds data, and other writers have used up the memory that Admit freed, it ends tx, evicts
-// again, and returns a new transaction on the same stripes.
-func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs) (*engine.Tx, error) {
+// again, and returns a new transaction on the same keys.
+func ensureMemory(ctx context.Context, tx *engine.Tx, n Needs, keys []engine.Key) (*engine.Tx, error) {
 	if !n.Has(Grows) || !tx.OverLimit() {
 		return tx, nil
 	}
-	return tx.AwaitMemory(ctx)
+	return tx.AwaitMemory(ctx, keys...)
 }
 
 // run calls work, restarting until the transaction holds all the keys that it needs, and commits. If work panics,
 // run aborts the transaction and lets the panic continue.
-func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, err error) {
+func run(ctx context.Context, tx *engine.Tx, keys []engine.Key, work Work) (m engine.CommitPoint, err error) {
 	defer func() {
 		if tx != nil {
 			tx.Abort()
@@ -139,7 +150,12 @@ func run(ctx context.Context, tx *engine.Tx, work Work) (m engine.CommitPoint, e
 	for err = work(tx); err == engine.ErrRestart; err = work(tx) {
 		old := tx
 		tx = nil
-		if tx, err = old.RestartCtx(ctx); err != nil {
+		if old.WantsLease() {
+			e := old.Engine()
+			old.Abandon()
+			return runLeased(ctx, e, keys, work)
+		}
+		if tx, err = old.RestartCtx(ctx, keys...); err != nil {
 			return m, err
 		}
 	}

@@ -8,67 +8,6 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// Session is the handle through which calls join a user transaction. It outlives the engine's transaction, so that
-// late calls get an error.
-type Session struct {
-	lease       *engine.Lease
-	draft       Draft // set instead of lease in a remote transaction
-	readOnly    bool
-	full        bool  // memory was exhausted at the start, so no call may add data
-	diskFull    error // the error for calls that add data, if the disk was full at the start
-	mustRestart bool  // the transaction must rerun, even if user code drops ErrRestart
-	err         error // the error for all later calls
-}
-
-// Run runs work in the session's transaction, which stays open.
-func (s *Session) Run(ctx context.Context, n Needs, work Work) error {
-	if err := s.Check(n); err != nil {
-		return err
-	}
-	if s.draft != nil {
-		return s.runDraft(ctx, work)
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	tx, err := s.lease.Enter()
-	if err != nil {
-		return err
-	}
-	returned := false
-	defer func() {
-		if !returned {
-			tx.Interrupted()
-		}
-		s.lease.Leave()
-	}()
-	err = work(tx)
-	returned = true
-	s.mustRestart = err == engine.ErrRestart
-	tx.ResetArena()
-	return err
-}
-
-// Check returns an error if an operation with the requirements n may not run in the session.
-func (s *Session) Check(n Needs) error {
-	switch {
-	case s.err != nil:
-		return s.err
-	case s.mustRestart:
-		return engine.ErrRestart
-	case s.readOnly && n.Has(Writes):
-		return engine.ErrReadOnly
-	case s.full && n.Has(Grows):
-		return engine.ErrNoMemory
-	case n.Has(Grows):
-		return s.diskFull
-	}
-	return nil
-}
-
-// DiskFull returns the error for calls that add data if the disk was full when the session began, or nil.
-func (s *Session) DiskFull() error { return s.diskFull }
-
 // Options configures a call to Update.
 type Options struct {
 	ReadOnly bool
@@ -93,10 +32,24 @@ func (p *Options) Kind() string {
 	return "update"
 }
 
-// Update runs fn as one transaction that begins on keys, and reruns it until the transaction holds all the keys that
+// Update runs fn as one transaction that begins on keys, and reruns it until the transaction has all the keys that
 // fn touches. All changes are rolled back if fn fails or panics, or if ctx is done or the engine is closed before fn
 // returns.
 func Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options, fn Func) error {
+	return new(Transaction).Update(ctx, e, keys, p, fn)
+}
+
+// A Transaction is the memory for one call of Update. A caller can allocate it together with its own state.
+type Transaction struct {
+	lease engine.Lease
+	first Session
+}
+
+// IsFirst reports whether s is the session of the first run.
+func (t *Transaction) IsFirst(s *Session) bool { return s == &t.first }
+
+// Update is like the function [Update]. It may be called only once.
+func (t *Transaction) Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options, fn Func) error {
 	rejected := Admit(ctx, e, 0)
 	if rejected == nil && !p.ReadOnly {
 		rejected = e.Admit(ctx)
@@ -104,15 +57,12 @@ func Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options,
 	if rejected != nil && !engine.OnlyGrowth(rejected) {
 		return rejected
 	}
-	both := new(struct { // one allocation instead of two
-		lease engine.Lease
-		first Session
-	})
-	lease, inner := &both.lease, both.lease.Init(ctx, e)
+	lease, inner := &t.lease, t.lease.Init(ctx, e)
 	defer lease.End()
 	full, err := begin(ctx, lease, e, keys, p.ReadOnly)
-	for s := &both.first; err == nil; s = new(Session) {
+	for s := &t.first; err == nil; s = new(Session) {
 		s.lease, s.readOnly, s.full, s.diskFull = lease, p.ReadOnly, full, rejected
+		s.limited = e.Config().MaxMemory != 0
 		if err = s.try(inner, p.Watch, fn); err != engine.ErrRestart {
 			return s.end(ctx, e, err)
 		}
@@ -125,20 +75,40 @@ func Update(ctx context.Context, e *engine.Engine, keys []engine.Key, p Options,
 // within MaxMemory. If nothing more can be evicted, it starts the transaction anyway and returns full == true.
 func begin(ctx context.Context, lease *engine.Lease, e *engine.Engine, keys []engine.Key, readOnly bool) (full bool, err error) {
 	if readOnly || e.Config().MaxMemory == 0 {
-		return false, lease.Begin(keys, false)
+		return false, lease.Begin(keys, readOnly)
 	}
 	for {
 		err := e.AwaitMemory(ctx)
 		if full = err == engine.ErrNoMemory; err != nil && !full {
 			return false, err
 		}
-		if err := lease.Begin(keys, false); err != nil || full || !lease.OverLimit() {
+		if err := lease.Begin(keys, false); err != nil || full || !e.OverLimit() {
 			return full, err
 		}
 		if err := lease.Rollback(); err != nil {
 			return full, err
 		}
 	}
+}
+
+// runLeased runs work, a read-only command on keys, under a shared lease. See [engine.Tx.BeginRead].
+func runLeased(ctx context.Context, e *engine.Engine, keys []engine.Key, work Work) (m engine.CommitPoint, err error) {
+	lease, _ := e.Lease(ctx)
+	defer lease.End()
+	for err = lease.Begin(keys, true); err == nil; err = lease.Restart() {
+		s := Session{lease: lease}
+		err = s.try(ctx, nil, func(context.Context, *Session) error { return s.Run(context.Background(), 0, keys, work) })
+		if err == engine.ErrRestart {
+			continue
+		}
+		tx, closed := lease.Claim()
+		if closed != nil {
+			return m, closed
+		}
+		tx.Guard(func() { m = tx.Commit() })
+		break
+	}
+	return m, err
 }
 
 // try runs fn once. It returns engine.ErrRestart if it has to run again.
@@ -150,7 +120,7 @@ func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error)
 			_ = s.lease.Rollback()
 		}
 	}()
-	if err = s.checkWatch(w); err == nil {
+	if err = s.checkWatch(ctx, w); err == nil {
 		err = fn(ctx, s)
 	}
 	returned = true
@@ -161,11 +131,11 @@ func (s *Session) try(ctx context.Context, w *engine.Watch, fn Func) (err error)
 }
 
 // checkWatch returns ErrChanged if a key of w has changed. w may be nil.
-func (s *Session) checkWatch(w *engine.Watch) error {
+func (s *Session) checkWatch(ctx context.Context, w *engine.Watch) error {
 	if w == nil {
 		return nil
 	}
-	tx, err := s.lease.Enter()
+	tx, err := s.lease.Enter(ctx, w.Keys(), false, false)
 	if err != nil {
 		return err
 	}

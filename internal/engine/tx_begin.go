@@ -1,0 +1,240 @@
+package engine
+
+import (
+	"context"
+	"slices"
+)
+
+// BeginKey starts a transaction on one key, and blocks until the key is available.
+func (e *Engine) BeginKey(k Key) *Tx {
+	tx, _ := beginOne(context.Background(), e.keyScope(k.Hash, false))
+	return tx
+}
+
+// BeginKeyCtx starts a transaction on one key, as BeginKey does. It fails if CheckBegin rejects the call, or if ctx
+// is done while a lease has reserved the key.
+func (e *Engine) BeginKeyCtx(ctx context.Context, k Key) (*Tx, error) {
+	return e.beginKey(ctx, k.Hash, false)
+}
+
+func (e *Engine) beginKey(ctx context.Context, hash uint64, reader bool) (*Tx, error) {
+	s := e.stripe(hash)
+	if s.gate.TryLockRaw() { // an inlined s.lock, because every read passes here
+		if s.gate.IsOpen() {
+			s.collectReaders(s.gate.Revoke())
+		}
+		if e.slowPath.Load() == 0 { // implies that there is no lease
+			return s.beginAs(flags{reader: reader}), nil
+		}
+		s.unlock()
+	}
+	if err := e.CheckBegin(ctx); err != nil {
+		return nil, err
+	}
+	tx, err := beginOne(ctx, e.keyScope(hash, reader))
+	return tx.unlessClosed(err)
+}
+
+// beginOne starts a transaction on c. If c is reserved, it waits until the lease releases it or ctx is done.
+func beginOne(ctx context.Context, c scope) (*Tx, error) {
+	if err := c.await(ctx); err != nil {
+		return nil, err
+	}
+	return c.s.beginAs(flags{reader: c.shared}), nil
+}
+
+// unlessClosed returns tx and err, unless the engine was closed while tx was beginning. In that case it unlocks tx
+// and returns an error, because Close waits only for transactions that began before it.
+func (tx *Tx) unlessClosed(err error) (*Tx, error) {
+	if err == nil && tx.eng.closed.Load() {
+		err = tx.eng.Err()
+		tx.unlock()
+		return nil, err
+	}
+	return tx, err
+}
+
+// A plan describes a transaction that is about to begin.
+type plan struct {
+	keys      []Key
+	conflicts []scope // further keys, which an earlier attempt has found reserved
+	all       bool
+	multi     bool // see multiTx
+	queued    bool // see multiTx.queued
+	reader    bool
+}
+
+// Begin starts a transaction on keys, or on all keys if all is set. If undo is set, the transaction keeps an undo log,
+// so that it can be rolled back after changes. If there are no keys and all is false, it starts on the first stripe and
+// locks others as needed.
+func (e *Engine) Begin(keys []Key, all, undo bool) *Tx {
+	tx, _ := e.begin(context.Background(), &plan{keys: keys, all: all, multi: undo})
+	return tx
+}
+
+// BeginCtx starts a transaction as Begin does. It fails if CheckBegin rejects the call, or if ctx is done while a lease
+// has reserved one of the keys.
+func (e *Engine) BeginCtx(ctx context.Context, keys []Key, all, undo bool) (*Tx, error) {
+	if len(keys) == 1 && !all && !undo {
+		return e.beginKey(ctx, keys[0].Hash, false)
+	}
+	return e.beginChecked(ctx, &plan{keys: keys, all: all, multi: undo})
+}
+
+// ReadCtx is like BeginCtx for a read-only command, which does not wait for leases that also only read.
+func (e *Engine) ReadCtx(ctx context.Context, keys []Key, all bool) (*Tx, error) {
+	if len(keys) == 1 && !all {
+		return e.beginKey(ctx, keys[0].Hash, true)
+	}
+	return e.beginChecked(ctx, &plan{keys: keys, all: all, reader: true})
+}
+
+func (e *Engine) beginChecked(ctx context.Context, p *plan) (*Tx, error) {
+	if err := e.CheckBegin(ctx); err != nil {
+		return nil, err
+	}
+	tx, err := e.begin(ctx, p)
+	return tx.unlessClosed(err)
+}
+
+func (e *Engine) begin(ctx context.Context, p *plan) (*Tx, error) {
+	if p.all {
+		return e.beginSet(ctx, e.all, p)
+	}
+	var local [16]*stripe
+	return e.beginSet(ctx, sortStripes(e.stripesOf(local[:0], p.keys)), p)
+}
+
+func (e *Engine) beginAll(undo bool) *Tx { return e.Begin(nil, true, undo) }
+
+// stripesOf appends the stripes of keys to set. If the result would be empty, it appends the first stripe.
+func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
+	for i := range keys {
+		set = append(set, e.stripe(keys[i].Hash))
+	}
+	if len(set) == 0 {
+		set = append(set, &e.stripes[0])
+	}
+	return set
+}
+
+// sortStripes sorts set into lock order and removes duplicates.
+func sortStripes(set []*stripe) []*stripe {
+	if len(set) == 1 {
+		return set
+	}
+	if len(set) == 2 && set[0] != set[1] { // the most common set
+		if set[0].index > set[1].index {
+			set[0], set[1] = set[1], set[0]
+		}
+		return set
+	}
+	slices.SortFunc(set, func(a, b *stripe) int { return int(a.index - b.index) })
+	return slices.Compact(set)
+}
+
+// insertStripe adds s to set, which is in lock order, unless it is there already.
+func insertStripe(set []*stripe, s *stripe) []*stripe {
+	if len(set) == 0 || set[len(set)-1].index < s.index {
+		return append(set, s)
+	}
+	i, found := searchStripe(set, s)
+	if found {
+		return set
+	}
+	set = append(set, nil)
+	copy(set[i+1:], set[i:])
+	set[i] = s
+	return set
+}
+
+// searchStripe returns the position of s in set, which is in lock order, and reports whether s is there.
+func searchStripe(set []*stripe, s *stripe) (i int, found bool) {
+	for end := len(set); i < end; {
+		if mid := (i + end) / 2; set[mid].index < s.index {
+			i = mid + 1
+		} else {
+			end = mid
+		}
+	}
+	return i, i < len(set) && set[i] == s
+}
+
+// beginSet starts the transaction p on the stripes in set, which must be in lock order and include those of its keys.
+func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, error) {
+	reserved, waiting := false, false
+	for _, s := range set {
+		s.lock()
+		reserved = reserved || s.reserved != nil
+	}
+	if reserved {
+		var local [16]scope
+		scopes := append(e.appendScopes(local[:0], p.keys, p.all, p.reader), p.conflicts...)
+		if len(scopes) == 0 {
+			scopes = append(scopes, set[0].emptyScope())
+		}
+		if err := e.await(ctx, set, scopes, p.multi && (p.queued || p.all)); err != nil {
+			return nil, err
+		}
+	}
+	tx := &set[0].tx
+	if p.multi {
+		m := e.newMultiTx()
+		tx, m.used = &m.tx, append(e.appendScopes(m.used, p.keys, false, false), p.conflicts...)
+		if m.queued = p.queued || p.all; len(p.keys) > 0 {
+			m.last, m.hasLast = p.keys[0].Hash, true
+		}
+	} else if !p.all {
+		waiting = slices.ContainsFunc(set, func(s *stripe) bool { return s.interest.hasWaiters() })
+	}
+	tx.init(flags{all: p.all, reader: p.reader, keepUndo: p.multi || waiting})
+	tx.held = append(tx.emptyHeld(), set...)
+	return tx, nil
+}
+
+// begin initializes and returns the Tx embedded in the stripe. The stripe must be locked.
+func (s *stripe) begin() *Tx { return s.beginAs(flags{}) }
+
+// beginAs initializes the Tx embedded in the stripe with the flags f, and returns it. The stripe must be locked.
+func (s *stripe) beginAs(f flags) *Tx {
+	tx := &s.tx
+	if len(tx.held) != 1 {
+		tx.held = append(tx.emptyHeld(), s)
+	}
+	tx.init(f)
+	return tx
+}
+
+// emptyHeld returns tx.held without its elements.
+func (tx *Tx) emptyHeld() []*stripe {
+	if tx.held == nil {
+		return tx.one[:0]
+	}
+	return tx.held[:0]
+}
+
+// init initializes tx with the flags f. The caller must hold a stripe. init writes only the fields that differ from the
+// previous transaction, so that unchanged cache lines stay shared between processors.
+func (tx *Tx) init(f flags) {
+	f.logging = tx.eng.journal.to.Load() != nil
+	if tx.flags != f {
+		tx.flags = f
+	}
+	tx.ForRead()
+	if tx.now != 0 {
+		tx.now = 0
+	}
+	if tx.stamp != 0 {
+		tx.stamp = 0
+	}
+	if tx.tracker != nil {
+		tx.tracker = nil
+	}
+	if tx.want != nil || tx.conflicts != nil || tx.wantAll || tx.wantLease || tx.flushAll || tx.restarts != 0 {
+		tx.want, tx.conflicts, tx.wantAll, tx.wantLease, tx.flushAll, tx.restarts = nil, nil, false, false, false, 0
+	}
+	if listeners := tx.eng.listeners.Load(); listeners != nil {
+		tx.listeners = listeners
+	}
+	tx.prepareAccess()
+}

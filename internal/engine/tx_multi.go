@@ -1,0 +1,168 @@
+package engine
+
+import "slices"
+
+// A multiTx is a transaction that may run several commands, as EXEC, a script or user code does. It always has an undo
+// log. It may unlock its stripes between commands, so it cannot use the Tx of a stripe.
+type multiTx struct {
+	tx   Tx
+	used []scope // the keys used without a lease, which BeginLong reserves
+
+	queued bool // the transaction has respected the queues of its first keys, so it may become long
+
+	// The hash of a key that the transaction has and whose stripe is locked, if hasLast is set. Most commands look up
+	// one key repeatedly.
+	last    uint64
+	hasLast bool
+
+	lease      *Lease // nil while the transaction relies on its locks alone
+	reserved   []*reservation
+	stripes    []*stripe // in lock order; includes the stripes of reserved
+	unlocked   bool      // the stripes in tx.held are not locked
+	oneCommand bool      // the stripes are locked for a single command
+}
+
+func (e *Engine) newMultiTx() *multiTx {
+	m, _ := e.multiTxPool.Get().(*multiTx)
+	if m == nil {
+		m = new(multiTx)
+		m.tx.eng, m.tx.multi, m.tx.held = e, m, m.tx.one[:]
+	}
+	return m
+}
+
+// maxRetainedScopes is the capacity of the largest list of keys that an idle multiTx retains.
+const maxRetainedScopes = 1024
+
+// free returns m to the pool.
+func (m *multiTx) free() {
+	if m.used = m.used[:0]; cap(m.used) > maxRetainedScopes {
+		m.used = nil
+	}
+	if m.tx.want != nil || m.tx.conflicts != nil {
+		m.tx.want, m.tx.conflicts = nil, nil
+	}
+	m.queued, m.hasLast, m.unlocked, m.oneCommand = false, false, false, false
+	m.tx.eng.multiTxPool.Put(m)
+}
+
+// start initializes the transaction of a lease. It is called with the first reservation, because the journal may be
+// replaced until then.
+func (m *multiTx) start() { m.tx.init(flags{reader: m.tx.reader, keepUndo: true}) }
+
+// lease returns the lease of the transaction, or nil if it has none.
+func (tx *Tx) lease() *Lease {
+	if tx.multi == nil {
+		return nil
+	}
+	return tx.multi.lease
+}
+
+// reserve adds c, which must be available, to the lease unless that holds it already. m.stripes must have its stripe.
+func (m *multiTx) reserve(c scope) {
+	if c.s.reserved == nil || !c.heldBy(m.lease) {
+		if c.shared {
+			c = c.forLease()
+		}
+		m.reserved = append(m.reserved, c.grant(m.lease))
+	}
+}
+
+// reserveUncontended is the fast path of Lease.Begin. It reserves keys and reports true, unless one of their stripes
+// has reservations or the engine is closed.
+func (m *multiTx) reserveUncontended(keys []Key) bool {
+	e, ok := m.tx.eng, true
+	for i := range keys {
+		m.addStripe(e.stripe(keys[i].Hash))
+	}
+	for _, s := range m.stripes {
+		s.lockSpinning()
+		ok = ok && s.reserved == nil
+	}
+	if ok = ok && !e.closed.Load(); ok {
+		m.start()
+		for i := range keys {
+			m.reserve(e.keyScope(keys[i].Hash, m.tx.reader))
+		}
+	}
+	unlockStripes(m.stripes)
+	return ok
+}
+
+// scopes appends the reserved scopes to list.
+func (m *multiTx) scopes(list []scope) []scope {
+	for _, x := range m.reserved {
+		c := x.scope(m.lease)
+		c.shared = c.shared || m.tx.reader
+		list = append(list, c)
+	}
+	return list
+}
+
+func (m *multiTx) addStripe(s *stripe) { m.stripes = insertStripe(m.stripes, s) }
+
+// addWanted adds the stripe that the transaction has failed to lock, if any, to those that lockStripes locks.
+func (m *multiTx) addWanted() {
+	if m.tx.want != nil {
+		m.addStripe(m.tx.want)
+		m.tx.want = nil
+	}
+}
+
+// lockStripe locks s for a command of the lease.
+func (m *multiTx) lockStripe(s *stripe) {
+	s.lockSpinning()
+	m.tx.held, m.unlocked = m.tx.held[:1], false
+	m.tx.held[0] = s
+}
+
+// lockStripes locks all stripes of the lease.
+func (m *multiTx) lockStripes() {
+	held := m.tx.held[:0]
+	for _, s := range m.stripes {
+		s.lockSpinning()
+		held = append(held, s)
+	}
+	m.tx.held, m.unlocked = held, false
+}
+
+// unlockStripes unlocks the stripes after a command of the lease, unless they are unlocked already.
+func (m *multiTx) unlockStripes() {
+	if m.unlocked {
+		return
+	}
+	for _, s := range m.tx.held {
+		if s.moving {
+			m.tx.takeCounts(s)
+			if s.reserved != nil {
+				s.reserved.moved = s.reserved.writers > 0
+			}
+		}
+		s.unlock()
+	}
+	m.unlocked, m.hasLast, m.tx.all = true, false, false
+}
+
+// relock locks the stripes again if BeginRead has unlocked them.
+func (tx *Tx) relock() {
+	if m := tx.multi; m != nil && m.unlocked {
+		lockStripes(tx.held)
+		m.unlocked = false
+	}
+}
+
+// use keeps other callers from c, which must be available, until the transaction ends.
+func (m *multiTx) use(c scope) {
+	if m.last, m.hasLast = c.hash, !c.whole; m.lease != nil {
+		m.addStripe(c.s)
+		m.reserve(c)
+	} else if !slices.Contains(m.used[max(len(m.used)-4, 0):], c) {
+		m.used = append(m.used, c)
+	}
+}
+
+// A Progress describes the changes and messages of a transaction so far. It is comparable.
+type Progress struct{ changes, events int }
+
+// Progress returns a value that differs after a command that must not be repeated.
+func (tx *Tx) Progress() Progress { return Progress{int(tx.changes), len(tx.events)} }
