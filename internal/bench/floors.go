@@ -88,3 +88,13 @@ func everydayFloors(r results) (broken []string) {
 	}
 	return broken
 }
+
+// longPauses returns a message for each measured case of pauseCases that exceeds its limit.
+func longPauses(r results) (broken []string) {
+	for _, c := range pauseCases() {
+		if got := c.figure(r, c.unit); got > c.limit {
+			broken = append(broken, fmt.Sprintf("%s: %s is %s, more than %g", c.name, c.unit, brief(got), c.limit))
+		}
+	}
+	return broken
+}

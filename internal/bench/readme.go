@@ -30,6 +30,7 @@ const (
 	ofDurables       = "durables" // persistence
 	ofConfigurations = "configurations"
 	ofEveryday       = "everyday"
+	ofPauses         = "pauses" // calls beside slow calls
 )
 
 // headlinesPart names the generated section of the project's README.
@@ -41,7 +42,8 @@ type page map[string]results
 // readStored reads the results files in dir.
 func readStored(dir string) (page, error) {
 	p := page{}
-	for _, name := range []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations, ofEveryday} {
+	names := []string{ofHandles, ofServers, ofMemory, ofGC, ofDurables, ofConfigurations, ofEveryday, ofPauses}
+	for _, name := range names {
 		r, err := readResults(filepath.Join(dir, name+".txt"))
 		if err != nil {
 			return nil, err
@@ -77,6 +79,8 @@ func part(name string, r results) string {
 		body = configurationTables(r)
 	case ofEveryday:
 		body = everydayTable(r)
+	case ofPauses:
+		body = pausesTable(r)
 	}
 	return r.caption(name) + body
 }
@@ -93,7 +97,7 @@ func (r results) scale(name string) string {
 		turns = "one run"
 	}
 	switch n := r.elements(); name {
-	case ofHandles, ofConfigurations:
+	case ofHandles, ofConfigurations, ofPauses:
 		return fmt.Sprintf("%d elements, %s", n, turns)
 	case ofEveryday:
 		return fmt.Sprintf("%d calls per run, %s", n, turns)
