@@ -153,6 +153,26 @@ func TestOlderTransactionWaitsForUnlistedKey(t *testing.T) {
 	})
 }
 
+// TestWaitingTransactionRestartsWhenOvertaken lets a transaction that holds "a" wait for the key "b" of a younger one.
+// An older one then gets "b" first, and needs "a".
+func TestWaitingTransactionRestartsWhenOvertaken(t *testing.T) {
+	inBubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		incrLater := func(delay time.Duration, listed ...string) error {
+			return s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
+				time.Sleep(delay)
+				return cmp.Or(errorOf(types.NewCounter(tx, "b").Incr(ctx)), errorOf(types.NewCounter(tx, "a").Incr(ctx)))
+			}, listed...)
+		}
+		begin(func() error { return incrLater(2 * time.Millisecond) })
+		begin(func() error { return incrLater(time.Millisecond, "a") })
+		begin(func() error { return incrFor(s, slowTx, "b") })
+		time.Sleep(2 * slowTx)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.Equal(t, []types.Maybe[int]{{V: 2, OK: true}, {V: 3, OK: true}}, must(types.GetMany[int](ctx, s, "a", "b")))
+	})
+}
+
 // TestPushDoesNotWaitForOtherKeysOfBlockedCalls also checks that those calls are then served in order.
 func TestPushDoesNotWaitForOtherKeysOfBlockedCalls(t *testing.T) {
 	for _, inTx := range []bool{false, true} {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,6 +63,6 @@ func TestLargeReadsUnlockTheirStripe(t *testing.T) {
 		}))
 		require.True(t, wroteOther && !deletedOwn, line)
 		require.Len(t, replies, 3)
-		require.True(t, replies[0] == replies[1] && replies[0] == replies[2], line)
+		require.Equal(t, 1, len(slices.Compact(replies)), line)
 	}
 }

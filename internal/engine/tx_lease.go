@@ -225,9 +225,10 @@ func (l *Lease) wait(ctx context.Context, scopes []scope) (err error) {
 		}
 	}
 	m.tx.held, m.unlocked = append(m.tx.held[:0], r.locks...), false
-	if err == nil {
+	switch err {
+	case nil:
 		err = l.grant(scopes)
-	} else if err == ErrRestart {
+	case ErrRestart:
 		m.tx.conflicts = append(m.tx.conflicts, scopes...)
 	}
 	r.leave()
