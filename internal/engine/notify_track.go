@@ -55,7 +55,10 @@ type tracking struct {
 	next  atomic.Uint32 // the stripe to trim next
 }
 
-// Track sets the client tracking mode of t, as CLIENT TRACKING does. The transaction must hold all stripes.
+// Track sets the client tracking mode of t, as CLIENT TRACKING does. The transaction must have locked all stripes.
+//
+// A new broadcast prefix does not cover the changes that leases have already made. The client cannot cache the old
+// values of those keys, because its reads wait for the leases.
 func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 	tr := &tx.eng.tracking
 	tx.replacePrefixes(t, mode.Prefixes)
@@ -68,7 +71,7 @@ func (tx *Tx) Track(t *Tracker, mode TrackMode) {
 
 // RemoveTracker permanently ends tracking for t. The caller must not hold a transaction.
 func (e *Engine) RemoveTracker(t *Tracker) {
-	tx := e.beginAll(false)
+	tx := e.LockAll()
 	tr := &e.tracking
 	tx.replacePrefixes(t, nil)
 	t.mode, t.removed = TrackMode{}, true

@@ -56,6 +56,9 @@ func (tx *Tx) TrackKeys(t *Tracker, keys []Key) {
 }
 
 func (s *stripe) track(t *Tracker, key []byte) {
+	if t.removed { // a lease is rolling back
+		return
+	}
 	in, tr := s.ensureInterest(), &s.eng.tracking
 	x := in.tracked[string(key)]
 	if x == nil {

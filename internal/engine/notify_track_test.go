@@ -347,3 +347,22 @@ func TestTrackerModes(t *testing.T) {
 	put(t, e, "a", "b", "c", "p")
 	require.Equal(t, []string{"c"}, x.drain())
 }
+
+func TestRollbackDoesNotTrackKeysForRemovedTracker(t *testing.T) {
+	e, k := newEngine(t, Options{}), key("k")
+	gone, staying := listen(t, e, TrackMode{}), listen(t, e, TrackMode{})
+	gone.read(e, k)
+	staying.read(e, k)
+	l, _ := e.Lease(t.Context())
+	defer l.End()
+	require.NoError(t, l.Begin([]Key{k}, false))
+	require.NoError(t, step(l, k, 1))
+	e.RemoveTracker(&gone.Tracker)
+	require.NoError(t, l.Rollback())
+	require.Equal(t, TrackStats{Clients: 1, Keys: 1, Items: 1}, trackStats(e))
+
+	change(t, e, func(tx *Tx) error { return plus(tx, k, 1) })
+	require.Empty(t, gone.drain())
+	require.Equal(t, []string{"k"}, staying.drain())
+	require.Zero(t, e.tracking.stale.Load())
+}

@@ -107,6 +107,16 @@ func (e *Engine) begin(ctx context.Context, p *plan) (*Tx, error) {
 
 func (e *Engine) beginAll(undo bool) *Tx { return e.Begin(nil, true, undo) }
 
+// LockAll starts a transaction that locks all stripes but uses no key, and so does not wait for leases. It is for
+// changing state that any stripe's lock guards, such as trackers, waiters and counters.
+func (e *Engine) LockAll() *Tx {
+	lockStripes(e.all)
+	tx := &e.all[0].tx
+	tx.init(flags{})
+	tx.held = append(tx.emptyHeld(), e.all...)
+	return tx
+}
+
 // stripesOf appends the stripes of keys to set. If the result would be empty, it appends the first stripe.
 func (e *Engine) stripesOf(set []*stripe, keys []Key) []*stripe {
 	for i := range keys {

@@ -179,7 +179,7 @@ func (c *conn) dropRevoked() error {
 	if revoked == nil {
 		return nil
 	}
-	return c.withAllKeys(func(tx *engine.Tx) {
+	return c.withAllLocks(func(tx *engine.Tx) {
 		for _, other := range revoked {
 			if other == c {
 				c.quit = true

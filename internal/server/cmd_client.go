@@ -220,7 +220,7 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 	if a.mode == 2 {
 		why = wokenError
 	}
-	err = c.withAllKeys(func(tx *engine.Tx) {
+	err = c.withAllLocks(func(tx *engine.Tx) {
 		ended = target.blocking.end(tx, why)
 	})
 	if ended && why == wokenError { // also counts as a failed call of CLIENT UNBLOCK

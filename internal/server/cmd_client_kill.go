@@ -90,7 +90,7 @@ func (c *conn) killClients(a killArgs) (killed, error) {
 		return killed{}, arg.Errf("No such user '%s'", a.user)
 	}
 	var n int64
-	err := c.withAllKeys(func(tx *engine.Tx) {
+	err := c.withAllLocks(func(tx *engine.Tx) {
 		for _, target := range c.srv.clients() {
 			switch {
 			case !a.fits(c, target):

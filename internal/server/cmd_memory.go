@@ -10,7 +10,6 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
 
@@ -48,8 +47,11 @@ type memoryStat struct {
 }
 
 func (c *conn) memoryStats(command.NoArgs) (replyFunc, error) {
-	var u *memoryUse
-	err := c.withAllKeys(func(tx *engine.Tx) { u = c.memoryUse(c.srv.totalStatistics(c.eng, tx)) })
+	stats, err := c.statistics()
+	if err != nil {
+		return nil, err
+	}
+	u := c.memoryUse(stats)
 	return func(w *wire.Writer) {
 		head, tail := u.stats()
 		w.Map(len(head) + len(u.databases) + len(tail))
@@ -60,7 +62,7 @@ func (c *conn) memoryStats(command.NoArgs) (replyFunc, error) {
 			putStats(w, []memoryStat{{"overhead.hashtable.main", db.TableBytes() - db.HeapBytes()}, {"overhead.hashtable.expires", db.HeapBytes()}, {"overhead.hashtable.slot-to-keys", int64(0)}})
 		}
 		putStats(w, tail)
-	}, err
+	}, nil
 }
 
 // stats returns the fields of MEMORY STATS that precede and follow the per-database fields.

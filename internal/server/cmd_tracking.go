@@ -201,7 +201,7 @@ func (c *conn) setTracking(next tracking) error {
 		c.pushes.held.Store(heldFirst)
 	}
 	defer c.notifyRouter(eventTrackingChanged)
-	return c.withAllKeys(func(tx *engine.Tx) {
+	return c.withAllLocks(func(tx *engine.Tx) {
 		c.update(func() { c.tracking = next })
 		c.state.prefixes = size
 		c.broken.Store(false)

@@ -148,3 +148,47 @@ func TestEveryCommandWhileAnUpdateIsOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsWithoutKeysDoNotWaitForUpdate(t *testing.T) {
+	s, addr := start(t, Options{})
+	admin, blocked := dial(t, addr), dial(t, addr)
+	id := func(p *peer) string { return strings.TrimPrefix(p.ask("CLIENT ID"), ":") }
+	blockedID := id(blocked)
+	blocked.send("BLPOP list 0\r\n")
+	until(t, s.eng.HasWaiters)
+	require.ErrorIs(t, inUpdate(s, []engine.Key{engine.KeyOf([]byte("k"))}, func() {
+		for _, mode := range []string{"OPTOUT", "BCAST"} {
+			require.NoError(t, dial3(t, addr, mode).Close())
+			until(t, func() bool { return s.eng.TrackStats().Clients == 0 })
+		}
+		admin.do("CLIENT UNBLOCK "+blockedID, ":1\r\n")
+		blocked.want("*-1\r\n")
+		admin.do("ACL SETUSER guest on nopass", "+OK\r\n")
+		blocked.do("AUTH guest x", "+OK\r\n")
+		admin.do("ACL DELUSER guest", ":1\r\n")
+		admin.do("CLIENT KILL ID "+id(dial(t, addr)), ":1\r\n")
+		admin.do("CONFIG RESETSTAT", "+OK\r\n")
+		require.Contains(t, admin.ask("MEMORY STATS"), `"keys.count" :0`)
+	}), errUndone)
+}
+
+// TestTrackingStartedDuringUpdate checks that a client cannot cache the value that an open Update is replacing.
+func TestTrackingStartedDuringUpdate(t *testing.T) {
+	for _, mode := range []string{"OPTOUT", "BCAST"} {
+		s, addr := start(t, Options{})
+		writer := dial(t, addr)
+		writer.do("SET k old", "+OK\r\n")
+		k := engine.KeyOf([]byte("k"))
+		var reader *peer
+		require.NoError(t, runner.Update(t.Context(), s.eng, []engine.Key{k}, runner.Options{}, func(ctx context.Context, in *runner.Session) error {
+			err := in.RunKey(ctx, runner.Writes, &k, func(tx *engine.Tx) error { return tx.PutString(k, []byte("new"), 0) })
+			reader = dial3(t, addr, mode)
+			reader.send("GET k\r\n")
+			reader.requireNoReply("GET must wait for the Update")
+			return err
+		}))
+		reader.want("$3\r\nnew\r\n")
+		writer.do("DEL k", ":1\r\n")
+		reader.want(">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n")
+	}
+}

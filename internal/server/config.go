@@ -175,5 +175,5 @@ func (c *conn) resetStat(command.NoArgs) (r reply.None, err error) {
 	c.srv.config.stats.reset()
 	c.srv.repl.ResetCounts()
 	c.srv.resetEngineStats()
-	return r, c.withAllKeys(func(tx *engine.Tx) { tx.ResetStats() })
+	return r, c.withAllLocks(func(tx *engine.Tx) { tx.ResetStats() })
 }

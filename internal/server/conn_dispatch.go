@@ -362,6 +362,15 @@ func (c *conn) withAllKeys(f func(tx *engine.Tx)) error {
 	return err
 }
 
+// withAllLocks is like withAllKeys if f uses no key. It does not wait for scripts or user transactions.
+func (c *conn) withAllLocks(f func(tx *engine.Tx)) error {
+	if c.tx != nil {
+		f(c.tx)
+		return nil
+	}
+	return runner.Locked(c.srv.ctx, c.eng, f)
+}
+
 // statistics is implemented by the engine and by a transaction on the whole store.
 type statistics interface {
 	Now() int64

@@ -22,10 +22,7 @@ func (s *Server) blockingKeys() (keys, onDelete int64) {
 func (s *Server) resetEngineStats() {
 	for _, e := range s.cluster.engines() {
 		if e != s.eng {
-			_, _ = runner.Run(s.ctx, e, runner.AllKeys, nil, func(tx *engine.Tx) error {
-				tx.ResetStats()
-				return nil
-			})
+			_ = runner.Locked(s.ctx, e, (*engine.Tx).ResetStats)
 		}
 	}
 }

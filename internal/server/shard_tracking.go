@@ -43,13 +43,13 @@ func (f *fork) trackerOf(c *conn) *engine.Tracker {
 
 // track applies the tracking options of c to f, unless f is closed. It may be called from any goroutine.
 func (f *fork) track(c *conn) {
-	_, _ = runner.Run(c.srv.ctx, f.eng, runner.AllKeys, nil, func(tx *engine.Tx) error {
+	_ = runner.Locked(c.srv.ctx, f.eng, func(tx *engine.Tx) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		t, options := f.trackers[c], c.trackingOptions()
 		if t == nil {
 			if !options.on {
-				return nil
+				return
 			}
 			t = new(forkTracker)
 			t.Invalidate = func(keys []string, own, served bool) { c.invalidate(t.target, keys, own, served) }
@@ -57,7 +57,6 @@ func (f *fork) track(c *conn) {
 		}
 		t.target = options.target
 		tx.Track(&t.Tracker, options.mode())
-		return nil
 	})
 }
 

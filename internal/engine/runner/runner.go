@@ -86,6 +86,18 @@ func Check(ctx context.Context, e *engine.Engine) error {
 	return e.CheckBegin(ctx)
 }
 
+// Locked calls f while all stripes are locked; see [engine.Engine.LockAll]. f must not use any key. Locked fails as
+// Check does.
+func Locked(ctx context.Context, e *engine.Engine, f func(tx *engine.Tx)) error {
+	if err := Check(ctx, e); err != nil {
+		return err
+	}
+	tx := e.LockAll()
+	defer tx.End()
+	f(tx)
+	return nil
+}
+
 // RunKey runs work in a transaction on one key, and returns the commit point to pass to AwaitCommit.
 func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work Work) (engine.CommitPoint, error) {
 	var tx *engine.Tx
