@@ -169,7 +169,11 @@ func (l *Lease) lockAll(ctx context.Context, scopes []scope) error {
 func (l *Lease) reserve(ctx context.Context, scopes []scope) error {
 	if slices.ContainsFunc(scopes, func(c scope) bool { return c.s.reserved != nil }) {
 		a := l.claimant()
-		if _, blocked := a.blocker(scopes...); blocked {
+		_, blocked := a.blocker(scopes...)
+		if blocked && len(l.tx.reserved) == 0 {
+			blocked = !a.spin(l.tx.tx.held, scopes)
+		}
+		if blocked {
 			return l.wait(ctx, slices.Clone(scopes))
 		}
 	}

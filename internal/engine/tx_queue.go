@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"math"
+	"runtime"
 	"slices"
 	"time"
 )
@@ -32,6 +33,11 @@ const (
 	// keys. After that it leaves them until the one key is free, so that a slow lease does not delay the callers of
 	// unrelated keys. The time doubles with each attempt, so that a series of leases cannot starve the caller.
 	firstPatience = 10 * time.Millisecond
+
+	// A lease joins the queues after it has yielded maxSpins times or for maxSpinTime. The time matters only if all
+	// processors are busy.
+	maxSpins    = 16
+	maxSpinTime = 10 * time.Millisecond
 )
 
 // A claimant identifies a caller that needs keys which may be reserved.
@@ -181,6 +187,24 @@ func (a *claimant) blocker(scopes ...scope) (at scope, blocked bool) {
 		}
 	}
 	return at, blocked
+}
+
+// spin yields the processor a few times, and reports whether the scopes have become available. Most transactions end in
+// less time than it takes to join and leave their queues. The stripes in locks are locked before and after the call.
+// The caller must not have reserved any key.
+func (a *claimant) spin(locks []*stripe, scopes []scope) bool {
+	start := time.Now()
+	for i := 0; i < maxSpins && time.Since(start) < maxSpinTime; i++ {
+		unlockStripes(locks)
+		runtime.Gosched()
+		for _, s := range locks {
+			s.lockSpinning()
+		}
+		if _, blocked := a.blocker(scopes...); !blocked {
+			return true
+		}
+	}
+	return false
 }
 
 // mustRestart reports whether waiting for the scopes could deadlock, because r holds other keys and would wait for an
