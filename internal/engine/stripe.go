@@ -58,21 +58,27 @@ func (s *stripe) lock() {
 	}
 }
 
-// leaseSpins is the number of times that lockSpinning tries the lock, which takes about a microsecond.
-const leaseSpins = 400
+// leaseSpins is the number of times that spinLock tries the lock, which takes a few microseconds.
+const leaseSpins = 2000
 
 // lockSpinning is like lock for a lease. sync.Mutex does not spin while other goroutines are runnable. A lease that
 // parked behind them would keep its keys meanwhile, and make the next transactions wait in turn.
-func (s *stripe) lockSpinning() {
+func (s *stripe) lockSpinning() { s.spinLock(true) }
+
+// spinLock spins for the stripe's lock, and then parks if park is set. It reports whether it has locked the stripe.
+func (s *stripe) spinLock(park bool) bool {
 	for range leaseSpins {
 		if s.gate.TryLockRaw() {
 			if s.gate.IsOpen() {
 				s.collectReaders(s.gate.Revoke())
 			}
-			return
+			return true
 		}
 	}
-	s.lock()
+	if park {
+		s.lock()
+	}
+	return park
 }
 
 // tryLock tries to lock the stripe exclusively, and reports whether it succeeded. The caller may hold other

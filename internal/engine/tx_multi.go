@@ -68,16 +68,19 @@ func (m *multiTx) reserve(c scope) {
 	}
 }
 
-// reserveUncontended is the fast path of Lease.Begin. It reserves keys and reports true, unless one of their stripes
-// has reservations or the engine is closed.
+// reserveUncontended is the fast path of Lease.Begin. It reserves keys and reports true, unless another caller holds or
+// awaits one of them, or the engine is closed.
 func (m *multiTx) reserveUncontended(keys []Key) bool {
 	e, ok := m.tx.eng, true
 	for i := range keys {
 		m.addStripe(e.stripe(keys[i].Hash))
 	}
-	for _, s := range m.stripes {
-		s.lockSpinning()
-		ok = ok && s.reserved == nil
+	if len(m.stripes) > 1 || !m.stripes[0].spinLock(false) {
+		lockYielding(m.stripes)
+	}
+	for i := 0; ok && i < len(keys); i++ {
+		t := e.stripe(keys[i].Hash).reserved
+		ok = t == nil || t.whole.idle() && t.find(keys[i].Hash) == nil
 	}
 	if ok = ok && !e.closed.Load(); ok {
 		m.start()
@@ -119,9 +122,14 @@ func (m *multiTx) lockStripe(s *stripe) {
 // lockStripes locks all stripes of the lease.
 func (m *multiTx) lockStripes() {
 	held := m.tx.held[:0]
-	for _, s := range m.stripes {
-		s.lockSpinning()
-		held = append(held, s)
+	if len(m.reserved) == 0 {
+		held = append(held, m.stripes...)
+		lockYielding(held)
+	} else {
+		for _, s := range m.stripes {
+			s.lockSpinning()
+			held = append(held, s)
+		}
 	}
 	m.tx.held, m.unlocked = held, false
 }

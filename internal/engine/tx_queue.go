@@ -197,9 +197,7 @@ func (a *claimant) spin(locks []*stripe, scopes []scope) bool {
 	for i := 0; i < maxSpins && time.Since(start) < maxSpinTime; i++ {
 		unlockStripes(locks)
 		runtime.Gosched()
-		for _, s := range locks {
-			s.lockSpinning()
-		}
+		lockYielding(locks)
 		if _, blocked := a.blocker(scopes...); !blocked {
 			return true
 		}
@@ -330,6 +328,24 @@ func lockStripes(set []*stripe) {
 	for _, s := range set {
 		s.lock()
 	}
+}
+
+// lockYielding is like lockStripes for a lease that has no keys yet. It yields the processor a few times before it parks.
+// Many parked goroutines put a sync.Mutex into starvation mode, in which the leases that hold keys must park as well.
+func lockYielding(set []*stripe) {
+	const maxYields = 4
+	for range maxYields {
+		n := 0
+		for n < len(set) && set[n].spinLock(false) {
+			n++
+		}
+		if n == len(set) {
+			return
+		}
+		unlockStripes(set[:n])
+		runtime.Gosched()
+	}
+	lockStripes(set)
 }
 
 func unlockStripes(set []*stripe) {
