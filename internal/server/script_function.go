@@ -86,7 +86,7 @@ func (a *loadFunctionsArgs) walk(w *arg.Walker) {
 }
 
 func (c *conn) loadFunctions(a loadFunctionsArgs) (string, error) {
-	l, err := c.registry().CompileLibrary(c.tx, bytes.Clone(a.code), a.replace)
+	l, err := c.registry().CompileLibraryIn(c.tx, bytes.Clone(a.code), a.replace)
 	if err != nil {
 		return "", err
 	}
@@ -161,7 +161,7 @@ func (c *conn) restoreFunctions(a restoreFunctionsArgs) (r reply.None, err error
 	}
 	libs := make([]*scripting.Library, len(sources))
 	for i, s := range sources {
-		if libs[i], err = c.registry().CompileLibrary(c.tx, s, true); err != nil { // Restore checks the names
+		if libs[i], err = c.registry().CompileLibrary(s, true); err != nil { // Restore checks the names
 			return r, err
 		}
 	}

@@ -179,8 +179,13 @@ func (c *Catalog) checkSize(limit int64, added ...*Library) error {
 }
 
 // CompileLibrary compiles a library for Load or Restore, and retains source. Unless replace is true,
-// it fails without running the source if a library with the same name exists for tx, which may be nil.
-func (r *Registry) CompileLibrary(tx *engine.Tx, source []byte, replace bool) (*Library, error) {
+// it fails without running the source if a library with the same name exists.
+func (r *Registry) CompileLibrary(source []byte, replace bool) (*Library, error) {
+	return r.CompileLibraryIn(nil, source, replace)
+}
+
+// CompileLibraryIn is like CompileLibrary, but also sees the uncommitted libraries of tx, which may be nil.
+func (r *Registry) CompileLibraryIn(tx *engine.Tx, source []byte, replace bool) (*Library, error) {
 	name, err := shebang.Library(source)
 	if err != nil {
 		return nil, replyError(err)
