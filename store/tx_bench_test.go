@@ -3,10 +3,10 @@ package store_test
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"testing"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -25,9 +25,10 @@ func BenchmarkTransfer(b *testing.B) {
 			b.ResetTimer()
 			var wg sync.WaitGroup
 			for g := range c.goroutines {
+				r := testenv.Rand(b, g)
 				wg.Go(func() {
 					for i := g; i < b.N; i += c.goroutines {
-						if err := transferOne(s, keys[rand.IntN(len(keys))], keys[rand.IntN(len(keys))]); err != nil {
+						if err := transferOne(s, keys[r.IntN(len(keys))], keys[r.IntN(len(keys))]); err != nil {
 							b.Error(err)
 							return
 						}
