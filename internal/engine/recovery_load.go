@@ -73,7 +73,7 @@ func (l *loader) lockStripe(k Key) {
 	if s := l.eng.stripe(k.Hash); s != l.s {
 		l.unlockStripe()
 		s.lock()
-		l.s, l.tx = s, s.beginAs(flags{replaying: true})
+		l.s, l.tx = s, s.beginAs(options{replaying: true})
 	}
 }
 

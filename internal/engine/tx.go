@@ -15,7 +15,9 @@ type Tx struct {
 	eng  *Engine
 	held []*stripe  // ascending by index
 	one  [1]*stripe // backing array of held for a single stripe
+	options
 	flags
+	logging  bool // a journal is attached
 	mode     lookupMode
 	changes  int32  // mutations recorded
 	removals int32  // keys expired or evicted
@@ -51,13 +53,16 @@ type Tx struct {
 	_ [24]byte // pads the stripe to whole cache lines
 }
 
-// flags holds the transaction state that is reset when a transaction begins.
-type flags struct {
+// options holds the settings with which a transaction begins. With at most four fields, it stays in registers.
+type options struct {
 	all       bool // the transaction has all keys
 	reader    bool // the transaction only reads, and may share its keys with leases that do
 	replaying bool // applying effects, so keys expire only through explicit deletions
 	keepUndo  bool
-	logging   bool       // a journal is attached
+}
+
+// flags holds the transaction state that is cleared when a transaction begins.
+type flags struct {
 	flushed   bool       // all keys may have changed
 	serving   bool       // serving waiters, whose keys are all locked already
 	phase     phase      // the steps in progress; see Interrupted

@@ -24,7 +24,7 @@ func (e *Engine) beginKey(ctx context.Context, hash uint64, reader bool) (*Tx, e
 			s.collectReaders(s.gate.Revoke())
 		}
 		if e.slowPath.Load() == 0 { // implies that there is no lease
-			return s.beginAs(flags{reader: reader}), nil
+			return s.beginAs(options{reader: reader}), nil
 		}
 		s.unlock()
 	}
@@ -40,7 +40,7 @@ func beginOne(ctx context.Context, c scope) (*Tx, error) {
 	if err := c.await(ctx); err != nil {
 		return nil, err
 	}
-	return c.s.beginAs(flags{reader: c.shared}), nil
+	return c.s.beginAs(options{reader: c.shared}), nil
 }
 
 // unlessClosed returns tx and err, unless the engine was closed while tx was beginning. In that case it unlocks tx
@@ -112,7 +112,7 @@ func (e *Engine) beginAll(undo bool) *Tx { return e.Begin(nil, true, undo) }
 func (e *Engine) LockAll() *Tx {
 	lockStripes(e.all)
 	tx := &e.all[0].tx
-	tx.init(flags{})
+	tx.init(options{})
 	tx.held = append(tx.emptyHeld(), e.all...)
 	return tx
 }
@@ -197,21 +197,21 @@ func (e *Engine) beginSet(ctx context.Context, set []*stripe, p *plan) (*Tx, err
 	} else if !p.all {
 		waiting = slices.ContainsFunc(set, func(s *stripe) bool { return s.interest.hasWaiters() })
 	}
-	tx.init(flags{all: p.all, reader: p.reader, keepUndo: p.multi || waiting})
+	tx.init(options{all: p.all, reader: p.reader, keepUndo: p.multi || waiting})
 	tx.held = append(tx.emptyHeld(), set...)
 	return tx, nil
 }
 
 // begin initializes and returns the Tx embedded in the stripe. The stripe must be locked.
-func (s *stripe) begin() *Tx { return s.beginAs(flags{}) }
+func (s *stripe) begin() *Tx { return s.beginAs(options{}) }
 
-// beginAs initializes the Tx embedded in the stripe with the flags f, and returns it. The stripe must be locked.
-func (s *stripe) beginAs(f flags) *Tx {
+// beginAs initializes the Tx embedded in the stripe with the options o, and returns it. The stripe must be locked.
+func (s *stripe) beginAs(o options) *Tx {
 	tx := &s.tx
 	if len(tx.held) != 1 {
 		tx.held = append(tx.emptyHeld(), s)
 	}
-	tx.init(f)
+	tx.init(o)
 	return tx
 }
 
@@ -223,12 +223,17 @@ func (tx *Tx) emptyHeld() []*stripe {
 	return tx.held[:0]
 }
 
-// init initializes tx with the flags f. The caller must hold a stripe. init writes only the fields that differ from the
+// init initializes tx with the options o. The caller must hold a stripe. init writes only the fields that differ from the
 // previous transaction, so that unchanged cache lines stay shared between processors.
-func (tx *Tx) init(f flags) {
-	f.logging = tx.eng.journal.to.Load() != nil
-	if tx.flags != f {
-		tx.flags = f
+func (tx *Tx) init(o options) {
+	if tx.options != o {
+		tx.options = o
+	}
+	if tx.flags != (flags{}) {
+		tx.flags = flags{}
+	}
+	if logging := tx.eng.journal.to.Load() != nil; tx.logging != logging {
+		tx.logging = logging
 	}
 	tx.ForRead()
 	if tx.now != 0 {

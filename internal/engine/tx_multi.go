@@ -48,7 +48,7 @@ func (m *multiTx) free() {
 
 // start initializes the transaction of a lease. It is called with the first reservation, because the journal may be
 // replaced until then.
-func (m *multiTx) start() { m.tx.init(flags{reader: m.tx.reader, keepUndo: true}) }
+func (m *multiTx) start() { m.tx.init(options{reader: m.tx.reader, keepUndo: true}) }
 
 // lease returns the lease of the transaction, or nil if it has none.
 func (tx *Tx) lease() *Lease {

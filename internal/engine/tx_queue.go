@@ -330,8 +330,9 @@ func lockStripes(set []*stripe) {
 	}
 }
 
-// lockYielding is like lockStripes for a lease that has no keys yet. It yields the processor a few times before it parks.
-// Many parked goroutines put a sync.Mutex into starvation mode, in which the leases that hold keys must park as well.
+// lockYielding is like lockStripes for a lease that has no keys yet. It yields the processor a few times before it
+// parks. Many parked goroutines put a sync.Mutex into starvation mode, in which the leases that hold keys must park as
+// well.
 func lockYielding(set []*stripe) {
 	const maxYields = 4
 	for range maxYields {

@@ -39,7 +39,7 @@ func (e *Engine) ReadKeyCtx(ctx context.Context, k Key) (*Tx, error) {
 		}
 	}
 	if !s.isReserved(k.Hash, true) {
-		return s.beginAs(flags{reader: true}).unlessClosed(nil)
+		return s.beginAs(options{reader: true}).unlessClosed(nil)
 	}
 	s.unlock()
 	tx, err := beginOne(ctx, e.keyScope(k.Hash, true))
@@ -77,7 +77,7 @@ func (s *stripe) beginShared(readers *bravo.Readers) *Tx {
 	if x.tx.one[0] != s {
 		x.tx.held = append(x.tx.emptyHeld(), s)
 	}
-	x.tx.init(flags{reader: true})
+	x.tx.init(options{reader: true})
 	return &x.tx
 }
 
