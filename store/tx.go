@@ -41,7 +41,7 @@ func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
 }
 
 // View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly. It shares its keys
-// with reads and other Views, and delays only writes.
+// with reads and other Views, and delays only writes, Updates, scripts and EXEC.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
 	return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
 }

@@ -60,6 +60,9 @@ func (a *XReadArgs) limit() int64 { return max(a.Count, 0) }
 // waitFor returns the blocking parameters of XREAD. When the wait begins, each "$" is replaced by the stream's last
 // ID.
 func (a *XReadArgs) waitFor() *Wait {
+	if !a.HasBlock {
+		return nil
+	}
 	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, Null: (*wire.Writer).NullArray, Before: func(tx *engine.Tx) {
 		for i, id := range a.IDs {
 			if string(id) == "$" {

@@ -76,6 +76,9 @@ func (a *XReadGroupArgs) streams(w *arg.Walker) {
 }
 
 func (a *XReadGroupArgs) waitFor() *Wait {
+	if !a.HasBlock {
+		return nil
+	}
 	return &Wait{Timeout: float64(a.Block) / 1000, Kind: engine.Stream, Keys: a.Keys, WakeOnDelete: true,
 		WakeOnRedelivery: a.Redeliver, Null: (*wire.Writer).NullArray}
 }

@@ -216,12 +216,12 @@ func (c *conn) unblock(a unblockArgs) (ended bool, err error) {
 	if target == nil {
 		return false, nil
 	}
-	why := int32(wokenTimeout)
+	why, cause := int32(wokenTimeout), errUnblockedTimeout
 	if a.mode == 2 {
-		why = wokenError
+		why, cause = wokenError, errUnblocked
 	}
 	err = c.withAllLocks(func(tx *engine.Tx) {
-		ended = target.blocking.end(tx, why)
+		ended = target.blocking.end(tx, why) || target.keyWait.unblock(cause)
 	})
 	if ended && why == wokenError { // also counts as a failed call of CLIENT UNBLOCK
 		c.srv.stats.commands[c.cmd.Load()-1].failed.Add(1)

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -128,7 +129,9 @@ func (c *conn) watchKeys(a watchArgs) (r reply.None, err error) {
 	c.notifyRouter(eventWatching)
 	w := c.watches.on(c.eng)
 	before := len(w.Keys())
-	err = c.eng.Watch(c.srv.ctx, w, a.keys...)
+	wait := c.beginKeyWait(nil)
+	defer wait.end()
+	err = c.eng.Watch(wait, w, a.keys...)
 	for _, k := range w.Keys()[before:] {
 		c.state.watched += stateSize(len(k.B))
 	}
@@ -167,6 +170,9 @@ func (c *conn) exec(command.NoArgs) (r reply.None, err error) {
 	if c.aborted {
 		return r, arg.Error{Code: "EXECABORT", Text: "Transaction discarded because of previous errors."}
 	}
+	if slices.ContainsFunc(m.queue, func(q queued) bool { return q.cmd.Meta().Name == "config|set" }) {
+		defer c.lockConfig()()
+	}
 	if m.flags.Has(command.RunsScript) {
 		if c.prepareScripts(true); c.lostFork(c.script.WriteErr) {
 			return r, c.script.WriteErr
@@ -189,7 +195,7 @@ func (c *conn) execQueue(m *multi) error {
 		err = c.aborting
 		c.restoreDB(db)
 	}
-	if err == context.Canceled || c.lostFork(err) { // the server or the fork is closed
+	if err == context.Canceled || c.lostFork(err) { // the server, the connection or the fork is closed
 		return err
 	}
 	if err != nil {

@@ -84,8 +84,9 @@ func (s *Server) draft() *draft {
 // leaves the configuration unchanged.
 func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 	srv := c.srv.config
-	srv.configMu.Lock()
-	defer srv.configMu.Unlock()
+	if c.tx == nil { // otherwise EXEC holds the lock
+		defer c.lockConfig()()
+	}
 	d := srv.draft()
 	old := *d
 	chosen, err := d.chooseParams(a.pairs)
@@ -113,6 +114,16 @@ func (c *conn) configSet(a configSetArgs) (r reply.None, err error) {
 		_ = srv.applyConfig(&old, c.tx != nil)
 	}
 	return r, err
+}
+
+// lockConfig locks configMu, and returns the function that unlocks it.
+func (c *conn) lockConfig() (unlock func()) {
+	mu := &c.srv.config.configMu
+	if !mu.TryLock() {
+		c.sock.HandOver()
+		mu.Lock()
+	}
+	return mu.Unlock
 }
 
 // applyConfig makes d, a modified copy of the configuration, the current one. inTx reports whether the caller is in

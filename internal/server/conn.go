@@ -37,6 +37,7 @@ type conn struct {
 	id         int64
 	created    int64 // unix ms
 	in         *wire.Reader
+	early      []byte // input that afterDisconnect has read, and in has not
 	out        wire.Writer
 	walker     arg.Walker
 	calls      calls
@@ -122,7 +123,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 // openInput prepares to read from c.net.
 func (c *conn) openInput() {
 	c.in = wire.NewReader((*source)(c))
-	c.idleTimeout.conn, c.idleTimeout.in, c.idleTimeout.settings, c.idleTimeout.eng = c.net, c.in, &c.srv.settings, c.srv.eng
+	c.idleTimeout.conn, c.idleTimeout.settings, c.idleTimeout.eng = c.net, &c.srv.settings, c.srv.eng
 }
 
 // newClient returns a conn that has no network connection yet.
@@ -156,12 +157,13 @@ func (c *conn) kill(tx *engine.Tx) {
 	_ = c.sock.Close()
 }
 
-// markKilled records that the connection was closed forcibly. It interrupts any delay that Options.Hook has imposed
-// on the client's command.
+// markKilled records that the connection was closed forcibly. It interrupts a wait for reserved keys, and any delay
+// that Options.Hook has imposed on the client's command.
 func (c *conn) markKilled() {
 	if !c.killed.Swap(true) && c.killedCh != nil {
 		close(c.killedCh)
 	}
+	c.keyWait.abort()
 }
 
 // start starts serving the client.
@@ -191,7 +193,7 @@ func (c *conn) proceed() transport.Turn {
 // connection went idle and now belongs to the event loop, and errLater if the replies are deferred until the loop
 // has served other clients.
 func (c *conn) serve() error {
-	for !c.quit {
+	for !c.quit && !c.killed.Load() {
 		if c.sock.Buffered() > maxWaiting && !c.applyBackpressure() {
 			return nil
 		}

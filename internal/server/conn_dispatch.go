@@ -252,7 +252,7 @@ func (c *conn) fail(cmd *command.Named, err error) {
 }
 
 func (c *conn) writeError(err error) {
-	if err == context.Canceled { // the server is closed
+	if err == context.Canceled { // the server is closed, or the client is gone
 		c.quit = true
 		return
 	}
@@ -293,7 +293,12 @@ func (c *conn) run(cmd *command.Named, argv, rest [][]byte) error {
 // runInTx runs a decoded command in a new transaction, and blocks the client if the command has to wait for data.
 func (c *conn) runInTx(cmd *command.Named, keyed command.Keyed, argv [][]byte) error {
 	var parked *parking
-	m, err := c.transact(cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
+	m, err := c.transactCall(keyed, cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
+		if c.keyWait.waited && c.restricted() { // the user may have changed during the wait
+			if err := c.authorize(cmd, argv, fromClient); err != nil {
+				return err
+			}
+		}
 		err := c.attempt(tx, cmd, keyed, &c.walker, &c.out)
 		c.unchanged = c.out.Overflowed() && tx.Changes() == 0
 		if err == engine.ErrEmpty {
@@ -301,18 +306,16 @@ func (c *conn) runInTx(cmd *command.Named, keyed command.Keyed, argv [][]byte) e
 		}
 		return err
 	})
-	if err == runner.ErrParked {
+	switch err {
+	case runner.ErrParked:
 		return c.block(parked)
+	case errUnblockedTimeout:
+		c.out.NullArray()
+		return nil
 	}
 	c.addCommitPoint(m)
 	c.trimTracked()
 	return err
-}
-
-// transact runs work in a new transaction on behalf of the client.
-func (c *conn) transact(n runner.Needs, keys []engine.Key, work runner.Work) (engine.CommitPoint, error) {
-	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
-	return runner.Run(&c.keyWait, c.eng, n, keys, work)
 }
 
 // attempt runs a decoded command once in tx, and tracks its keys, which are in w.Keys. It returns engine.ErrRestart

@@ -107,6 +107,14 @@ var errNoInput = errors.New("server: internal signal: the read would block, so t
 // blocks otherwise.
 func (c *conn) read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), c.prepareRead())]
+	if c.early != nil {
+		n := copy(p, c.early)
+		if c.early = c.early[n:]; len(c.early) == 0 {
+			c.early = nil
+		}
+		c.received = true
+		return n, nil
+	}
 	if c.sock.CanIdle() {
 		n, err := c.sock.TryRead(p)
 		switch {
@@ -195,26 +203,56 @@ func (c *conn) waitReading(done <-chan struct{}, timeout time.Duration, stopOnEO
 	}
 }
 
-// watchDisconnect starts watching for a disconnect while a command waits; see idleTimeout.watchDisconnect for the
-// parameter and results. It first hands the event loop over to another goroutine, so that the caller may block.
+// watchDisconnect reads ahead while a command waits, to detect that the client disconnects. gone then receives true for
+// a clean EOF and false for any other error. See readUntilError for noTimeout and stop. watchDisconnect first hands the
+// event loop over to another goroutine, so that the caller may block.
 func (c *conn) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
 	c.sock.HandOver()
 	c.keepTimedArgs()
-	return c.idleTimeout.watchDisconnect(noTimeout)
+	left := make(chan bool, 1)
+	return c.idleTimeout.readUntilError(noTimeout, c.in.ReadAhead, func(err error) {
+		left <- err == io.EOF || err == io.ErrUnexpectedEOF
+	}), left
+}
+
+// maxEarly is the size of c.early at which afterDisconnect stops reading.
+const maxEarly = 64 << 10
+
+var errEarlyFull = errors.New("server: internal signal: too much input has been read ahead")
+
+// afterDisconnect calls f in another goroutine if the client disconnects before stop is called. Unlike watchDisconnect,
+// it uses neither the input nor the output buffer, so the client's command can run in the meantime. It does not detect
+// a disconnect that follows more than maxEarly bytes.
+func (c *conn) afterDisconnect(f func()) (stop func()) {
+	buf := make([]byte, 1<<10)
+	read := func() error {
+		if len(c.early) >= maxEarly {
+			return errEarlyFull
+		}
+		n, err := c.net.Read(buf)
+		c.early = append(c.early, buf[:n]...)
+		return err
+	}
+	c.idleTimeout.disabled.Store(true)
+	c.idleTimeout.reset()
+	return c.idleTimeout.readUntilError(true, read, func(err error) {
+		if err != errEarlyFull {
+			f()
+		}
+	})
 }
 
 // idleTimeout manages the read deadline of a connection. The client's goroutine, CONFIG SET and shutdown may change
 // it concurrently.
 type idleTimeout struct {
 	conn     net.Conn
-	in       *wire.Reader
 	eng      *engine.Engine
 	settings *atomic.Pointer[settings]
 	exempt   bool // a cluster peer never times out
 
 	mu         sync.Mutex  // guards the read deadline
 	finishing  atomic.Bool // no further commands are to be read
-	stopping   atomic.Bool // the watchDisconnect goroutine must stop
+	stopping   atomic.Bool // the readUntilError goroutine must stop
 	disabled   atomic.Bool // the timeout is suspended, as for a blocked client
 	subscribed atomic.Bool // subscribers and replicas never time out
 }
@@ -248,18 +286,17 @@ func (h *idleTimeout) finish() {
 	_ = h.conn.SetReadDeadline(past)
 }
 
-// watchDisconnect reads ahead in a new goroutine while a command is waiting, to detect that the client disconnects.
-// gone then receives true for a clean EOF and false for any other error. stop ends the goroutine. If noTimeout is
-// true, the idle timeout is suspended until then.
-func (h *idleTimeout) watchDisconnect(noTimeout bool) (stop func(), gone <-chan bool) {
-	left, ended := make(chan bool, 1), make(chan struct{})
+// readUntilError calls read repeatedly in a new goroutine, and passes its first error to failed. stop ends the
+// goroutine. If noTimeout is true, the idle timeout is suspended until then.
+func (h *idleTimeout) readUntilError(noTimeout bool, read func() error, failed func(error)) (stop func()) {
+	ended := make(chan struct{})
 	h.disabled.Store(noTimeout)
 	go func() {
 		defer close(ended)
 		for {
-			if err := h.eng.Contain("client connection", h.in.ReadAhead); err != nil {
+			if err := h.eng.Contain("client connection", read); err != nil {
 				if !h.stopping.Load() {
-					left <- err == io.EOF || err == io.ErrUnexpectedEOF
+					failed(err)
 				}
 				return
 			}
@@ -272,5 +309,5 @@ func (h *idleTimeout) watchDisconnect(noTimeout bool) (stop func(), gone <-chan 
 		h.stopping.Store(false)
 		h.disabled.Store(false)
 		h.setDeadline(time.Time{})
-	}, left
+	}
 }

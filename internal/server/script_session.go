@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-
 	"github.com/residedb/reside/internal/acl"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
@@ -103,8 +101,9 @@ func (c *conn) prepareScripts(writes bool) {
 		s.OOM = c.eng.Evict() != nil
 		return
 	}
-	c.keyWait = keyWait{Context: c.srv.ctx, c: c}
-	if s.AwaitMemory(&c.keyWait, c.eng); s.WriteErr == nil {
+	w := c.beginKeyWait(nil)
+	defer w.end()
+	if s.AwaitMemory(w, c.eng); s.WriteErr == nil {
 		s.WriteErr = c.mayWrite()
 	}
 }
@@ -116,22 +115,6 @@ func (c *conn) mayWrite() error {
 	}
 	return c.eng.Admit(c.srv.ctx)
 }
-
-// keyWait is the context in which a client waits for reserved keys. It is canceled when the server closes,
-// and with a BUSY error when another client's script becomes busy.
-type keyWait struct {
-	context.Context // the server's context until the first wait
-	c               *conn
-}
-
-// Done is called just before the client blocks, so it also frees the event loop for the other clients.
-func (w *keyWait) Done() <-chan struct{} {
-	w.c.sock.HandOver()
-	w.Context = w.c.srv.scripts.UntilBusy(&w.c.script)
-	return w.Context.Done()
-}
-
-func (w *keyWait) Err() error { return context.Cause(w.Context) }
 
 // killScripts implements SCRIPT KILL, or FUNCTION KILL if functions is true.
 func (s *Server) killScripts(functions bool) error {

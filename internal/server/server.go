@@ -81,7 +81,7 @@ type Server struct {
 
 	debugInScripts atomic.Bool // DEBUG SET-DISABLE-DENY-SCRIPTS
 
-	configMu sync.Mutex   // serializes CONFIG SET
+	configMu sync.Mutex   // serializes CONFIG SET; locked before any stripe
 	fileMu   sync.Mutex   // serializes CONFIG REWRITE and ACL SAVE
 	rewrite  func() error // implements CONFIG REWRITE; nil without a file
 
