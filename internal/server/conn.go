@@ -163,7 +163,9 @@ func (c *conn) markKilled() {
 	if !c.killed.Swap(true) && c.killedCh != nil {
 		close(c.killedCh)
 	}
-	c.keyWait.abort()
+	if s := c.keyWait.state.Load(); s != nil {
+		s.abort()
+	}
 }
 
 // start starts serving the client.

@@ -294,7 +294,7 @@ func (c *conn) run(cmd *command.Named, argv, rest [][]byte) error {
 func (c *conn) runInTx(cmd *command.Named, keyed command.Keyed, argv [][]byte) error {
 	var parked *parking
 	m, err := c.transactCall(keyed, cmd.Needs, c.walker.Keys, func(tx *engine.Tx) error {
-		if c.keyWait.waited && c.restricted() { // the user may have changed during the wait
+		if c.keyWait.waited() && c.restricted() { // the user may have changed during the wait
 			if err := c.authorize(cmd, argv, fromClient); err != nil {
 				return err
 			}

@@ -1,10 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -19,13 +19,17 @@ import (
 type keyWait struct {
 	context.Context // the server's context until the first wait
 
-	c            *conn
-	call         command.Keyed // the command, or nil for a script or EXEC
-	waited       bool
-	stopWatching func() // nil unless a blocking command has waited
+	c     *conn
+	call  command.Keyed             // the command, or nil for a script or EXEC
+	state atomic.Pointer[waitState] // nil until the command's first wait
+}
+
+// waitState is the state of a command that has waited for keys. It is separate to keep idle connections small.
+type waitState struct {
+	stopWatching func() // nil unless the command is a blocking command
 
 	mu      sync.Mutex
-	cancel  context.CancelCauseFunc // nil until the first wait
+	cancel  context.CancelCauseFunc // cancels the latest wait; nil before the first
 	blocked bool                    // a blocking command is waiting
 	cause   error                   // why the command must not run, or nil
 }
@@ -43,8 +47,8 @@ func (c *conn) transactCall(call command.Keyed, n runner.Needs, keys []engine.Ke
 	w := c.beginKeyWait(call)
 	defer w.end()
 	return runner.Run(w, c.eng, n, keys, func(tx *engine.Tx) error {
-		if w.waited {
-			if err := w.resume(); err != nil {
+		if s := w.state.Load(); s != nil {
+			if err := s.resume(); err != nil {
 				return err
 			}
 		}
@@ -61,74 +65,85 @@ func (c *conn) beginKeyWait(call command.Keyed) *keyWait {
 
 // Done is called just before the client blocks, so it also frees the event loop for the other clients.
 func (w *keyWait) Done() <-chan struct{} {
-	c := w.c
+	c, s := w.c, w.state.Load()
 	c.sock.HandOver()
-	ctx, cancel := context.WithCancelCause(c.srv.scripts.UntilBusy(&c.script))
 	blocking := w.call != nil && w.call.Wait() != nil
-	w.Context, w.waited = ctx, true
-	w.mu.Lock()
-	if w.cancel != nil {
-		w.cancel(nil)
+	if s == nil {
+		s = new(waitState)
+		w.state.Store(s)
+		if blocking && c.guest == nil { // a Host may be reading the connection
+			s.stopWatching = c.afterDisconnect(s.abort)
+		}
+		if c.killed.Load() {
+			s.abort()
+		}
 	}
-	if w.cancel, w.blocked = cancel, blocking; w.cause != nil || c.killed.Load() {
-		w.fail(context.Canceled)
-	}
-	w.mu.Unlock()
-	if blocking && w.stopWatching == nil && c.guest == nil { // a Host may be reading the connection
-		w.stopWatching = c.afterDisconnect(w.abort)
-	}
-	return ctx.Done()
+	w.Context = s.begin(c.srv.scripts.UntilBusy(&c.script), blocking)
+	return w.Context.Done()
 }
 
 // Err returns the reason why the wait was canceled, or nil.
 func (w *keyWait) Err() error { return context.Cause(w.Context) }
 
-// resume is called when a command that has waited has its keys. It returns an error if the command must not run.
-func (w *keyWait) resume() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.blocked = false
-	return w.cause
-}
+// waited reports whether the command has waited.
+func (w *keyWait) waited() bool { return w.state.Load() != nil }
 
 // end releases the resources of the command's waits.
 func (w *keyWait) end() {
-	if w.call = nil; !w.waited {
-		return
+	w.call = nil
+	if s := w.state.Load(); s != nil {
+		if s.stopWatching != nil {
+			s.stopWatching()
+		}
+		s.abort()
+		w.state.Store(nil)
 	}
-	if w.stopWatching != nil {
-		w.stopWatching()
-	}
-	w.waited, w.stopWatching = false, nil
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.cancel(nil)
-	w.cancel, w.blocked, w.cause = nil, false, nil
 }
 
-// abort cancels a waiting command without a reply, which closes the connection. It may be called from any goroutine.
-func (w *keyWait) abort() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.cancel != nil {
-		w.fail(context.Canceled)
+// begin returns the context for the next wait.
+func (s *waitState) begin(parent context.Context, blocking bool) (ctx context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cancel != nil {
+		s.cancel(nil)
+	}
+	ctx, s.cancel = context.WithCancelCause(parent)
+	if s.blocked = blocking; s.cause != nil {
+		s.cancel(s.cause)
+	}
+	return ctx
+}
+
+// resume is called when the command has its keys. It returns an error if the command must not run.
+func (s *waitState) resume() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.blocked = false
+	return s.cause
+}
+
+// abort cancels the command without a reply, which closes the connection. It may be called from any goroutine.
+func (s *waitState) abort() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cause = context.Canceled; s.cancel != nil {
+		s.cancel(s.cause)
 	}
 }
 
 // unblock cancels a waiting blocking command with cause, and reports whether there was one. It may be called from any
 // goroutine.
 func (w *keyWait) unblock(cause error) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.blocked || w.cause != nil {
+	s := w.state.Load()
+	if s == nil {
 		return false
 	}
-	w.fail(cause)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.blocked || s.cause != nil {
+		return false
+	}
+	s.cause = cause
+	s.cancel(cause)
 	return true
-}
-
-// fail cancels the wait with cause, unless it has an earlier cause. w.mu must be held.
-func (w *keyWait) fail(cause error) {
-	w.cause = cmp.Or(w.cause, cause)
-	w.cancel(w.cause)
 }

@@ -42,9 +42,13 @@ func (k *keyWaitTest) whileWaiting(lines string, f func()) {
 }
 
 func (c *conn) waitsForKey() bool {
-	c.keyWait.mu.Lock()
-	defer c.keyWait.mu.Unlock()
-	return c.keyWait.cancel != nil
+	s := c.keyWait.state.Load()
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cancel != nil
 }
 
 func (k *keyWaitTest) requireUnchanged() {
