@@ -35,17 +35,24 @@ type Lease struct {
 // and shares its keys with other readers.
 func (l *Lease) Begin(keys []Key, shared bool) error {
 	l.eng.prefetchKeys(keys)
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	known := l.releases.Load() != 0 // other goroutines find a lease only through its reservations
+	if known {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+	}
 	m := l.open(shared)
 	if len(keys) == 0 || m.reserveUncontended(keys) {
 		return nil
+	}
+	if !known {
+		l.mu.Lock()
+		defer l.mu.Unlock()
 	}
 	var local [8]scope
 	return l.reserveFirst(l.eng.appendScopes(local[:0], keys, false, shared))
 }
 
-// open starts a transaction that has no keys yet. l.mu must be held.
+// open starts a transaction that has no keys yet. l.mu must be held, unless l has never had any.
 func (l *Lease) open(shared bool) *multiTx {
 	m := l.eng.newMultiTx()
 	l.tx, m.lease, m.tx.reader, m.unlocked, m.stripes = m, l, shared, true, m.stripes[:0]

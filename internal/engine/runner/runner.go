@@ -102,7 +102,7 @@ func Locked(ctx context.Context, e *engine.Engine, f func(tx *engine.Tx)) error 
 func RunKey(ctx context.Context, e *engine.Engine, n Needs, key engine.Key, work Work) (engine.CommitPoint, error) {
 	var tx *engine.Tx
 	var err error
-	keys := []engine.Key{key}
+	keys := []engine.Key{{B: key.B, Hash: key.Hash, DB: key.DB}} // copying key as a whole stalls store forwarding
 	switch {
 	case n.Has(SharedRead):
 		tx, err = e.ReadKeyCtx(ctx, key)
