@@ -120,7 +120,7 @@ func defineBy[A, R any](i Info, walk func(*A, *arg.Walker), op func(*engine.Tx, 
 }
 
 // withBlocking makes r a blocking command and returns r. When the op returns engine.ErrEmpty, the caller may block.
-// waitSpec returns the parameters of that wait, such as its keys, for the given arguments, or nil if they forbid it.
+// waitSpec returns the parameters of that wait, such as its keys, or nil if the arguments do not ask to block.
 //
 //go:noinline
 func withBlocking[A, R any](r *Def[A, R], waitSpec func(*A) *Wait) *Def[A, R] {

@@ -223,8 +223,8 @@ func (tx *Tx) emptyHeld() []*stripe {
 	return tx.held[:0]
 }
 
-// init initializes tx with the options o. The caller must hold a stripe. init writes only the fields that differ from the
-// previous transaction, so that unchanged cache lines stay shared between processors.
+// init initializes tx with the options o. The caller must hold a stripe. init writes only the fields that differ from
+// the previous transaction, so that unchanged cache lines stay shared between processors.
 func (tx *Tx) init(o options) {
 	if tx.options != o {
 		tx.options = o

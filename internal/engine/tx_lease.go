@@ -52,7 +52,7 @@ func (l *Lease) Begin(keys []Key, shared bool) error {
 	return l.reserveFirst(l.eng.appendScopes(local[:0], keys, false, shared))
 }
 
-// open starts a transaction that has no keys yet. l.mu must be held, unless l has never had any.
+// open starts a transaction that has no keys yet. l.mu must be held, except in the first call of Begin.
 func (l *Lease) open(shared bool) *multiTx {
 	m := l.eng.newMultiTx()
 	l.tx, m.lease, m.tx.reader, m.unlocked, m.stripes = m, l, shared, true, m.stripes[:0]

@@ -37,7 +37,7 @@ type conn struct {
 	id         int64
 	created    int64 // unix ms
 	in         *wire.Reader
-	early      []byte // input that afterDisconnect has read, and in has not
+	early      []byte // input that afterDisconnect has read ahead
 	out        wire.Writer
 	walker     arg.Walker
 	calls      calls

@@ -14,8 +14,8 @@ import (
 // keyWait is the context in which a client's command waits for reserved keys. It is canceled when the server closes or
 // the client is killed, and with a BUSY error when another client's script becomes busy.
 //
-// A blocking command is also canceled by CLIENT UNBLOCK and by a disconnect, so that it takes no element that nobody
-// receives. Other commands outlive a disconnect, as in Redis, because a client may send a write and close at once.
+// A blocking command is also canceled by CLIENT UNBLOCK and by a disconnect, so that it cannot pop an element and lose
+// it. Other commands outlive a disconnect, as in Redis, because a client may send a write and close at once.
 type keyWait struct {
 	context.Context // the server's context until the first wait
 
