@@ -37,12 +37,22 @@ type TxFunc func(ctx context.Context, tx *Tx) error
 //
 // Redis: MULTI, EXEC, DISCARD
 func (s *Store) Update(ctx context.Context, fn TxFunc, keys ...string) error {
+	if t := s.tgt.Engine.Tracer(); t != nil {
+		return s.traceTx(ctx, t, "Update", fn, func(ctx context.Context, fn TxFunc) error {
+			return s.transact(ctx, fn, keys, runner.Options{})
+		})
+	}
 	return s.transact(ctx, fn, keys, runner.Options{})
 }
 
 // View is like Update for a read-only transaction. A write inside it fails with ErrReadOnly. It shares its keys
 // with reads and other Views, and delays only writes, Updates, scripts and EXEC.
 func (s *Store) View(ctx context.Context, fn TxFunc, keys ...string) error {
+	if t := s.tgt.Engine.Tracer(); t != nil {
+		return s.traceTx(ctx, t, "View", fn, func(ctx context.Context, fn TxFunc) error {
+			return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
+		})
+	}
 	return s.transact(ctx, fn, keys, runner.Options{ReadOnly: true})
 }
 

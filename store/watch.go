@@ -62,6 +62,15 @@ func (w *Watch) Changed() bool { return w.watch.Dirty() || w.remote != nil && w.
 //
 // Redis: MULTI, EXEC after WATCH
 func (w *Watch) Update(ctx context.Context, fn TxFunc, keys ...string) error {
+	if t := w.s.tgt.Engine.Tracer(); t != nil {
+		return w.s.traceTx(ctx, t, "Watch.Update", fn, func(ctx context.Context, fn TxFunc) error {
+			return w.update(ctx, fn, keys)
+		})
+	}
+	return w.update(ctx, fn, keys)
+}
+
+func (w *Watch) update(ctx context.Context, fn TxFunc, keys []string) error {
 	if err := runner.Admit(ctx, w.s.tgt.Engine, 0); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
+	"github.com/residedb/reside/internal/base/tracing"
 )
 
 // A Loader fetches the value of one key, and chooses its TTL.
@@ -25,6 +26,9 @@ type load[K comparable, V any] struct {
 	keys   []K
 	inTx   bool // the first caller is in a transaction of the store
 	done   chan struct{}
+
+	refresh bool         // it replaces stale entries in the background
+	span    tracing.Span // nil unless the store has a tracer
 
 	// The running call of the loader.
 	ctx    context.Context
@@ -172,6 +176,9 @@ func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.o.LoadTimeou
 // begin calls the loader of l in a new goroutine. Canceling ctx does not cancel the call, because other callers may be
 // waiting for it.
 func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
+	if t := c.eng.Tracer(); t != nil {
+		ctx, l.span = t.StartLoad(ctx, tracing.Load{Keys: len(l.keys), Refresh: l.refresh})
+	}
 	l.ctx, l.cancel = context.WithTimeout(l.context(context.WithoutCancel(ctx)), c.loadTimeout())
 	l.began, l.entries = c.eng.Clock().Now(), slices.Grow(l.oneEntry[:0], len(l.keys))[:len(l.keys)]
 	l.call = ctxcall.Go(func() error {
@@ -200,6 +207,9 @@ func (c *Cache[K, V]) supervise(l *load[K, V], interrupt <-chan struct{}) bool {
 // Options.OnRemove. That cannot happen earlier, because the callback may itself wait for l.
 func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
 	defer l.cancel()
+	if l.span != nil {
+		l.span.End(l.err)
+	}
 	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(l.began), 0)))
 	if c.loads.Add(1); l.err != nil {
 		c.loadErrors.Add(1)

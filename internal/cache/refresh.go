@@ -88,6 +88,7 @@ func (c *Cache[K, V]) runRefreshes() {
 	for job, ok := c.refresher.next(); ok; job, ok = c.refresher.next() {
 		l := c.newLoad(job.ctx, job.loader)
 		if c.dequeued(job.entries, l); len(l.keys) > 0 {
+			l.refresh = true
 			c.begin(job.ctx, l)
 			c.superviseToEnd(l)
 		}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/engine"
@@ -78,10 +79,11 @@ type Request struct {
 	DB         int
 	Keys       []engine.Key // the keys or the channel; empty for a command on the whole keyspace
 	Commands   [][][]byte
-	Script     *Lua        // the script that EVALSHA refers to, or nil
-	Blocking   bool        // the command blocks until it has a non-null reply
-	ReturnsOld bool        // the reply is a value that the command overwrites or takes over
-	Scan       *RemoteScan // nil unless the command has a cursor
+	Script     *Lua         // the script that EVALSHA refers to, or nil
+	Blocking   bool         // the command blocks until it has a non-null reply
+	ReturnsOld bool         // the reply is a value that the command overwrites or takes over
+	Scan       *RemoteScan  // nil unless the command has a cursor
+	Span       tracing.Span // nil unless the call is traced
 
 	ReturnsOnTimeout bool // a blocking command is not sent again after a timeout, and the reply is null
 }
@@ -97,6 +99,7 @@ type remoteCall struct {
 	Request
 	ctx      context.Context
 	remote   Remote
+	tracer   tracing.Tracer // nil for none
 	argsType *argsType
 	args     anyArgs // the argument struct of the last call, reused by the next call with the same type
 	walker   arg.Walker
@@ -114,7 +117,7 @@ var remoteCalls = sync.Pool{New: func() any { return new(remoteCall) }}
 
 func newRemoteCall(ctx context.Context, t *Target, info *Info, keys []engine.Key) *remoteCall {
 	c := remoteCalls.Get().(*remoteCall)
-	c.ctx, c.remote, c.argv = ctx, t.Remote, c.argv[:0]
+	c.ctx, c.remote, c.tracer, c.argv = ctx, t.Remote, t.Tracer(), c.argv[:0]
 	c.Request = Request{Info: info, DB: t.DB, Keys: append(c.Keys[:0], keys...), Commands: c.Commands[:0]}
 	return c
 }
@@ -138,7 +141,12 @@ func (c *remoteCall) add(name string, args ...[]byte) *remoteCall {
 	return c
 }
 
-func (c *remoteCall) do() (reply.Value, error) { return c.remote.Do(c.ctx, &c.Request) }
+func (c *remoteCall) do() (reply.Value, error) {
+	if c.tracer != nil {
+		return c.doTraced()
+	}
+	return c.remote.Do(c.ctx, &c.Request)
+}
 
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 

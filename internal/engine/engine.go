@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/asynclog"
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/pubsub"
 )
 
@@ -102,7 +103,8 @@ type Engine struct {
 	level       atomic.Uint64 // a levelState
 	busyScripts atomic.Int64  // see ScriptBusy
 
-	log *asynclog.Log
+	log    *asynclog.Log
+	tracer atomic.Pointer[tracing.Tracer]
 
 	_         [64]byte     // keeps frequently written fields in their own cache line
 	memory    atomic.Int64 // bytes of all entries

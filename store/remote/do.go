@@ -80,6 +80,7 @@ func consumes(q *command.Request) bool {
 
 // attempt sends the request q to the node chosen by r and returns the reply. It does not retry.
 func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (reply.Value, error) {
+	traceServer(q, r.addr)
 	if q.Info.Flags.Has(command.Write) {
 		if err := r.gate.admit(ctx, r.shard); err != nil {
 			return reply.Value{}, err
@@ -89,6 +90,7 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 		return s.attemptDedicated(ctx, q, r)
 	}
 	if addr := s.replicaFor(q, r); addr != "" {
+		traceServer(q, addr)
 		v, err := s.attemptShared(ctx, q, endpoint{addr, q.DB, replica}, route{})
 		if err == nil || ctx.Err() != nil || failureOf(err).outcome == executed {
 			return v, err
@@ -96,6 +98,7 @@ func (s *servers) attempt(ctx context.Context, q *command.Request, r route) (rep
 		if failureOf(err).redirect == "" {
 			s.avoid(addr)
 		}
+		traceServer(q, r.addr)
 	}
 	return s.attemptShared(ctx, q, endpoint{r.addr, q.DB, pipelined}, r)
 }

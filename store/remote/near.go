@@ -146,6 +146,7 @@ func (n *near) getOrCreate(name string) (e *entry, first bool) {
 // server's clock.
 func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im keyDump, err error) {
 	var v reply.Value
+	span := n.startCall(ctx, "dump", k.DB)
 	err = n.retry(ctx, policy{}, func(prev *failure) error {
 		r, err := n.route(ctx, k.DB, []engine.Key{k}, prev)
 		var c *conn
@@ -163,6 +164,7 @@ func (n *near) download(ctx context.Context, k engine.Key, now time.Time) (im ke
 		}
 		return err
 	})
+	endCall(span, err)
 	if im.payload = v.At(0).Text; v.At(1).N >= 0 {
 		im.deadline = now.UnixMilli() + v.At(1).N
 	}

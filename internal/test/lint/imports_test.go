@@ -27,6 +27,7 @@ func layers() []row {
 		{"internal/base/asynclog", nil},   // any package may import it
 		{"internal/base/neterr", nil},     // any package may import it
 		{"internal/base/fpmath", nil},     // any package may import it
+		{"internal/base/tracing", nil},    // any package may import it
 		{"internal/test/lint", nil},
 		{"internal/test/compat", nil},   // tests only
 		{"internal/test/exchange", nil}, // tests only
@@ -105,7 +106,8 @@ func layers() []row {
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
 		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",
 			"internal/command/replay", "internal/repl/propagate", "internal/wire/bufconn", "internal/base/asynclog", "internal/engine/runner", "internal/cluster", "internal/wire/transport", "internal/wire", "github.com/redis/rueidis"}}, // in its own module
-		{"store/metrics/...", []string{"internal/sharding", "internal/bridge", "types", "store", "replicate/psync", "*"}}, // in its own module
+		{"store/metrics/...", []string{"internal/sharding", "internal/base/ctxcall", "internal/bridge", "internal/command", "internal/command/arg",
+			"types", "types/queue", "store", "replicate/psync", "*"}}, // in its own module
 		{"internal/test/storetest", []string{"types", "store", "store/script", "internal/test/testenv", "github.com/stretchr/testify/require"}},
 		{"internal/test/history", []string{"types", "store", "store/script", "github.com/anishathalye/porcupine"}},
 		{"replicate/replicatetest", []string{"types", "store", "replicate/...", "persist/..."}},
@@ -189,6 +191,7 @@ func tableName(quoted string) (pkg string, ok bool) {
 }
 
 func (r row) allows(pkg string) bool {
-	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch"}
+	universal := []string{"internal/base/invariants", "internal/base/asynclog", "internal/base/neterr", "internal/base/fpmath", "internal/base/prefetch",
+		"internal/base/tracing"}
 	return slices.Contains(universal, pkg) || matches(r.pkg, pkg) || slices.ContainsFunc(r.allowed, func(may string) bool { return matches(may, pkg) })
 }

@@ -1,0 +1,49 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/residedb/reside/internal/base/tracing"
+	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/engine/runner"
+)
+
+// Tracer returns the tracer of t's store, or nil.
+func (t *Target) Tracer() tracing.Tracer {
+	client, _ := t.Client()
+	return client.Tracer()
+}
+
+// doTraced is like do for a store that has a tracer.
+func (c *remoteCall) doTraced() (reply.Value, error) {
+	if c.Span = tracing.StartCall(c.ctx, c.tracer, c.Info.Name, c.DB); c.Span == nil {
+		return c.remote.Do(c.ctx, &c.Request)
+	}
+	v, err := c.remote.Do(c.ctx, &c.Request)
+	if c.isResult(err) {
+		c.Span.End(nil)
+	} else {
+		c.Span.End(err)
+	}
+	c.Span = nil
+	return v, err
+}
+
+// isResult reports whether err is an ordinary outcome of the call rather than a failure: something is missing or
+// already exists, a wait has ended, or the call's transaction continues locally or runs again.
+func (c *remoteCall) isResult(err error) bool {
+	if err == nil {
+		return true
+	}
+	// An error that only wraps one of these also has the cause of a failed attempt.
+	if c.Blocking && (err == context.Canceled || err == context.DeadlineExceeded || err == engine.ErrClosed) {
+		return true
+	}
+	results := []error{
+		ErrLocal, runner.ErrChanged, engine.ErrEmpty, ErrNoSuchKey, ErrNoMember, errNoDocument, ErrBusyGroup,
+	}
+	return slices.ContainsFunc(results, func(result error) bool { return errors.Is(err, result) })
+}
