@@ -73,9 +73,9 @@ func TestInvalidQueries(t *testing.T) {
 		"?page=none": 404, "?page=key&id=1": 404, "?page=key&id=xyz": 400, "?page=keys&type=tree": 400,
 		"?page=keys&db=16": 400, "?page=keys&db=-1": 400, "?page=keys&db=" + largest: 400,
 		"?page=keys&cursor=x": 400, "?page=keys&cursor=" + largest: 200, "?page=keys&q=%5B%5C": 200,
-		"?page=keys&q=" + strings.Repeat("*", maxPattern+1): 400,
-		linkTo("list") + "&from=" + largest:                 200,
-		linkTo("zset") + "&from=" + largest:                 200,
+		"?page=keys&q=" + strings.Repeat("*", maxShownKey+1): 400,
+		linkTo("list") + "&from=" + largest:                  200,
+		linkTo("zset") + "&from=" + largest:                  200,
 	} {
 		require.Equal(t, want, request(h, http.MethodGet, "/"+query).Code, query)
 	}

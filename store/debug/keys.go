@@ -16,7 +16,7 @@ const (
 	keysPerPage    = 100
 	maxListedKey   = 256  // bytes of a key that are shown in a table
 	maxSearchedKey = 1024 // bytes of a key that are searched
-	maxPattern     = 256  // bytes
+	maxPattern     = 256  // bytes; a longer search is taken literally
 
 	// searchBudget limits the work of one request, in steps of a pattern match. Reading a key counts as keyCost steps.
 	// That amounts to about a million short keys.
@@ -96,7 +96,7 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 		return nil, err
 	}
 	v := &keysView{Search: q.Get("q"), DB: db, Kind: q.Get("type"), Kinds: kindNames}
-	if len(v.Search) > maxPattern {
+	if len(v.Search) > maxShownKey {
 		return nil, badParameter("q")
 	}
 	if v.Kind != "" && !slices.Contains(kindNames, v.Kind) {
@@ -112,6 +112,11 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 		return nil, err
 	}
 	slices.SortFunc(v.Rows, func(a, b keyRow) int { return bytes.Compare(a.name.head, b.name.head) })
+	if cursor == 0 {
+		if err := v.prependExact(h.eng); err != nil {
+			return nil, err
+		}
+	}
 	first := "?" + url.Values{"page": {"keys"}, "db": {strconv.Itoa(db)}, "q": {v.Search}, "type": {v.Kind}}.Encode()
 	if cursor != 0 {
 		v.First = first
@@ -122,8 +127,29 @@ func (h *Handler) keys(ctx context.Context, q url.Values) (*keysView, error) {
 	return v, nil
 }
 
+// prependExact puts the key whose name is v.Search at the top of the page, if it exists.
+func (v *keysView) prependExact(e *engine.Engine) error {
+	if v.Search == "" {
+		return nil
+	}
+	now := e.Now()
+	err := e.Peek(v.DB, engine.HashString(v.Search), func(ent *engine.Entry) {
+		if row := rowOf(v.DB, ent, now); string(ent.Key()) == v.Search && v.selects(row.Kind) {
+			row.name = clip(ent.Key(), maxListedKey)
+			v.Rows = slices.Insert(v.Rows, 0, row)
+		}
+	})
+	if err == engine.ErrLeased {
+		v.Skipped, err = true, nil
+	}
+	return err
+}
+
+func (v *keysView) selects(k engine.Kind) bool { return v.Kind == "" || v.Kind == k.String() }
+
 // search adds matching keys to v.Rows, from cursor on, until the page is full or the budget is used. It returns the
-// cursor of the next page, or 0. It copies the keys in small batches, and matches them without holding a lock.
+// cursor of the next page, or 0. It copies the keys in small batches, and matches them without holding a lock. It
+// leaves the exact match to prependExact.
 func (v *keysView) search(ctx context.Context, e *engine.Engine, cursor uint64, budget int) (next uint64, err error) {
 	type candidate struct {
 		keyRow
@@ -148,7 +174,8 @@ func (v *keysView) search(ctx context.Context, e *engine.Engine, cursor uint64, 
 			return 0, err
 		}
 		for _, c := range batch {
-			matches := (v.Kind == "" || v.Kind == c.Kind.String()) && match(c.name.head)
+			exact := v.Search != "" && c.name.omitted() == 0 && string(c.name.head) == v.Search
+			matches := v.selects(c.Kind) && !exact && match(c.name.head)
 			if matches && len(v.Rows) >= keysPerPage && c.at != last { // a cursor cannot point into a bucket
 				return c.at, nil
 			}
@@ -170,7 +197,7 @@ func (v *keysView) search(ctx context.Context, e *engine.Engine, cursor uint64, 
 // cost is the most steps that the function takes per byte of a key.
 func matcher(search string) (match func(key []byte) bool, cost int) {
 	pattern := []byte(search)
-	if strings.ContainsAny(search, "*?[") {
+	if len(search) <= maxPattern && strings.ContainsAny(search, "*?[") {
 		return func(key []byte) bool { return glob.Match(pattern, key) || bytes.Contains(key, pattern) }, len(pattern)
 	}
 	return func(key []byte) bool { return bytes.Contains(key, pattern) }, 1

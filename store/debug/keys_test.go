@@ -54,6 +54,21 @@ func TestPagesListEachKeyOnce(t *testing.T) {
 	require.Contains(t, get(t, newHandler(t, s.Select(2), showAll), "?page=keys"), "user:8000")
 }
 
+func TestExactMatchComesFirst(t *testing.T) {
+	s := newStore(t, store.Options{})
+	long := strings.Repeat("[x]", maxSearchedKey)
+	for _, k := range append(numbered("a:user:7", 2000), "user:7", long) {
+		set(t, s, k, "v")
+	}
+	h := newHandler(t, s, showAll)
+	pages := allPages(t, h, "?page=keys&q=user:7")
+	require.Contains(t, pages[0], "TTL user:7 string")
+	require.Len(t, matches(` user:7 `, pages), 1)
+	require.Len(t, matches(`a:user:7\d+`, pages), 2000)
+	require.Contains(t, get(t, h, "?page=keys&q=user:7&type=set"), "Keys shown: 0.")
+	require.Contains(t, get(t, h, "?page=keys&q="+url.QueryEscape(long)), "Keys shown: 1.")
+}
+
 func TestSearchStopsAtItsBudget(t *testing.T) {
 	s := newStore(t, store.Options{})
 	for _, k := range numbered("k", 5000) {
