@@ -82,7 +82,7 @@ func (k keyspace) Scan(ctx context.Context, o ScanOptions) iter.Seq2[string, err
 				return
 			}
 			a := a
-			a.Remote = new(command.RemoteScan)
+			a.Remote = &command.RemoteScan{Tracer: k.tgt.Tracer()}
 			if !scanOne(ctx, &command.Target{DB: k.tgt.DB, Remote: shard}, a, yield) {
 				return
 			}

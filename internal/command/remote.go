@@ -92,6 +92,7 @@ type Request struct {
 type RemoteScan struct {
 	Conn     uint64 // the connection that produced the cursor
 	Restarts int
+	Tracer   tracing.Tracer // of a scan of all keys, whose target has no engine; may be nil
 }
 
 // A remoteCall builds and sends a Request.

@@ -128,6 +128,9 @@ func getSpan(v reply.Value) Span {
 func (a *ScanArgs) remote(c *remoteCall) (p Page, err error) {
 	halved := a.NoValues || c.Info.Name == "zscan"
 	a.NoValues, c.Scan = false, a.Remote
+	if c.tracer == nil && c.Scan != nil {
+		c.tracer = c.Scan.Tracer
+	}
 	v, err := c.addSelf(a).do()
 	p.Cursor, _ = strconv.ParseUint(string(v.At(0).Text), 10, 64)
 	for i, item := range v.At(1).Elems {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
 )
 
@@ -118,7 +119,9 @@ func (l *Lease) renew() {
 		return
 	}
 	eng := l.lock.eng
-	err := eng.Contain("lock renewal", func() error { return l.lock.renew(l.context().Context, l.value) })
+	err := eng.Contain("lock renewal", func() error {
+		return l.lock.renew(tracing.Background(l.context().Context), l.value)
+	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
