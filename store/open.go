@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -256,6 +257,7 @@ func newEngine(o Options) *engine.Engine {
 	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, ExactExpiry: o.punctual, Log: o.log()})
 	e.Configure(func(c *engine.Config) {
 		c.MaxMemory, c.Policy, c.ScriptMemory = o.MaxMemory, o.Eviction, o.MaxScriptMemory
+		c.NoEvict = slices.Clone(o.NoEvict)
 	})
 	return e
 }

@@ -254,7 +254,7 @@ func (a *XReadGroupArgs) readPending(tx *engine.Tx, k engine.Key, s *stream.Stre
 // without bound.
 func checkNewConsumer(tx *engine.Tx, g *stream.Group, consumer []byte) error {
 	e := tx.Engine()
-	if e.Full() && !tx.Replaying() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
+	if e.OverLimit() && !tx.Replaying() && e.Memory()-e.DefaultBudget() > e.Config().MaxMemory && g.Consumer(consumer) == nil {
 		return engine.ErrNoMemory
 	}
 	return nil

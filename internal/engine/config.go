@@ -22,7 +22,8 @@ type Config struct {
 	MaxMemory    int64 // limit for all entries in bytes; 0 means no limit
 	ScriptMemory int64 // limit for one script in bytes; 0 means DefaultBudget
 	Policy       Policy
-	Samples      int // entries sampled for each eviction
+	NoEvict      []string // glob patterns of keys that are never evicted; see also alwaysProtected
+	Samples      int      // entries sampled for each eviction
 	LFULogFactor int
 	LFUDecay     int // minutes
 	Limits       Limits

@@ -106,6 +106,8 @@ type Engine struct {
 	log    *asynclog.Log
 	tracer atomic.Pointer[tracing.Tracer]
 
+	evictionWarnings atomic.Value // see EvictionWarnings
+
 	_         [64]byte     // keeps frequently written fields in their own cache line
 	memory    atomic.Int64 // bytes of all entries
 	peak      atomic.Int64 // highest value of memory before a decrease; see addMemory

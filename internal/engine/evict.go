@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"iter"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -206,22 +207,45 @@ func (tx *Tx) recordEviction(s *stripe, sp *space, c *Config, hash uint64, e *En
 // mayEvict reports whether p applies to e. A volatile policy evicts only keys with a TTL.
 func (p Policy) mayEvict(e *Entry) bool { return !p.volatile() || e.Deadline() != 0 }
 
-// candidates returns the number of keys in the stripe that p may evict.
-func (s *stripe) candidates(p Policy) (n int) {
+// candidates returns the number of keys in the stripe that eviction samples from. Some may be protected.
+func (s *stripe) candidates(c *Config) (n int) {
 	for _, sp := range s.spaces {
-		n += sp.candidates(p)
+		n += sp.candidates(c)
 	}
 	return n
 }
 
-func (sp *space) candidates(p Policy) int {
+func (sp *space) candidates(c *Config) int {
 	switch {
 	case sp == nil:
 		return 0
-	case p.volatile():
+	case sp.evictable != nil && sp.evictableFor(c) != nil:
+		return len(sp.evictable.hashes)
+	}
+	return sp.numEligible(c.Policy)
+}
+
+// numEligible returns the number of keys that p applies to, including protected keys.
+func (sp *space) numEligible(p Policy) int {
+	if p.volatile() {
 		return int(sp.volatile)
 	}
 	return sp.keys.len()
+}
+
+// eligible returns an iterator over the entries that p applies to, including protected ones.
+func (sp *space) eligible(p Policy) iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		if !p.volatile() {
+			sp.keys.all()(yield)
+			return
+		}
+		for i := range sp.expiries.refs {
+			if e := sp.scheduled(i); e != nil && p.mayEvict(e) && !yield(e) {
+				return
+			}
+		}
+	}
 }
 
 // samplesPerKey returns the number of keys to sample for each one that is evicted.

@@ -28,6 +28,7 @@ const (
 	batchDivisor       = 512 // a batch evicts at most this fraction of the store's keys,
 	stripeBatchDivisor = 8   // and this fraction of its stripe's keys
 	headroomDivisor    = 256 // it stops when this fraction of MaxMemory is free
+	unprotectedDivisor = 8   // it evicts nothing if less than this fraction of its samples is unprotected
 )
 
 // batch holds the reusable buffers for evicting from one stripe.
@@ -61,7 +62,7 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	}
 	tx := s.begin()
 	defer tx.End()
-	keys := s.candidates(c.Policy)
+	keys := s.candidates(c)
 	mean := v.updateMean(keys)
 	size := e.batchSize(mean)
 	if size < minBatch || keys == 0 {
@@ -74,7 +75,7 @@ func (v *evictor) evictBatch(e *Engine, c *Config) bool {
 	defer b.free()
 	n := s.round(size * min(float64(keys)/mean, 2))
 	b.sample(s, c, c.batchSamples(n))
-	victims := b.highest(n)
+	victims := b.victims(s, c, n)
 	s.prepareEviction(c, victims)
 	tx.evictAll(s, c, victims)
 	return len(victims) > 0
@@ -129,14 +130,18 @@ func (b *batch) free() {
 	batchPool.Put(b)
 }
 
-// sample fills b.samples with about n distinct evictable entries of s, and scores them.
+// sample fills b.samples with about n distinct entries of s that the policy applies to, and scores them.
 func (b *batch) sample(s *stripe, c *Config, n int) {
-	share := min(float64(n)/float64(s.candidates(c.Policy)), 1)
+	share := min(float64(n)/float64(s.candidates(c)), 1)
 	for db, sp := range s.spaces {
-		if sp.candidates(c.Policy) == 0 {
+		if sp.candidates(c) == 0 {
 			continue
 		}
-		b.items = s.sweep(sp, c.Policy, share, b.items[:0])
+		if sp.evictable != nil {
+			b.items = s.sweepEvictable(sp, share, b.items[:0])
+		} else {
+			b.items = s.sweep(sp, c.Policy, share, b.items[:0])
+		}
 		for _, item := range b.items {
 			e := sp.keys.entry(item.Ref())
 			prefetch.Value(e)
@@ -157,6 +162,27 @@ func (b *batch) sample(s *stripe, c *Config, n int) {
 		x := &b.samples[i]
 		x.score = c.evictionScore(s, x.entry, now)
 	}
+}
+
+// victims returns about n unprotected samples with the highest scores, or fewer if some samples are protected.
+//
+// Reading a key can cost a cache miss, so only the victims are checked until one of them is protected. The following
+// batches of s check all samples, because protected keys that are never used would otherwise displace the victims.
+func (b *batch) victims(s *stripe, c *Config, n int) []sampled {
+	protected := func(x sampled) bool { return c.Protects(x.entry.Key()) }
+	if !s.sawProtected {
+		best := b.highest(n)
+		victims := slices.DeleteFunc(best, protected)
+		s.sawProtected = len(victims) < len(best)
+		return victims
+	}
+	all := len(b.samples)
+	b.samples = slices.DeleteFunc(b.samples, protected)
+	s.sawProtected = len(b.samples) < all
+	if len(b.samples) < max(all/unprotectedDivisor, 1) {
+		return nil
+	}
+	return b.highest(n * len(b.samples) / all)
 }
 
 // rotate moves the first n samples to the end.
@@ -192,6 +218,15 @@ func (s *stripe) sweep(sp *space, p Policy, share float64, items []dict.Item) []
 			break
 		}
 		items = sp.keys.words.AppendGroup(items, i)
+	}
+	return items
+}
+
+// sweepEvictable is like sweep for a space that has an evictableSet.
+func (s *stripe) sweepEvictable(sp *space, share float64, items []dict.Item) []dict.Item {
+	for i := range s.advance(sp, len(sp.evictable.hashes), share).all {
+		_, item := sp.evictableAt(i)
+		items = append(items, item)
 	}
 	return items
 }

@@ -57,7 +57,7 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 	s.lock()
 	defer s.unlock()
 	whole := s.wholeHolder() != nil
-	if whole && v.overdraft.atLimit(c, s) {
+	if s.candidates(c) == 0 || whole && v.overdraft.atLimit(c, s) {
 		return 0
 	}
 	now := s.eng.evictionTime(c)
@@ -70,8 +70,8 @@ func (v *evictor) sampleStripe(c *Config, s *stripe, n int) (seen int) {
 		}
 		return seen < n
 	}
-	if s.sample(c.Policy, n, offer); seen == 0 && s.reserved != nil {
-		s.allCandidates(c.Policy, offer)
+	if s.sample(c, n, offer); seen == 0 && s.reserved != nil {
+		s.allCandidates(c, offer)
 	}
 	return seen
 }
@@ -124,7 +124,7 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	}
 	k := Key{B: []byte(x.id.key), Hash: x.hash, DB: x.id.db}
 	ent := s.lookup(k)
-	if ent == nil || !c.Policy.mayEvict(ent) || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
+	if ent == nil || !c.mayEvict(ent) || c.evictionScore(s, ent, e.evictionTime(c)) < x.score {
 		return false
 	}
 	tx.recordEviction(s, s.space(k.DB), c, k.Hash, ent)
@@ -132,43 +132,73 @@ func (v *evictor) evictKey(e *Engine, x candidate, c *Config) bool {
 	return true
 }
 
-// sample calls fn with up to n random entries of the stripe, as candidates for eviction. Under a volatile policy it
-// picks only entries with a TTL.
-func (s *stripe) sample(p Policy, n int, fn func(*space, *Entry) (more bool)) {
-	total := s.candidates(p)
-	if total <= n {
-		s.allCandidates(p, fn)
-		return
-	}
-	for range n {
-		fn(s.candidate(p, s.random().IntN(total)))
-	}
-}
-
-// allCandidates calls fn with every entry of the stripe that policy p may evict, until fn returns false.
-func (s *stripe) allCandidates(p Policy, fn func(*space, *Entry) (more bool)) {
-	for _, sp := range s.spaces {
-		if sp.candidates(p) == 0 {
-			continue
-		}
-		for e := range sp.keys.all() {
-			if p.mayEvict(e) && !fn(sp, e) {
+// sample calls fn with up to n random entries of the stripe that may be evicted. It calls fn at least once if there is
+// such an entry.
+func (s *stripe) sample(c *Config, n int, fn func(*space, *Entry) (more bool)) {
+	total, protected := s.candidates(c), 0
+	for total > n {
+		sp, e := s.candidate(c, s.random().IntN(total))
+		if !c.Protects(e.Key()) {
+			fn(sp, e)
+			if n, protected = n-1, 0; n == 0 {
 				return
 			}
+		} else if protected++; protected == maxProtectedSamples {
+			sp.buildEvictable(c)
+			total, protected = s.candidates(c), 0
+		}
+	}
+	s.allCandidates(c, fn)
+}
+
+// allCandidates calls fn with every entry of the stripe that may be evicted, until fn returns false.
+func (s *stripe) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) {
+	for _, sp := range s.spaces {
+		if sp.candidates(c) > 0 && !sp.allCandidates(c, fn) {
+			return
 		}
 	}
 }
 
-// candidate returns a random entry of the stripe that policy p may evict, and the space (the stripe's share of one
-// database) that holds it. The caller must pass in i a random number below the stripe's count of evictable entries.
-// candidate uses i to choose among the databases, in proportion to their evictable entries.
-func (s *stripe) candidate(p Policy, i int) (*space, *Entry) {
+// allCandidates is like the method of stripe. It reports whether fn has always returned true.
+func (sp *space) allCandidates(c *Config, fn func(*space, *Entry) (more bool)) bool {
+	if set := sp.evictableFor(c); set != nil {
+		for i := range set.hashes {
+			if e, _ := sp.evictableAt(i); !fn(sp, e) {
+				return false
+			}
+		}
+		return true
+	}
+	found := false
+	for e := range sp.eligible(c.Policy) {
+		if c.Protects(e.Key()) {
+			continue
+		}
+		if found = true; !fn(sp, e) {
+			return false
+		}
+	}
+	if !found { // spare the next write the search
+		sp.buildEvictable(c)
+	}
+	return true
+}
+
+// candidate returns a random candidate for eviction, which may be protected, and the space (the stripe's share of one
+// database) that holds it. The caller must pass in i a random number below the stripe's count of candidates.
+// candidate uses i to choose among the databases, in proportion to their candidates.
+func (s *stripe) candidate(c *Config, i int) (*space, *Entry) {
 	db := 0
-	for ; i >= s.spaces[db].candidates(p); db++ {
-		i -= s.spaces[db].candidates(p)
+	for ; i >= s.spaces[db].candidates(c); db++ {
+		i -= s.spaces[db].candidates(c)
 	}
 	sp := s.spaces[db]
-	if !p.volatile() {
+	if sp.evictable != nil {
+		e, _ := sp.evictableAt(i)
+		return sp, e
+	}
+	if !c.Policy.volatile() {
 		return sp, sp.keys.pick(s.random())
 	}
 	// The expiry heap also contains holes, and hashes that have only field TTLs. Skip them.

@@ -23,7 +23,10 @@ func (tx *Tx) expiryCutoff() int64 { return tx.Now() + tx.eng.expiryOffset }
 // schedule updates the expiry heap after a change to the TTL or field TTLs of b, and arms the timer if b expires
 // next. It leaves b in place if its time in the heap is early enough.
 func (s *stripe) schedule(b *object) {
-	b.countVolatile(b.deadline != 0)
+	if is := b.deadline != 0; is != b.volatile {
+		b.countVolatile(is)
+		b.space.noteEntry(&b.Entry)
+	}
 	d, ok := b.coll.(hasFieldTTL)
 	b.countFieldTTL(ok && d.NextDeadline() != 0)
 	at, was := b.dueAt(), b.space.expiryOf(&b.Entry)

@@ -130,7 +130,7 @@ func TestSamplingSkipsHoles(t *testing.T) {
 	require.Equal(t, Keyspace{Keys: 40, Volatile: 40, AvgTTL: 1000 * (1 + (12+50)*39/2) / 40}, e.Keyspace(0))
 	seen := map[string]bool{}
 	for range 200 {
-		e.stripes[0].sample(VolatileRandom, 5, func(_ *space, ent *Entry) bool {
+		e.stripes[0].sample(&Config{Policy: VolatileRandom}, 5, func(_ *space, ent *Entry) bool {
 			seen[string(ent.Key())] = true
 			return true
 		})

@@ -193,6 +193,7 @@ func checkAccounts(t testing.TB, e *Engine) {
 }
 
 func checkSpace(t testing.TB, sp *space) {
+	checkEvictable(t, sp)
 	var mem, volatile int64
 	due := 0
 	for e := range sp.keys.all() {

@@ -108,6 +108,7 @@ func (l *loader) putString(k Key, deadline, encoding int64, value []byte) error 
 		sp.volatile++
 		sp.setExpiry(e, r, deadline)
 	}
+	sp.noteEntry(e)
 	return nil
 }
 

@@ -27,6 +27,8 @@ type stripe struct {
 	reserved *reservations // nil while no key is reserved or waited for
 	index    int32
 
+	sawProtected bool // the last batch of eviction found a protected key
+
 	tx         Tx // used by the exclusive holder that began here; starts a cache line
 	rng        *rand.Rand
 	contention bravo.Contention
@@ -44,6 +46,8 @@ type space struct {
 	db       int
 	expiries expiryHeap // entries with a key or field TTL
 	spare    *object    // the list that the fast path emptied last, or nil; see unlinkEmpty
+
+	evictable *evictableSet // nil unless most keys are protected from eviction
 
 	volatile  int64 // number of keys with a TTL
 	cursor    int   // the next position that eviction samples; see stripe.sweep
@@ -193,6 +197,7 @@ func (s *stripe) link(b *object, db int) {
 	}
 	s.account(b, b.size())
 	s.schedule(b)
+	b.space.noteEntry(&b.Entry)
 }
 
 // add inserts a packed string for k, which must not exist, and returns its entry.
@@ -214,6 +219,7 @@ func (s *stripe) register(sp *space, e *Entry, r slab.Ref) {
 		sp.setExpiry(e, r, at)
 		s.eng.timer.arm(at)
 	}
+	sp.noteEntry(e)
 }
 
 // unregister removes e from the expiry heap and the counts of sp, and returns its size, which the caller must subtract
@@ -228,12 +234,14 @@ func (s *stripe) unregister(sp *space, e *Entry) (size int64) {
 		if b.Kind().IsModule() {
 			sp.modules--
 		}
+		sp.noteRemoval(e)
 		size, b.mem, b.space = b.mem, 0, nil
 		return size
 	}
 	if e.flags&expiryBit != 0 {
 		sp.volatile--
 	}
+	sp.noteRemoval(e)
 	return e.size()
 }
 

@@ -49,6 +49,7 @@ func buildParams() []param {
 	all := []param{
 		memoryParam("maxmemory", 0, func(d *draft) *int64 { return &d.engine.MaxMemory }),
 		{name: "maxmemory-policy", get: func(d *draft) string { return d.engine.Policy.String() }, set: setPolicy},
+		{name: "no-evict-keys", get: func(d *draft) string { return joinPatterns(d.engine.NoEvict) }, set: setNoEvict},
 		intParam("maxmemory-samples", 1, math.MaxInt32, func(d *draft) *int { return &d.engine.Samples }),
 		intParam("lfu-log-factor", 0, math.MaxInt32, func(d *draft) *int { return &d.engine.LFULogFactor }),
 		intParam("lfu-decay-time", 0, math.MaxInt32, func(d *draft) *int { return &d.engine.LFUDecay }),
@@ -216,6 +217,32 @@ func setPolicy(d *draft, v string) error {
 	}
 	d.engine.Policy = p
 	return nil
+}
+
+func setNoEvict(d *draft, v string) error {
+	d.engine.NoEvict = strings.FieldsFunc(v, func(r rune) bool { return r <= ' ' })
+	return nil
+}
+
+// joinPatterns returns glob patterns separated by spaces. A byte that would not survive CONFIG SET or a configuration
+// file is replaced by a question mark, which matches it.
+func joinPatterns(patterns []string) string {
+	var b []byte
+	for i, p := range patterns {
+		if i > 0 {
+			b = append(b, ' ')
+		}
+		for j := 0; j < len(p); j++ {
+			start := len(b)
+			if p[j] == '\\' && j+1 < len(p) {
+				b, j = append(b, '\\'), j+1
+			}
+			if b = append(b, p[j]); p[j] <= ' ' || p[j] == '"' || p[j] == '\'' {
+				b = append(b[:start], '?')
+			}
+		}
+	}
+	return string(b)
 }
 
 func yesNo(v bool) string {

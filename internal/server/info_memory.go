@@ -95,6 +95,7 @@ func infoMemory(r *report) {
 	r.line("active_defrag_running", 0)
 	r.line("lazyfree_pending_objects", 0)
 	r.line("lazyfreed_objects", r.store.Stats().LazyFreed)
+	r.line("reside_no_evict_keys", joinPatterns(cfg.NoEvict))
 }
 
 func infoScripts(r *report) {

@@ -44,7 +44,7 @@ func TestInfoPersistenceHasRedisFields(t *testing.T) {
 // TestInfoHasRedisFields checks that INFO and MEMORY STATS have Redis's fields in Redis's order, including the
 // subfields of command and error statistics. Reside adds a few fields.
 func TestInfoHasRedisFields(t *testing.T) {
-	own := []string{"reside_version", "go_version", "reside_panics"}
+	own := []string{"reside_version", "go_version", "reside_panics", "reside_no_evict_keys"}
 	own = append(own, strings.Fields(`total_blocking_keys total_blocking_keys_on_nokey acl_access_denied_auth acl_access_denied_cmd
 		acl_access_denied_key acl_access_denied_channel eventloop_cycles eventloop_duration_sum eventloop_duration_cmd_sum
 		instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec`)...) // added in Redis 7.2

@@ -212,6 +212,20 @@ func TestLostMajorityAndRecover(t *testing.T) {
 	requireKeys(t, c.Running()[0].Store(), 100)
 }
 
+func TestEvictionSkipsProtectedKeys(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, 1, func(o *cluster.Options) {
+		o.Shards, o.MaxMemory, o.Eviction, o.NoEvict = 2, 10<<10, store.AllKeysRandom, []string{"kept:*"}
+	})
+	s := c.Nodes[0].Store()
+	kept := types.NewString[int](s, "kept:1")
+	require.NoError(t, kept.Set(t.Context(), 1))
+	writeKeys(t, s, 4000)
+	_, ok, err := kept.Get(t.Context())
+	require.NoError(t, err)
+	require.True(t, ok, "a protected key was evicted")
+}
+
 func TestEvictionReachesAllCopies(t *testing.T) {
 	t.Parallel()
 	const limit = 40 << 10

@@ -50,7 +50,9 @@ func (n *Node) prepare(ctx context.Context) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	front := store.New(store.Options{Databases: 1, MaxMemory: o.MaxMemory, Eviction: o.Eviction, Clock: o.Clock, Logger: o.Logger})
+	front := store.New(store.Options{
+		Databases: 1, MaxMemory: o.MaxMemory, Eviction: o.Eviction, NoEvict: o.NoEvict, Clock: o.Clock, Logger: o.Logger,
+	})
 	n.front, n.network.node = bridge.Engine(front), n
 	n.onClose(func() { _ = front.Close() })
 	n.newAddr = o.Listener == nil && strings.HasSuffix(o.Addr, ":0")

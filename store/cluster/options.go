@@ -71,6 +71,9 @@ type Options struct {
 	MaxMemory int64
 	// Eviction selects the keys to evict when MaxMemory is reached. The default is store.NoEviction.
 	Eviction store.Policy
+	// NoEvict lists glob patterns of keys that are never evicted; see store.Options. The setting of a shard's leader
+	// applies, so it should be the same on all nodes. The default is no patterns.
+	NoEvict []string
 	// Logger receives changes of members and leaders, moves and failures, but no keys, values or secrets. The default
 	// is to log nothing.
 	Logger *slog.Logger

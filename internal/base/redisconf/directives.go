@@ -64,7 +64,7 @@ func (e UnsupportedError) Error() string { return string(e) }
 // IsMultiArg reports whether the named parameter may have several arguments in a configuration file.
 func IsMultiArg(name string) bool {
 	return slices.Contains([]string{
-		"bind", "client-output-buffer-limit", "latency-tracking-info-percentiles", "oom-score-adj-values", "replicaof",
-		"save", "shutdown-on-sigint", "shutdown-on-sigterm",
+		"bind", "client-output-buffer-limit", "latency-tracking-info-percentiles", "no-evict-keys", "oom-score-adj-values",
+		"replicaof", "save", "shutdown-on-sigint", "shutdown-on-sigterm",
 	}, name)
 }

@@ -98,6 +98,7 @@ func layers() []row {
 			"internal/base/glob", "internal/ds/..."}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
+		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/command/reply", "internal/engine", "store"}},
 		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "store", "store/script"}},
 		{"types/lock", []string{"internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
 		{"types/limiter", []string{"internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},

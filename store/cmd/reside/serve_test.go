@@ -191,6 +191,16 @@ func TestConfigRewrite(t *testing.T) {
 	require.Equal(t, "0, 60 1", s.config("maxmemory")+", "+s.config("save"))
 }
 
+func TestNoEvictKeysSurviveRewrite(t *testing.T) {
+	sh := newShell(t)
+	sh.write("redis.conf", "no-evict-keys lock:* id:?\n")
+	s := sh.serve("redis.conf")
+	require.Equal(t, "lock:* id:?", s.config("no-evict-keys"))
+	s.do(`CONFIG SET no-evict-keys "a\\*  b'c'"`, "CONFIG REWRITE")
+	s.stop(syscall.SIGTERM)
+	require.Equal(t, `a\* b?c?`, sh.serve("redis.conf").config("no-evict-keys"))
+}
+
 // TestServeAReplicaOverTLS checks replication and compare over TLS, with a primary that has both a plain port and a
 // TLS port.
 func TestServeAReplicaOverTLS(t *testing.T) {

@@ -26,8 +26,8 @@ const passwordEnv = "RESIDE_PASSWORD"
 // server holds the settings of the command serve.
 type server struct {
 	*app
-	opts                                                     cluster.Options
-	peers, listen, maxMemory, policy, passwordFile, pageAddr string
+	opts                                                              cluster.Options
+	peers, listen, maxMemory, policy, noEvict, passwordFile, pageAddr string
 }
 
 func (a *app) serve() *cli.Command {
@@ -49,6 +49,8 @@ func (a *app) serve() *cli.Command {
 			"can lose writes, so only for caches", Destination: &o.AutoRecover},
 		&cli.StringFlag{Name: "maxmemory", Usage: "limit the keyspace to `BYTES`, such as 2gb", Destination: &s.maxMemory},
 		&cli.StringFlag{Name: "maxmemory-policy", Usage: "the eviction `POLICY`", Value: "noeviction", Destination: &s.policy},
+		&cli.StringFlag{Name: "no-evict-keys", Usage: "never evict keys that match the space-separated glob `PATTERNS`",
+			Destination: &s.noEvict},
 		&cli.StringFlag{Name: "password-file", Usage: "read the password of Redis clients from `FILE` instead of $" + passwordEnv,
 			Destination: &s.passwordFile},
 		&cli.BoolFlag{Name: "unprotected", Usage: "admit Redis clients from other hosts without a password", Destination: &o.Unprotected},
@@ -83,6 +85,7 @@ func (s *server) configure() (err error) {
 	if err := o.Eviction.UnmarshalText([]byte(s.policy)); err != nil {
 		return fmt.Errorf("--maxmemory-policy %q: %w", s.policy, err)
 	}
+	o.NoEvict = strings.Fields(s.noEvict)
 	o.MaxMemory, err = resp.ParseMemory(cmp.Or(s.maxMemory, "0"))
 	return err
 }

@@ -1,0 +1,137 @@
+// Package evictable warns if a store could evict the keys of a queue or a lock.
+package evictable
+
+import (
+	"log/slog"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+)
+
+// maxSubjects limits the warnings of one store.
+const maxSubjects = 64
+
+// A subject is a queue, or all locks. Each gets at most one warning.
+type subject struct{ kind, name string }
+
+// A use is the key of a subject.
+type use struct {
+	name, key string
+	hasTTL    bool
+}
+
+// rules are the settings that decide which keys a store evicts.
+type rules struct {
+	config   *engine.Config
+	protects bool // the store is Reside's, and protects keys by name
+}
+
+func (r rules) evicts(key string, hasTTL bool) bool {
+	return r.config.Evicts(hasTTL) && (!r.protects || !r.config.Protects(bytesOf(key)))
+}
+
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
+// warnings is the state of one store.
+type warnings struct {
+	eng    *engine.Engine
+	server atomic.Pointer[rules] // of a remote store; nil until the server has answered
+	warned atomic.Pointer[map[subject]use]
+	// pending holds the first use of each subject while server is nil.
+	pending atomic.Pointer[map[subject]use]
+	mu      sync.Mutex // serializes changes; the maps are copied on write
+}
+
+// Warn logs a warning if s could evict key, which belongs to the given kind of handle: "queue" or "lock". It warns once
+// for each queue name and once for all locks. The name is logged unless it is empty; the key is not.
+//
+// Warn does not block, and after its first call for a subject it does not allocate. A remote store is asked for its
+// settings once, in the background.
+func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
+	t := bridge.Target(s)
+	e, remote := t.Client()
+	if e.Log() == nil {
+		return
+	}
+	who := subject{kind: kind}
+	if kind == "queue" {
+		who.name = name
+	}
+	r := rules{e.Config(), true}
+	if remote == nil && !r.config.Evicts(hasTTL) {
+		return
+	}
+	w := warningsOf(e)
+	if remote != nil {
+		known := w.server.Load()
+		if known == nil {
+			if !covers(&w.pending, who) {
+				w.await(remote, t.DB, who, use{name, key, hasTTL})
+			}
+			return
+		}
+		r = *known
+	}
+	if r.evicts(key, hasTTL) && !covers(&w.warned, who) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.warn(r, who, name)
+	}
+}
+
+func warningsOf(e *engine.Engine) *warnings {
+	v := e.EvictionWarnings()
+	if v.Load() == nil {
+		v.CompareAndSwap(nil, &warnings{eng: e})
+	}
+	return v.Load().(*warnings)
+}
+
+// covers reports whether the map contains who, or is full.
+func covers(p *atomic.Pointer[map[subject]use], who subject) bool {
+	m := p.Load()
+	if m == nil {
+		return false
+	}
+	_, ok := (*m)[who]
+	return ok || who.name != "" && len(*m) >= maxSubjects
+}
+
+// add adds who to a copy of the map, and reports whether it did. The caller must hold warnings.mu.
+func add(p *atomic.Pointer[map[subject]use], who subject, u use) bool {
+	if covers(p, who) {
+		return false
+	}
+	m := map[subject]use{who: u}
+	if old := p.Load(); old != nil {
+		maps.Copy(m, *old)
+	}
+	p.Store(&m)
+	return true
+}
+
+// warn logs the warning about who, unless it has been logged. The caller must hold w.mu.
+func (w *warnings) warn(r rules, who subject, name string) {
+	if !add(&w.warned, who, use{}) {
+		return
+	}
+	remedy := "set maxmemory-policy to noeviction"
+	switch {
+	case r.protects:
+		remedy = "add a pattern for its keys to the option NoEvict (CONFIG: no-evict-keys)"
+	case who.kind == "queue" && r.config.Evicts(false):
+		remedy += " or a volatile policy"
+	}
+	var args []any
+	if name != "" {
+		args = append(args, who.kind, name)
+	}
+	args = append(args, "policy", r.config.Policy.String(), "remedy", remedy)
+	message := who.kind + ": the store can evict the " + who.kind + "'s keys when its memory is full"
+	w.eng.Log().Emit(message+who.name, slog.LevelWarn, message, args...)
+}

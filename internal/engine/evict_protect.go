@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/base/glob"
+	"github.com/residedb/reside/internal/ds/dict"
+)
+
+// This file protects keys from eviction by name.
+//
+// Eviction checks the names of the keys that it samples, so protection costs a write nothing. Sampling becomes slow
+// where nearly all keys are protected. Such a space gets an evictableSet, which eviction samples instead.
+
+// Evicts reports whether a full store evicts keys that have a TTL, or that have none, unless they are protected.
+func (c *Config) Evicts(hasTTL bool) bool {
+	return c.MaxMemory != 0 && c.Policy != NoEviction && (hasTTL || !c.Policy.volatile())
+}
+
+// EvictionWarnings returns the variable in which package evictable keeps its state for this engine.
+func (e *Engine) EvictionWarnings() *atomic.Value { return &e.evictionWarnings }
+
+// mayEvict reports whether e is unprotected and the policy applies to it.
+func (c *Config) mayEvict(e *Entry) bool { return c.Policy.mayEvict(e) && !c.Protects(e.Key()) }
+
+// Protects reports whether key is never evicted.
+func (c *Config) Protects(key []byte) bool {
+	if alwaysProtected(key) {
+		return true
+	}
+	for _, pattern := range c.NoEvict {
+		if p := unsafe.Slice(unsafe.StringData(pattern), len(pattern)); glob.All(p) || glob.Match(p, key) {
+			return true
+		}
+	}
+	return false
+}
+
+// alwaysProtected reports whether key belongs to a queue, <prefix>queue:{<tag>}:<suffix>, or is the fencing token
+// counter of locks, <prefix>lock:{<tag>}:token. The last byte decides for most other keys.
+func alwaysProtected(key []byte) bool {
+	i := len(key) - 1
+	for i > 0 && 'a' <= key[i] && key[i] <= 'z' && len(key)-i <= len("scheduled") {
+		i--
+	}
+	if i < len("lock:{}") || key[i] != ':' || key[i-1] != '}' {
+		return false
+	}
+	switch string(key[i+1:]) {
+	case "ready", "scheduled", "running", "leases", "dead", "errors", "meta", "unique", "deadmeta", "state", "paused":
+		return bytes.Contains(key, []byte("queue:{"))
+	case "token":
+		return bytes.Contains(key, []byte("lock:{"))
+	}
+	return false
+}
+
+// An evictableSet holds the hashes of the keys of a space that may be evicted. Its memory is not accounted.
+type evictableSet struct {
+	config *Config // decides which keys are members
+	hashes []uint64
+	index  map[uint64]int // of each hash in hashes
+}
+
+const (
+	// maxProtectedSamples is the number of consecutive protected samples after which a space gets an evictableSet.
+	maxProtectedSamples = 64
+	// The set is dropped when it has more than minEvictableSet members plus a quarter of the keys that the policy applies
+	// to. That many protected samples are then very unlikely, so the cost of building sets is amortized.
+	minEvictableSet     = 16
+	evictableSetDivisor = 4
+)
+
+// buildEvictable gives sp an evictableSet. O(keys that the policy applies to).
+func (sp *space) buildEvictable(c *Config) {
+	sp.evictable = &evictableSet{config: c, index: map[uint64]int{}}
+	for e := range sp.eligible(c.Policy) {
+		if c.mayEvict(e) {
+			sp.evictable.add(HashOf(e.Key()))
+		}
+	}
+}
+
+// evictableFor returns the evictableSet of sp, or nil. It drops a set that was built for other rules than those of c.
+func (sp *space) evictableFor(c *Config) *evictableSet {
+	if set := sp.evictable; set != nil && set.config != c {
+		if set.config.Policy.volatile() == c.Policy.volatile() && slices.Equal(set.config.NoEvict, c.NoEvict) {
+			set.config = c
+		} else {
+			sp.evictable = nil
+		}
+	}
+	return sp.evictable
+}
+
+// noteEntry must be called after e has been added to sp, or has gained or lost its TTL.
+func (sp *space) noteEntry(e *Entry) {
+	if sp.evictable != nil {
+		sp.updateEvictable(e, true)
+	}
+}
+
+// noteRemoval must be called before e is removed from sp.
+func (sp *space) noteRemoval(e *Entry) {
+	if sp.evictable != nil {
+		sp.updateEvictable(e, false)
+	}
+}
+
+func (sp *space) updateEvictable(e *Entry, exists bool) {
+	set, hash := sp.evictable, HashOf(e.Key())
+	if !exists || !set.config.mayEvict(e) {
+		set.remove(hash)
+		return
+	}
+	if set.add(hash); len(set.hashes) > minEvictableSet+sp.numEligible(set.config.Policy)/evictableSetDivisor {
+		sp.evictable = nil
+	}
+}
+
+func (set *evictableSet) add(hash uint64) {
+	if _, ok := set.index[hash]; !ok {
+		set.index[hash] = len(set.hashes)
+		set.hashes = append(set.hashes, hash)
+	}
+}
+
+func (set *evictableSet) remove(hash uint64) {
+	i, ok := set.index[hash]
+	if !ok {
+		return
+	}
+	last := len(set.hashes) - 1
+	set.hashes[i], set.index[set.hashes[last]] = set.hashes[last], i
+	set.hashes = set.hashes[:last]
+	delete(set.index, hash)
+}
+
+// evictableAt returns member i of the evictableSet of sp, and its item in the hash table.
+func (sp *space) evictableAt(i int) (*Entry, dict.Item) {
+	set, words := sp.evictable, &sp.keys.words
+	hash := set.hashes[i]
+	for at := words.First(hash); at.Found(); at = words.Next(at, hash) {
+		if e := sp.keys.entry(at.Ref()); HashOf(e.Key()) == hash && set.config.mayEvict(e) {
+			return e, dict.ItemOf(hash, at.Ref())
+		}
+	}
+	panic("engine: a key in the set of evictable keys does not exist")
+}
