@@ -98,6 +98,7 @@ type Engine struct {
 	evictor       evictor
 	acks          Acks
 	caches        caches
+	queues        queues
 	snapshotState
 
 	level       atomic.Uint64 // a levelState

@@ -150,6 +150,9 @@ func (c *txConn) finish(ctx context.Context, t *txn.Tx, commands []txn.Args, wri
 		if !t.Committed(v) {
 			return store.ErrChanged
 		}
+		if notices := t.Notices(v); writes && len(notices) > 0 {
+			_, _ = c.conn.roundTrip(ctx, notices...) // the transaction has committed, and subscribers also poll
+		}
 		return nil
 	}
 	if f := failureOf(err); writes && (f.outcome == uncertain || f.outcome == executed && len(commands) > 1) {

@@ -3,14 +3,36 @@ package queue
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
 )
+
+// ErrDuplicate means that a job was not added because another job has its [JobOptions.UniqueID].
+var ErrDuplicate = errors.New("reside: a job with this unique ID is waiting or running")
+
+// JobOptions configures one job. Its unique ID and headers may have up to 16 KiB together, in URL encoding.
+type JobOptions struct {
+	// Delay is the time until the job is due. A negative delay is treated as zero. The default is zero.
+	Delay time.Duration
+
+	// UniqueID prevents a second job with the same UniqueID from being added while this one is waiting or running.
+	// The ID is free again when the job has succeeded, is canceled or becomes a dead letter. The default is none.
+	UniqueID string
+
+	// Timeout replaces the workers' [Options.Timeout] for this job. The default is zero, which keeps that option.
+	Timeout time.Duration
+
+	// Headers are stored with the job, for context such as a request ID; see [Job.Headers]. The default is none.
+	Headers map[string]string
+}
 
 // Add adds a job that is ready immediately, and returns its ID. O(1).
 //
@@ -18,13 +40,19 @@ import (
 // ID. If the second request fails too, the job may or may not have been added: Add returns its ID with an error that
 // matches remote.ErrUnknown. With any other error the ID is empty.
 func (q *Queue[T]) Add(ctx context.Context, v T) (id string, err error) {
-	return q.add(ctx, q.store, v, 0)
+	return q.addJob(ctx, q.store, v, JobOptions{})
 }
 
 // AddAfter is like Add, but the job is not due until delay has elapsed. A negative delay is treated as zero.
 // O(log n).
 func (q *Queue[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	return q.add(ctx, q.store, v, delay)
+	return q.addJob(ctx, q.store, v, JobOptions{Delay: delay})
+}
+
+// AddWith is like Add, with options. If another job has o.UniqueID, AddWith returns that job's ID and an error that
+// matches [ErrDuplicate]. If o is invalid, the error matches [store.ErrOptions].
+func (q *Queue[T]) AddWith(ctx context.Context, v T, o JobOptions) (id string, err error) {
+	return q.addJob(ctx, q.store, v, o)
 }
 
 // A Tx adds jobs to a queue inside a transaction.
@@ -34,73 +62,125 @@ type Tx[T any] struct {
 }
 
 // In returns a handle that adds jobs inside the transaction tx, so that they exist only if the transaction commits.
-// Add them last in a slow transaction, because from then on the queue's other users wait for it.
 //
-// On a remote store the transaction is optimistic. It is rerun if another client adds or claims a job of this
-// queue meanwhile, so on a very busy queue it can fail with [store.ErrChanged]. On a cluster, the transaction's
-// other keys need the queue's name as their hash tag.
+// In the process, add them last in a slow transaction, because from then on the queue's other users wait for it. On a
+// remote store, adding a job causes no conflict, unless another client adds a job with the same unique ID. On a
+// cluster, the transaction's other keys need the queue's hash tag.
 func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(bridge.Target(q.store).DB)} }
 
 // Add is like [Queue.Add].
-func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) { return t.q.add(ctx, t.tx, v, 0) }
+func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) {
+	return t.q.addJob(ctx, t.tx, v, JobOptions{})
+}
 
 // AddAfter is like [Queue.AddAfter].
 func (t Tx[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	return t.q.add(ctx, t.tx, v, delay)
+	return t.q.addJob(ctx, t.tx, v, JobOptions{Delay: delay})
 }
 
-// add adds a job through db, which is the queue's store or a transaction on it.
-func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, delay time.Duration) (id string, err error) {
-	payload, err := q.codec.Append(nil, v)
-	if err != nil {
-		return "", q.wrap("add", ensureIs(err, types.ErrEncode))
-	}
-	id, ms := newID(q.eng.Clock().Now()), millis(delay)
-	switch at := bridge.Target(db); {
-	case at.Remote == nil || at.Tx != nil:
-		err = q.addDirectly(ctx, db, id, payload, ms)
-	case ms == 0:
-		_, err = runRepeatable(ctx, q.store, addScript, q.keys[:readyKey+1], id, payload)
-	default:
-		_, err = runRepeatable(ctx, q.store, addAfterScript, q.keys, id, payload, ms)
-	}
+// AddWith is like [Queue.AddWith].
+func (t Tx[T]) AddWith(ctx context.Context, v T, o JobOptions) (id string, err error) {
+	return t.q.addJob(ctx, t.tx, v, o)
+}
+
+// A newJob is a job that is about to be added.
+type newJob struct {
+	id, uniqueID, metadata string
+	delay                  int64 // in milliseconds
+	payload                []byte
+}
+
+// record returns the job's record, given the time in Unix milliseconds.
+func (j *newJob) record(now int64) []byte {
+	record := append(make([]byte, 0, len(j.id)+len(j.payload)+20), j.id...)
+	record = strconv.AppendInt(append(record, " 0 "...), now, 10)
+	return append(append(record, ' '), j.payload...)
+}
+
+// prepare checks and encodes a job.
+func (q *Queue[T]) prepare(v T, o JobOptions) (j newJob, err error) {
+	j = newJob{id: newID(q.eng.Clock().Now()), uniqueID: o.UniqueID, delay: millis(o.Delay)}
+	j.metadata = metadata{uniqueID: o.UniqueID, timeout: o.Timeout, headers: encodeHeaders(o.Headers)}.encode()
 	switch {
+	case o.Timeout < 0:
+		return j, fmt.Errorf("%w: Timeout must not be negative", store.ErrOptions)
+	case len(j.metadata) > maxMetadata:
+		return j, fmt.Errorf("%w: UniqueID and Headers have %d bytes, but the limit is %d",
+			store.ErrOptions, len(j.metadata), maxMetadata)
+	}
+	if j.payload, err = q.codec.Append(nil, v); err != nil {
+		return j, ensureIs(err, types.ErrEncode)
+	}
+	return j, q.checkSize(len(j.payload))
+}
+
+// checkSize rejects a value that is too large for the scripts of an in-process store, because no worker could claim
+// the job or those after it.
+func (q *Queue[T]) checkSize(size int) error {
+	budget := q.eng.ScriptMemory()
+	if limit := (budget - min(budget/4, 2*maxBytes)) / 2; int64(size) > limit && bridge.Target(q.store).Remote == nil {
+		return fmt.Errorf("%w: the job has %d bytes, but store.Options.MaxScriptMemory allows only %d",
+			store.ErrNoMemory, size, limit)
+	}
+	return nil
+}
+
+// addJob adds a job through db, which is the queue's store or a transaction on it.
+func (q *Queue[T]) addJob(ctx context.Context, db store.DB, v T, o JobOptions) (id string, err error) {
+	j, err := q.prepare(v, o)
+	if err != nil {
+		return "", q.wrap("add", err)
+	}
+	q.register()
+	switch at := bridge.Target(db); {
+	case at.Remote != nil && at.Tx != nil:
+		id, err = q.addInRemoteTx(ctx, at, j)
+	case at.Remote == nil && j.metadata == "":
+		err = q.addDirectly(ctx, db, &j)
+	case j.metadata == "" && j.delay == 0:
+		_, err = runRepeatable(ctx, db, addReadyScript, q.keys[:readyKey+1], j.id, j.payload)
+	default:
+		id, err = runRepeatable(ctx, db, addScript, q.keys[:uniqueKey+1], j.id, j.payload, j.delay, j.metadata, j.uniqueID)
+	}
+	switch id, _, _ = strings.Cut(id, " "); {
+	case id != "" && id != j.id:
+		return id, q.annotate("add", ErrDuplicate)
 	case err == nil || errors.Is(err, command.ErrUnknown):
-		return id, q.wrap("add", err)
+		return j.id, q.wrap("add", err)
 	case errors.Is(err, store.ErrInTx): // its advice to use In applies here
 		return "", q.annotate("add", err)
 	}
 	return "", q.wrap("add", err)
 }
 
-// addDirectly makes the same change as addScript or addAfterScript, with handles. Remote transactions need it, because
-// there a script would download the whole queue. It is also several times faster in the process.
-func (q *Queue[T]) addDirectly(ctx context.Context, db store.DB, id string, payload []byte, delay int64) error {
-	at, ready := bridge.Target(db), types.NewList[[]byte](db, q.keys[readyKey])
-	if at.Remote != nil { // a remote transaction learns the server's time when it first reads a key
-		if _, err := ready.Len(ctx); err != nil {
-			return err
-		}
-	}
-	now := at.Engine.WallMillis()
-	record := append(make([]byte, 0, len(id)+len(payload)+20), id...)
-	record = strconv.AppendInt(append(record, " 0 "...), now, 10)
-	record = append(append(record, ' '), payload...)
+// luaAdd defines the function that adds a job. If the unique ID is taken, it returns the entry of the unique key
+// instead. Its reads check the types of the keys that it writes last, and recognize a repeated call.
+const luaAdd = luaSchedule + `
+local function add(id, value, delay, metadata, uniqueID)
+	local existing = uniqueID ~= '' and call('HGET', unique, uniqueID)
+	if existing then return existing end
+	if metadata ~= '' and call('HEXISTS', meta, id) == 1 then return '' end
+	local record, due = id .. ' 0 ' .. now .. ' ' .. value, now + delay
+	if due > now then
+		schedule(record, due)
+	elseif call('RPUSH', ready, record) == 1 then
+		redis.pcall('PUBLISH', ready, '')
+	end
+	if metadata ~= '' then call('HSET', meta, id, metadata) end
+	if uniqueID ~= '' then call('HSET', unique, uniqueID, id .. ' ' .. due) end
+	return ''
+end
+`
 
-	if delay == 0 {
-		if n, err := ready.PushBack(ctx, record); err != nil || n > 1 {
-			return err
-		}
-	} else {
-		scheduled := types.NewZSet[[]byte](db, q.keys[scheduledKey])
-		if _, err := scheduled.Add(ctx, record, float64(now+delay)); err != nil {
-			return err
-		}
-		if rank, _, _ := scheduled.Rank(ctx, record); rank > 0 {
-			return nil
-		}
-	}
-	// The job has been added. If the message cannot be sent, the next poll finds it.
-	_, _ = types.NewTopic[string](db, q.keys[readyKey]).Publish(context.WithoutCancel(ctx), "")
-	return nil
-}
+// addScript takes the arguments of luaAdd's function.
+var addScript = script.New[string](luaStart + luaAdd + `return add(unpack(ARGV))`)
+
+// addReadyScript is the fast path of addScript. It takes an ID and an encoded value, and needs only the first key. It
+// computes the time as a string, because Redis is slow to format numbers.
+var addReadyScript = script.New[int64](`
+local time = redis.call('TIME')
+local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
+if redis.call('RPUSH', KEYS[1], ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2]) == 1 then
+	redis.pcall('PUBLISH', KEYS[1], '')
+end
+return 0`)

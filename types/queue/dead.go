@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/residedb/reside/store/script"
 )
 
 // ErrDead is passed to [Options.OnError] when a job becomes a dead letter. The error names the job's ID, and also
@@ -14,35 +16,25 @@ import (
 // dies or the server's reply is lost, so alert on [Stats.Dead].
 var ErrDead = errors.New("reside: the job is now a dead letter")
 
-// Permanent marks a handler's error as one that a retry cannot fix, so that the job becomes a dead letter at once.
-// The result wraps err, and may itself be wrapped. Permanent returns nil if err is nil.
-func Permanent(err error) error {
-	if err == nil {
-		return nil
-	}
-	return permanentError{err}
-}
-
-type permanentError struct{ error }
-
-func (e permanentError) Unwrap() error { return e.error }
-
-func isPermanent(err error) bool { return errors.As(err, new(permanentError)) }
-
-// maxErrorText is the number of bytes of an error message that a dead letter retains.
-const maxErrorText = 1024
-
-func errorText(err error) string {
-	text := err.Error()
-	return strings.ToValidUTF8(text[:min(len(text), maxErrorText)], "")
-}
-
 // A DeadLetter is a job that is no longer retried. Its Attempt is the number of its last attempt.
 type DeadLetter[T any] struct {
 	Job[T]
 	Failed    time.Time // when the job became a dead letter
-	LastError string    // the message of the last attempt's error, truncated to 1 KiB
+	LastError string    // the message of the last attempt's error, truncated to 1 KiB, or to 64 bytes in a full store
 }
+
+// listDeadScript takes the start of a lexicographical range and a count. It returns the first dead letters in the
+// range, each followed by its metadata.
+var listDeadScript = script.New[[]string](luaStart + `
+local page, from, size = {}, ARGV[1], 0
+while #page < 2 * ARGV[2] and size < maxBytes do
+	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
+	if not letter then break end
+	local id = string.match(letter, '^[^ ]*')
+	page[#page + 1], page[#page + 2] = letter, call('HGET', deadmeta, id) or ''
+	from, size = '[' .. id .. '!', size + #letter
+end
+return page`)
 
 // Dead returns an iterator over the dead letters, in about the order in which the jobs were added. It reads them in
 // small batches, and the loop may requeue or delete them.
@@ -52,7 +44,7 @@ type DeadLetter[T any] struct {
 func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	return func(yield func(DeadLetter[T], error) bool) {
 		for from := "-"; ; {
-			page, err := runRepeatable(ctx, q.store, listDeadScript, q.keys, from)
+			page, err := runRepeatable(ctx, q.store, listDeadScript, q.keys, from, 100)
 			if err != nil {
 				yield(DeadLetter[T]{}, q.wrap("list dead letters", err))
 				return
@@ -60,8 +52,10 @@ func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 			if len(page) == 0 {
 				return
 			}
-			for _, member := range page {
-				d, err := q.decodeDeadLetter(member)
+			for i := 0; i < len(page); i += 2 {
+				s, failed, text := parseDeadLetter(page[i], page[i+1])
+				d := DeadLetter[T]{newJobOf[T](s), failed, text}
+				err := q.decode(&d.Job, s)
 				if !yield(d, q.wrap("read dead letter "+d.ID, err)) {
 					return
 				}
@@ -71,29 +65,61 @@ func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	}
 }
 
-// decodeDeadLetter decodes a member of the dead key.
-func (q *Queue[T]) decodeDeadLetter(member string) (DeadLetter[T], error) {
-	job, rest, err := parseHeader[T](member)
-	failed, rest, _ := strings.Cut(rest, " ")
+// parseDeadLetter parses a member of the dead key and its metadata.
+func parseDeadLetter(member, metadata string) (s stored, failed time.Time, lastError string) {
+	s = parseRecord(member, metadata)
+	when, rest, _ := strings.Cut(s.payload, " ")
 	quoted, payload, ok := strings.Cut(rest, "\n")
-	ms, err1 := strconv.ParseInt(failed, 10, 64)
-	text, err2 := strconv.Unquote(quoted)
-	if !ok || errors.Join(err, err1, err2) != nil {
-		return DeadLetter[T]{Job: job}, errCorrupt
+	ms, err1 := strconv.ParseInt(when, 10, 64)
+	lastError, err2 := strconv.Unquote(quoted)
+	if s.corrupt = s.corrupt || !ok || err1 != nil || err2 != nil; s.corrupt {
+		return s, time.Time{}, ""
 	}
-	err = q.decode(&job, payload)
-	return DeadLetter[T]{Job: job, Failed: time.UnixMilli(ms), LastError: text}, err
+	s.payload = payload
+	return s, time.UnixMilli(ms), lastError
 }
 
+// removeDeadScript takes an ID, and optionally a record, metadata and a unique ID with which it requeues the job. It
+// returns 1 if the dead letter existed, 0 if it did not, and -1 if another job has the unique ID.
+var removeDeadScript = script.New[int](luaStart + luaSchedule + `
+local id, record, metadata, uniqueID = unpack(ARGV)
+if record and uniqueID ~= '' and call('HEXISTS', unique, uniqueID) == 1 then return -1 end
+if string.find(id, ' ', 1, true) or call('ZREMRANGEBYLEX', dead, '[' .. id .. ' ', '(' .. id .. '!') == 0 then
+	return 0
+end
+call('HDEL', deadmeta, id)
+if record then
+	schedule(record, now)
+	if metadata ~= '' then call('HSET', meta, id, metadata) end
+	if uniqueID ~= '' then call('HSET', unique, uniqueID, id .. ' ' .. now) end
+end
+return 1`)
+
 // Requeue makes the dead letter with the given ID ready again, starting at attempt 1. It reports whether the dead
-// letter existed. O(log n).
+// letter existed. If another job has its unique ID, the dead letter stays, and the error matches [ErrDuplicate].
+// O(log n).
 func (q *Queue[T]) Requeue(ctx context.Context, id string) (found bool, err error) {
-	found, err = removeDeadScript.Run(ctx, q.store, q.keys, id, "requeue")
-	return found, q.wrap("requeue", err)
+	page, err := runRepeatable(ctx, q.store, listDeadScript, q.keys, "["+id+" ", 1)
+	if err != nil || len(page) == 0 {
+		return false, q.wrap("requeue", err)
+	}
+	s, _, _ := parseDeadLetter(page[0], page[1])
+	switch {
+	case s.id != id:
+		return false, nil
+	case s.corrupt:
+		return true, q.wrap("requeue", errCorrupt)
+	}
+	record := id + " 0 " + strconv.FormatInt(s.added, 10) + " " + s.payload
+	n, err := removeDeadScript.Run(ctx, q.store, q.keys, id, record, page[1], s.uniqueID)
+	if n < 0 {
+		err = ErrDuplicate
+	}
+	return n != 0, q.wrap("requeue", err)
 }
 
 // DeleteDead deletes the dead letter with the given ID, and reports whether it existed. O(log n).
 func (q *Queue[T]) DeleteDead(ctx context.Context, id string) (found bool, err error) {
-	found, err = removeDeadScript.Run(ctx, q.store, q.keys, id, "delete")
-	return found, q.wrap("delete dead letter", err)
+	n, err := removeDeadScript.Run(ctx, q.store, q.keys, id)
+	return n > 0, q.wrap("delete dead letter", err)
 }

@@ -46,7 +46,7 @@ func TestFailedAttempts(t *testing.T) {
 				requireStats(t, q, Stats{Dead: 1})
 				d, times := deadLetters(t, q)[0], runs.take()
 				require.Len(t, times, c.attempts)
-				require.Equal(t, Job[int]{id, 7, c.attempts, times[0].Local()}, d.Job)
+				require.Equal(t, Job[int]{ID: id, Value: 7, Attempt: c.attempts, Added: times[0].Local()}, d.Job)
 				require.Equal(t, times[len(times)-1].UnixMilli(), d.Failed.UnixMilli())
 				require.True(t, strings.HasPrefix(d.LastError, c.text), d.LastError)
 				require.True(t, utf8.ValidString(d.LastError))
@@ -83,7 +83,7 @@ func TestPermanent(t *testing.T) {
 
 func TestUndecodableJobs(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
-		q := New[int](s, "q", Options{})
+		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, New[string](s, "q", Options{}), "text")
 		_, err := types.NewList[string](s, q.keys[readyKey]).PushBack(t.Context(), "corrupt")
 		require.NoError(t, err)
@@ -91,15 +91,41 @@ func TestUndecodableJobs(t *testing.T) {
 		var got recorder[int]
 		start(t, q, 1, recordValues(&got))
 		require.Equal(t, []int{2}, got.take())
-		var listed []string
+		pass(decodeGrace - time.Second)
+		requireStats(t, q, Stats{Delayed: 1, Dead: 1})
+		for e, err := range q.Jobs(t.Context(), Delayed) {
+			require.ErrorIs(t, err, types.ErrDecode)
+			require.Contains(t, e.LastError, "cannot decode")
+			require.Equal(t, 1, e.Attempt)
+		}
+		pass(2 * time.Minute)
+		attempts := map[string]int{}
 		for d, err := range q.Dead(t.Context()) {
 			require.ErrorIs(t, err, types.ErrDecode)
 			require.Contains(t, d.LastError, "cannot decode")
-			require.Equal(t, 1, d.Attempt)
-			listed = append(listed, d.ID)
+			attempts[d.ID] = d.Attempt
 		}
-		require.Len(t, listed, 2)
-		require.Equal(t, id, listed[0])
+		require.Len(t, attempts, 2)
+		require.Equal(t, 2, attempts[id])
+	})
+}
+
+// TestOldWorkerLeavesNewJobs imitates a deployment that changes the type of the jobs.
+func TestOldWorkerLeavesNewJobs(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		o := Options{MaxAttempts: 1}
+		stopOld := start(t, New[int](s, "q", o), 4, recordValues(new(recorder[int])))
+		q := New[string](s, "q", o)
+		for range 50 {
+			add(t, q, "text")
+		}
+		pass(10 * time.Minute)
+		var got recorder[string]
+		start(t, q, 1, recordValues(&got))
+		require.NoError(t, stopOld())
+		pass(time.Minute)
+		require.Len(t, got.take(), 50)
+		requireNoKeys(t, s)
 	})
 }
 
@@ -108,6 +134,7 @@ func TestDecodeErrorNamesJobAndField(t *testing.T) {
 		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
 		q := New[struct{ To string }](s, "q", Options{})
 		start(t, q, 1, recordValues(new(recorder[struct{ To string }])))
+		pass(24 * time.Hour)
 		requireStats(t, q, Stats{Dead: 1})
 		for d, err := range q.Dead(t.Context()) {
 			require.ErrorContains(t, err, id)

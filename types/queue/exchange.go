@@ -3,13 +3,11 @@ package queue
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -17,9 +15,9 @@ import (
 
 // This file implements a pool's call to the store.
 
-var errSlowReply = errors.New("reside: the store took more than half of Options.Lease to reply")
+var errSlowReply = asynclog.Errorf("reside: the store took more than half of Options.Lease to reply")
 
-// A request holds the arguments of exchangeScript, except the lease time and the maximum number of attempts.
+// A request holds the arguments of exchangeScript, except the lease time.
 type request struct {
 	wanted     int      // the number of jobs to claim
 	prefix     string   // the unique prefix for the names of new leases
@@ -32,9 +30,10 @@ type request struct {
 type response struct {
 	drained bool          // fewer jobs were ready than wanted
 	wait    time.Duration // until the next job is due or the next lease expires; negative if the script did not scan
-	dead    []string      // the lease name and the ID of each job that became a dead letter
-	lost    []string      // the names of the leases that could not be renewed
-	claimed []string      // the lease name and the record of each claimed job
+	full    bool          // the store had no memory for the results
+	lost    []string      // the names of the leases that had ended before their actions
+	expired []*lease      // the new leases of jobs whose leases had expired
+	claimed []*lease
 }
 
 // send runs exchangeScript, or its fast path.
@@ -42,42 +41,84 @@ func (q *Queue[T]) send(ctx context.Context, r request) (response, error) {
 	const fixed = 7
 	args := make([]any, fixed, fixed+len(r.results))
 	for _, res := range r.results {
-		if res.action == actionAck {
+		if res.plainAck() {
 			args = append(args, res.name)
 		}
 	}
 	acks := len(args) - fixed
-	copy(args, []any{millis(q.opts.Lease), r.wanted, r.prefix, acks, q.opts.MaxAttempts, r.lostPrefix, r.scan})
 	for _, res := range r.results {
-		if res.action != actionAck {
-			args = append(args, res.name, res.action, res.parameter)
+		if res.action == actionRenew {
+			args = append(args, res.name)
 		}
 	}
-	code := exchangeScript
-	if acks == len(r.results) && r.lostPrefix == "" && !r.scan {
-		code = ackAndClaimScript
+	copy(args, []any{millis(q.opts.Lease), r.wanted, r.prefix, acks, len(args) - fixed - acks, r.lostPrefix, r.scan})
+	for _, res := range r.results {
+		if !res.plainAck() && res.action != actionRenew {
+			args = res.appendArgs(args)
+		}
 	}
-	reply, err := code.Run(ctx, q.store, q.keys, args...)
+	code, keys := exchangeScript, q.keys
+	if acks == len(r.results) && r.lostPrefix == "" && !r.scan {
+		code, keys = ackAndClaimScript, keys[:pausedKey+1]
+	}
+	reply, err := code.Run(ctx, q.store, keys, args...)
 	if err != nil {
 		return response{}, err
 	}
-	wait, _ := strconv.Atoi(reply[1])
-	lost, _ := strconv.Atoi(reply[2])
+	return parseResponse(reply), nil
+}
+
+// plainAck reports whether r only deletes a job that has no metadata.
+func (r result) plainAck() bool { return r.action == actionAck && !r.hasMetadata }
+
+// parseResponse parses six numbers, the lost leases, the name and record of each new lease, and their metadata, if any.
+func parseResponse(reply []string) response {
+	var n [6]int
+	for i := range n {
+		n[i], _ = strconv.Atoi(reply[i])
+	}
+	lost, expired, all := n[3], n[4], n[5]
+	pairs, metadata := reply[6+lost:], reply[6+lost+2*all:]
+	leases := make([]*lease, all)
+	for i := range leases {
+		meta := ""
+		if len(metadata) > 0 {
+			meta = metadata[i]
+		}
+		l := &lease{name: pairs[2*i], stored: parseRecord(pairs[2*i+1], meta)}
+		if leases[i] = l; l.corrupt { // the record becomes the value of a dead letter
+			l.id = l.name
+		}
+	}
 	return response{
-		drained: reply[0] == "0", wait: time.Duration(wait) * time.Millisecond,
-		dead: strings.Split(reply[3], " ")[1:], lost: reply[4 : 4+lost], claimed: reply[4+lost:],
-	}, nil
+		drained: n[0] == 0, wait: time.Duration(n[1]) * time.Millisecond, full: n[2] == 1,
+		lost: reply[6 : 6+lost], expired: leases[:expired], claimed: leases[expired:],
+	}
+}
+
+// nextBatch returns the results for the next call, and whether they are so large that the call must claim no jobs.
+func (p *pool[T]) nextBatch() (batch []result, large bool) {
+	n, size := 0, 0
+	for ; n < min(len(p.results), maxBatch) && size < maxBytes; n++ {
+		if p.results[n].action != actionAck {
+			size += len(p.results[n].payload)
+		}
+	}
+	return p.results[:n:n], size >= maxBytes
 }
 
 // exchange stores the results, renews the leases if a heartbeat is due, and claims jobs for the free workers, all
 // in one call. Times are counted from now, which precedes the call, so that a handler is canceled by the time its
 // lease expires in the store.
 func (p *pool[T]) exchange(now time.Time) {
-	batch := min(len(p.results), maxBatch)
-	r := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: p.results[:batch:batch]}
-	if p.unconfirmed {
+	batch, large := p.nextBatch()
+	r := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: batch}
+	switch {
+	case large:
+		r.wanted = 0
+	case p.unconfirmed:
 		r.lostPrefix = p.prefix
-	} else {
+	default:
 		p.prefix = newID(now)
 	}
 	p.calls++
@@ -106,29 +147,34 @@ func (p *pool[T]) exchange(now time.Time) {
 		}
 		return
 	}
-	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, false, reply.drained
+	p.failures, p.lastErr, p.unconfirmed, p.drained = 0, nil, p.unconfirmed && large, reply.drained
 	if reply.wait >= 0 {
 		p.scanAt = now.Add(min(reply.wait, pollInterval))
 	}
-	if slices.ContainsFunc(r.results, func(r result) bool { return r.action == actionRetry }) {
-		p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
+	p.confirmed(batch, reply)
+	p.results = slices.Delete(p.results, 0, len(batch))
+	for _, l := range reply.expired {
+		p.results = append(p.results, p.q.expired(l, len(reply.expired) == 1))
 	}
-	p.reportDead(reply.dead, r.results)
-	p.results = slices.Delete(p.results, 0, batch)
 	if heartbeat {
 		p.renewed(now, reply.lost)
 	}
 	p.startAll(now, reply.claimed)
 }
 
-// reportDead reports the jobs that a call with the given results has made dead letters.
-func (p *pool[T]) reportDead(dead []string, results []result) {
-	for job := range slices.Chunk(dead, 2) {
-		lease, id, cause := job[0], job[1], ErrLeaseLost
-		if i := slices.IndexFunc(results, func(r result) bool { return r.name == lease && r.err != nil }); i >= 0 {
-			cause = results[i].err
+// confirmed processes the results that the store has received.
+func (p *pool[T]) confirmed(results []result, reply response) {
+	for _, r := range results {
+		switch {
+		case r.action == actionRetry:
+			p.scanAt = time.Time{} // the pool does not depend on a message for its own retries
+		case r.action == actionBury && !slices.Contains(reply.lost, r.name):
+			p.q.reportDead(r)
+			if reply.full {
+				p.janitor.debt.Add(1)
+			}
+			signal(p.janitor.buried)
 		}
-		p.q.report("finish a job", fmt.Errorf("%w: ID %s: %w", ErrDead, id, cause), slog.String("dead_letter", id))
 	}
 }
 
@@ -139,7 +185,7 @@ func (p *pool[T]) backOff(err error) {
 	limit := min(p.q.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
 	p.retryAt = p.clock.Now().Add(backoff(p.failures, firstRetryDelay, limit))
 	if !errors.Is(err, store.ErrClosed) {
-		p.q.report("update jobs", p.q.reword(err))
+		p.q.reportStore("update jobs", err)
 	}
 }
 
@@ -147,7 +193,7 @@ func (p *pool[T]) backOff(err error) {
 func (p *pool[T]) renewed(sent time.Time, lost []string) {
 	p.renewAt = sent.Add(p.q.opts.Lease / 3)
 	for _, name := range lost {
-		if l := p.running[name]; l.stopTimer() {
+		if l := p.running[name]; l != nil && l.stopTimer() {
 			p.lose(l)
 		}
 	}
@@ -159,25 +205,31 @@ func (p *pool[T]) renewed(sent time.Time, lost []string) {
 }
 
 // startAll starts the handlers for the jobs that were claimed by a call sent at the given time.
-func (p *pool[T]) startAll(sent time.Time, claimed []string) {
+func (p *pool[T]) startAll(sent time.Time, claimed []*lease) {
 	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.q.opts.Lease/2 {
 		p.unconfirmed = true                   // the leases may be about to expire, so the next call renews them first
 		if p.clock == (engine.SystemClock{}) { // otherwise a test has probably advanced the clock
-			p.q.report("claim jobs", errSlowReply)
+			p.q.reportStore("claim jobs", errSlowReply)
 		}
 		return
 	}
-	for job := range slices.Chunk(claimed, 2) {
-		l := &lease{name: job[0]}
-		if p.stopCtx.Err() != nil {
+	for _, l := range claimed {
+		switch {
+		case p.stopCtx.Err() != nil:
 			p.results = append(p.results, result{lease: l, action: actionRelease})
 			continue
+		case l.crashed && p.suspect != nil: // if one of the two crashed the process again, both would die
+			delay := backoff(1, p.q.opts.Lease/6, pollInterval)
+			p.results = append(p.results, result{lease: l, action: actionRetry, delay: delay, text: expiredError{}.Error()})
+			continue
+		case l.crashed:
+			p.suspect = l
 		}
 		var ctx context.Context
 		ctx, l.cancel = context.WithCancelCause(p.workCtx)
 		p.running[l.name] = l
 		p.startTimer(l, sent)
-		p.dispatch(func() { p.work(ctx, l, job[1]) })
+		p.dispatch(func() { p.work(ctx, l) })
 	}
 }
 
@@ -189,8 +241,15 @@ func (p *pool[T]) startTimer(l *lease, requested time.Time) {
 // lose cancels the handler of a lost lease. It may be called from any goroutine.
 func (p *pool[T]) lose(l *lease) {
 	l.cancel(ErrLeaseLost)
-	p.q.report("renew a lease", ErrLeaseLost)
+	p.q.reportStore("renew a lease", leaseLostError{l.id})
 }
+
+// A leaseLostError is an ErrLeaseLost that names the job, and whose message may be logged.
+type leaseLostError struct{ id string }
+
+func (e leaseLostError) Error() string      { return ErrLeaseLost.Error() + ": ID " + e.id }
+func (e leaseLostError) Public() string     { return e.Error() }
+func (leaseLostError) Is(target error) bool { return target == ErrLeaseLost }
 
 // stopTimer stops the lease's timer, and reports whether the lease had not been lost.
 func (l *lease) stopTimer() bool {

@@ -18,10 +18,13 @@ import (
 
 // A Job is a value that was added to a queue.
 type Job[T any] struct {
-	ID      string    // the result of Add, which is the same in every attempt
-	Value   T         // the argument of Add
-	Attempt int       // the number of the attempt, starting at 1
-	Added   time.Time // when the job was added, by the store's clock
+	ID       string    // the result of Add, which is the same in every attempt
+	Value    T         // the argument of Add
+	Attempt  int       // the number of the attempt, starting at 1
+	Added    time.Time // when the job was added, by the store's clock
+	UniqueID string    // see JobOptions
+
+	headers string
 }
 
 // random returns a number that differs between processes, even if their stores have the same seed.
@@ -38,36 +41,60 @@ var idCounter = func() *atomic.Uint64 {
 	return n
 }()
 
+const idLength = 28
+
 // newID returns a unique ID: 48 bits of time and a 64-bit counter, in hexadecimal. The IDs of one process sort in
 // the order of their creation, which orders the dead letters and the scheduled jobs with equal due times.
 func newID(now time.Time) string {
 	var id [16]byte
 	binary.BigEndian.PutUint64(id[:], uint64(now.UnixMilli()))
 	binary.BigEndian.PutUint64(id[8:], idCounter.Add(1))
-	var text [28]byte
+	var text [idLength]byte
 	hex.Encode(text[:], id[2:])
 	return string(text[:])
 }
 
-// parseHeader parses the first three fields of a record or a dead letter, and returns the rest. It sets Attempt to
-// the stored number of failed attempts.
-func parseHeader[T any](record string) (job Job[T], rest string, err error) {
+// stored is a job's record, parsed, with its metadata.
+type stored struct {
+	metadata
+	hasMetadata bool
+	corrupt     bool // the record cannot be parsed, and is the payload
+
+	id       string
+	failures int
+	added    int64 // in Unix milliseconds
+	payload  string
+}
+
+// parseRecord parses a record and its metadata.
+func parseRecord(record, meta string) stored {
 	id, rest, _ := strings.Cut(record, " ")
 	failures, rest, _ := strings.Cut(rest, " ")
 	added, rest, ok := strings.Cut(rest, " ")
-	n, err1 := strconv.Atoi(failures)
-	ms, err2 := strconv.ParseInt(added, 10, 64)
-	if !ok || err1 != nil || err2 != nil {
-		return Job[T]{ID: id}, "", errCorrupt
+	n, err1 := strconv.ParseUint(failures, 10, 30)
+	ms, err2 := strconv.ParseUint(added, 10, 53)
+	if !ok || id == "" || err1 != nil || err2 != nil {
+		return stored{id: id, corrupt: true, payload: record}
 	}
-	return Job[T]{ID: id, Attempt: n, Added: time.UnixMilli(ms)}, rest, nil
+	return stored{parseMetadata(meta), meta != "", false, id, int(n), int64(ms), rest}
+}
+
+// newJobOf returns the job s without its value. Its Attempt is the number of failed attempts.
+func newJobOf[T any](s stored) Job[T] {
+	if s.corrupt {
+		return Job[T]{ID: s.id}
+	}
+	return Job[T]{ID: s.id, Attempt: s.failures, Added: time.UnixMilli(s.added), UniqueID: s.uniqueID, headers: s.headers}
 }
 
 var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)
 
-// decode sets the job's value. Its errors match types.ErrDecode.
-func (q *Queue[T]) decode(job *Job[T], payload string) error {
-	v, err := q.codec.Decode([]byte(payload))
+// decode sets the job's value from s. Its errors match types.ErrDecode.
+func (q *Queue[T]) decode(job *Job[T], s stored) error {
+	if s.corrupt {
+		return errCorrupt
+	}
+	v, err := q.codec.Decode([]byte(s.payload))
 	if err != nil {
 		return ensureIs(err, types.ErrDecode)
 	}

@@ -118,12 +118,18 @@ func deadLetters[T any](t *testing.T, q *Queue[T]) (all []DeadLetter[T]) {
 	return all
 }
 
-// claim claims one job as another pool would. Its lease lasts one second, and is named prefix+"1".
-func claim[T any](t *testing.T, q *Queue[T], prefix string) (record string) {
+// claim claims one job as a pool that then dies would. Its lease lasts one second, and is named prefix+"1".
+func claim[T any](t *testing.T, q *Queue[T], prefix string) stored {
 	t.Helper()
 	other := *q
 	other.opts.Lease = time.Second
-	reply, err := other.send(t.Context(), request{wanted: 1, prefix: prefix, scan: true})
-	require.NoError(t, err)
-	return reply.claimed[1]
+	for r := (request{wanted: 1, prefix: prefix, scan: true}); ; {
+		reply, err := other.send(t.Context(), r)
+		require.NoError(t, err)
+		if len(reply.claimed) > 0 {
+			return reply.claimed[0].stored
+		}
+		require.Len(t, reply.expired, 1, "no job is ready")
+		r.results = []result{other.expired(reply.expired[0], true)}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
@@ -23,16 +24,11 @@ const (
 
 // A lease is a pool's claim on one job.
 type lease struct {
-	name   string
-	cancel context.CancelCauseFunc // cancels the handler
-	timer  store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
-}
-
-// A result is an action that ends a lease.
-type result struct {
-	*lease
-	action, parameter string
-	err               error // the reason why the attempt failed
+	stored
+	name      string
+	cancel    context.CancelCauseFunc // cancels the handler
+	timer     store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
+	undecoded bool                    // the handler was not called, because the value cannot be decoded
 }
 
 // A pool is the state of one call of Run. One goroutine owns it and makes all calls to the store, so that the
@@ -47,7 +43,11 @@ type pool[T any] struct {
 	wake     chan struct{} // signals that a job may have become the next to run
 	finished chan result   // has room for every worker
 	tasks    chan func()   // received by idle workers
+	canceled chan string   // the names of leases whose jobs were canceled, in any pool
 	alarm    alarm
+	janitor  janitor
+
+	abandoned atomic.Int64 // the handlers that still run although their attempts have timed out
 
 	stopCtx context.Context // done when the pool must stop claiming jobs
 	workCtx context.Context // the parent of the handlers' contexts; done after the shutdown timeout
@@ -58,6 +58,7 @@ type pool[T any] struct {
 
 	running map[string]*lease // the leases of running handlers, by name
 	results []result          // the results that the store has not confirmed
+	suspect *lease            // the running lease that is a job's last attempt after a crash, or nil
 
 	// A failed call may have claimed jobs. The next call finds them by the prefix of their lease names.
 	prefix      string // changes after each confirmed call
@@ -81,6 +82,8 @@ func newPool[T any](q *Queue[T], workers int, handler func(context.Context, Job[
 		wake:     make(chan struct{}, 1),
 		finished: make(chan result, workers),
 		tasks:    make(chan func()),
+		canceled: make(chan string, maxBatch),
+		janitor:  janitor{buried: make(chan struct{}, 1)},
 		alarm:    alarm{clock: clock, rang: make(chan struct{}, 1)},
 		running:  make(map[string]*lease),
 	}
@@ -149,9 +152,19 @@ func (p *pool[T]) collect() {
 	for len(p.finished) > 0 {
 		p.finish(<-p.finished)
 	}
+	for len(p.canceled) > 0 {
+		p.cancel(<-p.canceled)
+	}
 	if len(p.wake) > 0 {
 		<-p.wake
 		p.scanAt = time.Time{}
+	}
+}
+
+// cancel cancels the handler of a job that Queue.Cancel has deleted, if it runs in this pool.
+func (p *pool[T]) cancel(name string) {
+	if l := p.running[name]; l != nil && l.stopTimer() {
+		l.cancel(ErrCanceled)
 	}
 }
 
@@ -161,6 +174,9 @@ func (p *pool[T]) finish(r result) {
 		return
 	}
 	delete(p.running, r.name)
+	if p.suspect == r.lease {
+		p.suspect = nil
+	}
 	if r.action == actionRelease {
 		p.shutdownErr = ErrShutdownTimeout
 	}
@@ -184,7 +200,8 @@ func (p *pool[T]) free() int {
 	if p.stopping {
 		return 0
 	}
-	return min(p.workers-len(p.running), maxBatch)
+	stuck := int(max(p.abandoned.Load()-maxAbandoned, 0))
+	return min(max(p.workers-stuck-len(p.running), 0), maxBatch)
 }
 
 // nextCall returns the time at which the pool must next call the store.
@@ -196,6 +213,8 @@ func (p *pool[T]) nextCall() time.Time {
 		return time.Time{}
 	case len(p.running) > 0 && (p.free() == 0 || p.renewAt.Before(p.scanAt)):
 		return p.renewAt
+	case p.free() == 0: // all workers are stuck in abandoned handlers
+		return p.clock.Now().Add(pollInterval)
 	}
 	return p.scanAt
 }
@@ -215,6 +234,8 @@ func (p *pool[T]) wait(until time.Time) {
 		}
 	case <-wake:
 		p.scanAt = time.Time{}
+	case name := <-p.canceled:
+		p.cancel(name)
 	case <-p.alarm.rang:
 	case <-p.nextPhase():
 	case <-p.q.eng.Done():

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -17,15 +18,29 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// Options configures the workers of a queue. Processes that run the same queue should use the same MaxAttempts,
-// because any of them may handle an expired lease.
+// Options configures a queue and its workers. Processes that run the same queue should use the same options, because
+// any of them may handle an expired lease or delete dead letters.
 type Options struct {
+	// Prefix is prepended to the names of the queue's keys and channel, such as "shop:" for an ACL user who is limited
+	// to shop:*. A queue with another prefix is another queue, so drain a queue before you change it. The default is "".
+	Prefix string
+
+	// Timeout limits each attempt; see also [JobOptions.Timeout]. When it has elapsed, the handler's context is canceled
+	// with [ErrTimeout]. If the handler has not returned a second later, the attempt fails and a new goroutine replaces
+	// the worker. Go cannot stop the old one, so at most 1,000 are replaced until they return. The default is no limit.
+	Timeout time.Duration
+
 	// MaxAttempts is the number of failed attempts after which a job becomes a dead letter. The default is 20.
 	MaxAttempts int
 
+	// MaxDead and MaxDeadAge limit the number of dead letters and the time since they failed. Run deletes those beyond
+	// MaxDead, beginning with the job that was added first, and checks MaxDeadAge every minute. The default is no limit.
+	MaxDead    int
+	MaxDeadAge time.Duration
+
 	// Backoff returns the delay before a job is retried, given the number of the attempt that failed. It must be safe
-	// for concurrent use. A job whose lease has expired is retried without a further delay. The default is one second,
-	// doubled after each attempt up to one hour, and reduced by a random jitter of up to 50%.
+	// for concurrent use. It does not apply to expired leases. The default is one second, doubled after each attempt
+	// up to one hour, and reduced by a random jitter of up to 50%.
 	Backoff func(attempt int) time.Duration
 
 	// Lease is how long a running job stays reserved without a heartbeat, and therefore how long the jobs of a dead
@@ -37,10 +52,10 @@ type Options struct {
 	// even under a test clock. The minimum is one millisecond. The default is 10 seconds.
 	ShutdownTimeout time.Duration
 
-	// OnError receives the errors from which Run recovers: failed calls to the store, lost leases, panics of
-	// handlers, and [ErrDead]. It does not receive a handler's error if the job will be retried. It must be safe for
-	// concurrent use and must not block. The default is to log them to store.Options.Logger or
-	// remote.Options.Logger. Without a logger, only panics are logged, to slog.Default.
+	// OnError receives the errors from which Run and Repeat recover: failed calls to the store, lost leases, panics of
+	// handlers, and [ErrDead]. It does not receive the error of an attempt that will be retried, which is always
+	// logged. It must be safe for concurrent use and must not block. The default is to log them to store.Options.Logger
+	// or remote.Options.Logger. Without a logger, only panics are logged, to slog.Default.
 	OnError func(error)
 }
 
@@ -58,17 +73,14 @@ func backoff(n int, first, limit time.Duration) time.Duration {
 type Queue[T any] struct {
 	store *store.Store
 	eng   *engine.Engine
+	db    int
 	name  string
 	keys  []string // the KEYS of the scripts
 	codec types.Codec[T]
 	opts  Options
-}
 
-// Indexes into Queue.keys.
-const (
-	readyKey = iota
-	scheduledKey
-)
+	shared *atomic.Pointer[engine.QueueCounts] // holds nil until the queue is first used
+}
 
 var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
 
@@ -89,9 +101,15 @@ func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *
 	if o.Backoff == nil {
 		o.Backoff = defaultBackoff
 	}
-	p := "queue:{" + cmp.Or(tagEscaper.Replace(name), "%") + "}:" // Redis ignores an empty hash tag
-	keys := []string{p + "ready", p + "scheduled", p + "running", p + "leases", p + "dead"}
-	return &Queue[T]{store: s, eng: bridge.Engine(s), name: name, keys: keys, codec: c, opts: o}
+	p := o.Prefix + "queue:{" + cmp.Or(tagEscaper.Replace(name), "%") + "}:" // Redis ignores an empty hash tag
+	keys := make([]string, len(keySuffixes))
+	for i, suffix := range keySuffixes {
+		keys[i] = p + suffix
+	}
+	return &Queue[T]{
+		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, codec: c, opts: o,
+		shared: new(atomic.Pointer[engine.QueueCounts]),
+	}
 }
 
 // wrap rewords and annotates an error of the store. It returns nil if err is nil.
@@ -114,7 +132,7 @@ func (q *Queue[T]) reword(err error) error {
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
 func runRepeatable[R any](
-	ctx context.Context, s *store.Store, code *script.Script[R], keys []string, args ...any,
+	ctx context.Context, s store.DB, code *script.Script[R], keys []string, args ...any,
 ) (R, error) {
 	result, err := code.Run(ctx, s, keys, args...)
 	if errors.Is(err, command.ErrUnknown) {
@@ -134,14 +152,25 @@ type Stats struct {
 
 	// OldestAge is how long the oldest ready job has been ready. It is zero if no job is ready.
 	OldestAge time.Duration
+
+	Paused bool // see [Queue.Pause]
 }
+
+// statsScript returns the fields of Stats.
+var statsScript = script.New[[]int64](luaStart + luaFirst + `
+local due, expired = call('ZCOUNT', scheduled, '-inf', now), call('ZCOUNT', leases, '-inf', now)
+local oldest = math.min(now, firstAdded(), due > 0 and firstScore(scheduled) or now, firstScore(leases))
+return {
+	call('LLEN', ready) + due + expired, call('ZCARD', scheduled) - due, call('ZCARD', leases) - expired,
+	call('ZCARD', dead), now - oldest, call('EXISTS', paused),
+}`)
 
 // Stats returns the depth of the queue and the age of its oldest ready job. O(log n).
 func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
-	n, err := runRepeatable(ctx, q.store, statsScript, q.keys)
+	n, err := runRepeatable(ctx, q.store, statsScript, q.keys[:deadKey+1])
 	if err != nil {
 		return Stats{}, q.wrap("stats", err)
 	}
 	age := time.Duration(n[4]) * time.Millisecond
-	return Stats{Ready: n[0], Delayed: n[1], Running: n[2], Dead: n[3], OldestAge: age}, nil
+	return Stats{Ready: n[0], Delayed: n[1], Running: n[2], Dead: n[3], OldestAge: age, Paused: n[5] == 1}, nil
 }

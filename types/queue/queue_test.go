@@ -131,12 +131,14 @@ func TestStoredFormat(t *testing.T) {
 			_, err := types.NewZSet[string](s, p+key).Add(t.Context(), member, 0)
 			require.NoError(t, err)
 		}
-		pass(pollInterval)
+		pass(pollInterval + 2*q.opts.Lease) // the delay after the second failed attempt
 		require.Equal(t, []Job[string]{
-			{"b", "", 5, time.UnixMilli(1)}, {"a", "v a", 1, time.UnixMilli(2)}, {"c", "c", 3, time.UnixMilli(3)},
+			{ID: "b", Attempt: 5, Added: time.UnixMilli(1)},
+			{ID: "a", Value: "v a", Attempt: 1, Added: time.UnixMilli(2)},
+			{ID: "c", Value: "c", Attempt: 3, Added: time.UnixMilli(3)},
 		}, got.take())
 		require.Equal(t, []DeadLetter[string]{
-			{Job[string]{"d", "d\n", 7, time.UnixMilli(4)}, time.UnixMilli(9), "an\nerror"},
+			{Job[string]{ID: "d", Value: "d\n", Attempt: 7, Added: time.UnixMilli(4)}, time.UnixMilli(9), "an\nerror"},
 		}, deadLetters(t, q))
 	})
 }

@@ -19,7 +19,7 @@ import (
 func TestRunRejectsInvalidOptions(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		handler := recordValues(new(recorder[int]))
-		for _, o := range []Options{{MaxAttempts: -1}, {Lease: 30}, {ShutdownTimeout: -1}} {
+		for _, o := range []Options{{MaxAttempts: -1}, {Lease: 30}, {ShutdownTimeout: -1}, {Timeout: -1}, {MaxDead: -1}, {MaxDeadAge: -1}} {
 			require.ErrorIs(t, New[int](s, "q", o).Run(t.Context(), 1, handler), store.ErrOptions)
 		}
 		q := New[int](s, "q", Options{})
@@ -66,10 +66,10 @@ func TestExpiredLeases(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, q, 7)
-		require.Equal(t, id+" 0 946684800000 7", claim(t, q, "a"))
+		require.Equal(t, stored{id: id, added: 946684800000, payload: "7"}, claim(t, q, "a"))
 		pass(1500 * time.Millisecond)
 		requireStats(t, q, Stats{Ready: 1, OldestAge: 500 * time.Millisecond})
-		require.Equal(t, id+" 1 946684800000 7", claim(t, q, "b"))
+		require.Equal(t, 1, claim(t, q, "b").failures)
 
 		var got recorder[int]
 		start(t, q, 1, recordValues(&got))
@@ -86,7 +86,7 @@ func TestStaleActionsAreIgnored(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		apply := func(name, action string) (lost []string) {
-			reply, err := q.send(t.Context(), request{results: []result{{&lease{name: name}, action, "0", nil}}})
+			reply, err := q.send(t.Context(), request{results: []result{{lease: &lease{name: name}, action: action}}})
 			require.NoError(t, err)
 			return reply.lost
 		}

@@ -8,7 +8,8 @@ import (
 	"github.com/residedb/reside/internal/command/reply"
 )
 
-// A guard is a condition on a stream's consumer groups that must still hold at the commit.
+// A guard is a condition on a stream's consumer groups that must still hold at the commit. With the query "HGET field"
+// it is a condition on one field of a hash instead.
 type guard struct {
 	key    []byte
 	query  Args // the arguments of XPENDING after the key, a name for that group's position, or none for all groups
@@ -27,7 +28,10 @@ const observeLua = `local function observe(key, ...)
   return entries
  end
  local entries = false
- if select('#', ...) > 1 then
+ if select('#', ...) == 2 then
+  entries = redis.call('HGET', key, (select(2, ...)))
+  if entries then add(entries) end
+ elseif select('#', ...) > 1 then
   entries = pending(...)
  elseif ... then
   entries = pending(..., '-', '+', 0)
@@ -138,7 +142,7 @@ func split(w Args) (pieces []Args, err error) {
 	case name == "zadd" || name == "geoadd":
 		header = len(w) - len(skipFlags(w[2:]))
 	case !slices.Contains([]string{"hset", "hdel", "sadd", "srem", "zrem", "lpush", "rpush", "lpushx", "rpushx", "xdel"}, name):
-		return nil, fmt.Errorf("%w: %s has %d arguments, too many for the Lua script that commits a transaction that uses a consumer group", command.ErrRemoteUnsupported, w[0], len(w)-1)
+		return nil, fmt.Errorf("%w: %s has %d arguments, too many for the Lua script that commits a transaction that uses a consumer group or adds a unique job", command.ErrRemoteUnsupported, w[0], len(w)-1)
 	}
 	for args := range slices.Chunk(w[header:], maxScriptArgs-2) { // a multiple of 2 and 3 keeps pairs and triples whole
 		pieces = append(pieces, slices.Concat(w[:header], args))

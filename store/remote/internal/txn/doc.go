@@ -19,4 +19,9 @@
 // WATCH does not notice changes of a consumer group, and it would abort the transaction at every XADD. A call on a
 // group therefore records a [guard]: a digest of the pending entries that the call has read. A transaction with guards
 // commits as one script, which compares the digests before it writes.
+//
+// # Appends
+//
+// [Tx.Append] queues writes whose results the caller does not need, such as adding a job to a queue. It checks the
+// types of their keys, but does not watch them.
 package txn

@@ -17,6 +17,7 @@ import (
 type key struct {
 	engine.Key
 	value
+	typeChecked bool // by [Tx.Append]
 }
 
 // value is the part of a key's state that RENAME moves.
@@ -51,7 +52,7 @@ func (t *Tx) lookup(k engine.Key) (*key, error) {
 	state := t.keys[string(k.B)]
 	if state == nil {
 		name := bytes.Clone(k.B)
-		state = &key{engine.KeyOf(name).In(k.DB), value{origin: name}}
+		state = &key{Key: engine.KeyOf(name).In(k.DB), value: value{origin: name}}
 		t.keys[string(name)] = state
 	}
 	return state, nil

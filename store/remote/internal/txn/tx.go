@@ -45,10 +45,11 @@ type Tx struct {
 	local   *local
 	session *runner.Session
 
-	keys   map[string]*key
-	queue  []Args
-	guards []guard
-	err    error // the failure that ended the attempt
+	keys    map[string]*key
+	queue   []Args
+	guards  []guard
+	notices []notice
+	err     error // the failure that ended the attempt
 
 	prepared bool // Do has loaded all keys of the next local call
 	call     call

@@ -1,0 +1,136 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
+	"github.com/residedb/reside/types/queue/internal/cron"
+)
+
+// A Schedule says when [Queue.Repeat] adds a job. Set either Every or Cron.
+type Schedule struct {
+	// Name identifies the schedule within its queue, across processes and restarts. It is required.
+	Name string
+
+	// Every is an interval of at least 10 milliseconds. The times are its multiples since the Unix epoch, so a restart
+	// does not shift them.
+	Every time.Duration
+
+	// Cron has the five fields of crontab(5), such as "30 9 * * mon-fri", or is one of @hourly, @daily, @weekly,
+	// @monthly and @yearly. A job for fixed hours is added once on the day that daylight saving time skips or repeats
+	// its time.
+	Cron string
+
+	// Location is the time zone of Cron. The default is UTC.
+	Location *time.Location
+
+	// Job holds the options of each job. With a UniqueID, no job is added while the previous one is waiting or running.
+	Job JobOptions
+}
+
+const minInterval = 10 * time.Millisecond
+
+// next returns the function that returns the schedule's first time after a given one.
+func (s Schedule) next() (func(time.Time) time.Time, error) {
+	switch {
+	case s.Name == "":
+		return nil, errors.New("Schedule.Name is empty")
+	case (s.Every == 0) == (s.Cron == ""):
+		return nil, errors.New("a schedule needs either Every or Cron")
+	case s.Cron != "":
+		spec, err := cron.Parse(s.Cron)
+		return func(t time.Time) time.Time { return spec.Next(t.In(cmp.Or(s.Location, time.UTC))) }, err
+	case s.Every < minInterval:
+		return nil, fmt.Errorf("Schedule.Every is %v, but must be at least %v", s.Every, minInterval)
+	case s.Location != nil:
+		return nil, errors.New("Schedule.Location applies only to Cron")
+	}
+	every := millis(s.Every)
+	return func(t time.Time) time.Time { return time.UnixMilli((t.UnixMilli()/every + 1) * every) }, nil
+}
+
+// repeatScript takes a schedule's name, and optionally a time and the arguments of luaAdd's function. It adds the job
+// if the schedule's last time is still the given one. It returns the current time, the last time, and 1 if the job was
+// a duplicate. The last time of a new schedule is the current time.
+var repeatScript = script.New[[]int64](luaStart + luaAdd + `
+local field = 'repeat:' .. ARGV[1]
+local last, duplicate = tonumber(call('HGET', state, field) or ''), 0
+if last and last == tonumber(ARGV[2] or '') then
+	duplicate, last = add(unpack(ARGV, 3)) == '' and 0 or 1, nil
+end
+if not last then
+	call('HSET', state, field, now)
+end
+return {now, last or now, duplicate}`)
+
+// Repeat adds a job with the value v at each time of the schedule s, until ctx is done. It then returns nil. Call it in
+// a goroutine of every instance of your service: for each time, only one of them adds the job.
+//
+// If times have passed while no process called Repeat, or while the store was down, one job is added for all of them.
+// The store's errors are handled as in [Queue.Run]. If s is invalid, the error matches [store.ErrOptions].
+func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
+	next, err := s.next()
+	if err != nil {
+		return q.wrap("repeat", fmt.Errorf("%w: %w", store.ErrOptions, err))
+	}
+	job, err := q.prepare(v, s.Job)
+	if err == nil && q.eng.InTx(ctx) {
+		err = store.ErrInTx
+	}
+	if err != nil {
+		return q.wrap("repeat", err)
+	}
+	q.register()
+	timer := alarm{clock: q.eng.Clock(), rang: make(chan struct{}, 1)}
+	defer timer.stop()
+	callCtx := command.WithRetryLimit(ctx, func(d time.Duration) bool { return d > retryLimit })
+	for failures := 0; ; {
+		began := timer.clock.Now()
+		wait, err := q.addIfDue(callCtx, s.Name, next, job)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, store.ErrClosed):
+			return q.wrap("repeat", err)
+		case err != nil:
+			failures++
+			began, wait = timer.clock.Now(), backoff(failures, firstRetryDelay, pollInterval)
+			q.reportStore("add a periodic job", err)
+		default:
+			failures = 0
+		}
+		timer.set(began.Add(min(wait, time.Minute))) // the store's clock may be set meanwhile
+		select {
+		case <-timer.rang:
+		case <-ctx.Done():
+		case <-q.eng.Done():
+		}
+	}
+}
+
+// addIfDue adds a copy of j if the schedule is due, and returns the time until it is due next.
+func (q *Queue[T]) addIfDue(
+	ctx context.Context, name string, next func(time.Time) time.Time, j newJob,
+) (time.Duration, error) {
+	for args := []any{name}; ; {
+		reply, err := repeatScript.Run(ctx, q.store, q.keys, args...)
+		if err != nil {
+			return 0, err
+		}
+		if reply[2] == 1 {
+			q.log(slog.LevelWarn, "periodic job skipped: the previous one has not finished", "schedule", name)
+		}
+		now, due := time.UnixMilli(reply[0]), next(time.UnixMilli(reply[1]))
+		if due.After(now) {
+			return due.Sub(now), nil
+		}
+		args = []any{name, reply[1], newID(now), j.payload, j.delay, j.metadata, j.uniqueID}
+	}
+}

@@ -1,0 +1,101 @@
+package queue
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"strings"
+
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file counts and logs the failures from which a queue recovers.
+
+// Counts holds the numbers of events in this process since its store was opened. All handles of a queue share them.
+type Counts struct {
+	Succeeded   int64 // attempts whose handler returned nil
+	Failed      int64 // attempts that ended with an error, a panic, a timeout, an expired lease or an undecodable value
+	TimedOut    int64 // those of the failed attempts that exceeded their timeout
+	Dead        int64 // jobs that became dead letters
+	StoreErrors int64 // failed background calls to the store, and lost leases
+}
+
+// Counts returns the queue's counters. It does not access the store.
+func (q *Queue[T]) Counts() Counts {
+	c := q.counts()
+	return Counts{c.Succeeded.Load(), c.Failed.Load(), c.TimedOut.Load(), c.Dead.Load(), c.StoreErrors.Load()}
+}
+
+func (q *Queue[T]) counts() *engine.QueueCounts {
+	c := q.shared.Load()
+	if c == nil {
+		c = q.eng.AddQueue(engine.QueueName{DB: q.db, Prefix: q.opts.Prefix, Name: q.name})
+		q.shared.Store(c)
+	}
+	return c
+}
+
+// register makes the queue known to the debug page.
+func (q *Queue[T]) register() { q.counts() }
+
+// log logs a message with the queue's name. Each message of each queue has its own rate limit.
+func (q *Queue[T]) log(level slog.Level, message string, args ...any) {
+	if log := q.eng.Log(); log != nil {
+		log.Emit(q.keys[readyKey]+message, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
+	}
+}
+
+// report passes an error from which the queue recovers to Options.OnError, or logs it.
+func (q *Queue[T]) report(op string, err error) {
+	if q.opts.OnError == nil {
+		q.log(slog.LevelWarn, "cannot "+op, "error", err)
+		return
+	}
+	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.annotate(op, err)) })()
+}
+
+// reportStore is like report, for an error of the store.
+func (q *Queue[T]) reportStore(op string, err error) {
+	q.counts().StoreErrors.Add(1)
+	q.report(op, q.reword(err))
+}
+
+// reportFailure counts a failed attempt, and logs it if the job will be retried.
+func (q *Queue[T]) reportFailure(r result) {
+	q.counts().Failed.Add(1)
+	if r.action == actionRetry && q.eng.Log() != nil {
+		q.log(slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay, "error", r.logText())
+	}
+}
+
+// reportDead reports that the store has made a job a dead letter.
+func (q *Queue[T]) reportDead(r result) {
+	q.counts().Dead.Add(1)
+	if q.opts.OnError != nil {
+		q.report("finish a job", fmt.Errorf("%w: ID %s: %w", ErrDead, r.id, r.err))
+	} else if q.eng.Log() != nil {
+		q.log(slog.LevelError, "job is now a dead letter", "dead_letter", r.id, "attempt", r.failures+1, "error", r.logText())
+	}
+}
+
+// word matches the parts of an error message that logText compares with the job.
+var word = regexp.MustCompile(`[^\s"'<>()\[\]{}:;,=&?/\\]{3,}`)
+
+// logText returns the message of the attempt's error for the log. A handler's error often quotes its job, so words
+// that occur in the job's value or unique ID are masked.
+func (r result) logText() string {
+	switch {
+	case errors.As(r.err, new(panicError)):
+		return "panic"
+	case r.err == expiredError{} || r.undecoded:
+		return r.text
+	}
+	return word.ReplaceAllStringFunc(r.text, func(w string) string {
+		if trimmed := strings.TrimRight(w, ".!"); len(trimmed) >= 3 &&
+			(strings.Contains(r.payload, trimmed) || strings.Contains(r.uniqueID, trimmed)) {
+			return "***"
+		}
+		return w
+	})
+}
