@@ -117,8 +117,7 @@ func (q *Queue[T]) prepare(v T, o JobOptions) (j newJob, err error) {
 // checkSize rejects a value that is too large for the scripts of an in-process store, because no worker could claim
 // the job or those after it.
 func (q *Queue[T]) checkSize(size int) error {
-	budget := q.eng.ScriptMemory()
-	if limit := (budget - min(budget/4, 2*maxBytes)) / 2; int64(size) > limit && bridge.Target(q.store).Remote == nil {
+	if limit := q.eng.ScriptMemory() / 3; int64(size) > limit && bridge.Target(q.store).Remote == nil {
 		return fmt.Errorf("%w: the job has %d bytes, but store.Options.MaxScriptMemory allows only %d",
 			store.ErrNoMemory, size, limit)
 	}

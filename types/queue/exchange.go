@@ -97,11 +97,15 @@ func parseResponse(reply []string) response {
 }
 
 // nextBatch returns the results for the next call, and whether they are so large that the call must claim no jobs.
-func (p *pool[T]) nextBatch() (batch []result, large bool) {
+func (p *pool[T]) nextBatch(now time.Time) (batch []result, large bool) {
 	n, size := 0, 0
 	for ; n < min(len(p.results), maxBatch) && size < maxBytes; n++ {
-		if p.results[n].action != actionAck {
-			size += len(p.results[n].payload)
+		r := &p.results[n]
+		if r.action != actionAck {
+			size += len(r.payload)
+		}
+		if r.action == actionBury && len(r.text) > shortErrorText && now.Before(p.fullUntil) {
+			r.text = truncate(r.text, shortErrorText) + "..."
 		}
 	}
 	return p.results[:n:n], size >= maxBytes
@@ -111,7 +115,7 @@ func (p *pool[T]) nextBatch() (batch []result, large bool) {
 // in one call. Times are counted from now, which precedes the call, so that a handler is canceled by the time its
 // lease expires in the store.
 func (p *pool[T]) exchange(now time.Time) {
-	batch, large := p.nextBatch()
+	batch, large := p.nextBatch(now)
 	r := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: batch}
 	switch {
 	case large:
@@ -171,7 +175,8 @@ func (p *pool[T]) confirmed(results []result, reply response) {
 		case r.action == actionBury && !slices.Contains(reply.lost, r.name):
 			p.q.reportDead(r)
 			if reply.full {
-				p.janitor.debt.Add(1)
+				p.janitor.debt.Add(shortenPerLetter)
+				p.fullUntil = p.clock.Now().Add(fullPeriod)
 			}
 			signal(p.janitor.buried)
 		}

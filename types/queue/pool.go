@@ -65,12 +65,13 @@ type pool[T any] struct {
 	calls       int    // makes the lease names of each call unique
 	unconfirmed bool   // a call with the current prefix may have claimed jobs that the pool has not started
 
-	drained  bool      // the last claim found no more ready jobs
-	scanAt   time.Time // when to look for due jobs and expired leases
-	renewAt  time.Time // when the running jobs need a heartbeat
-	retryAt  time.Time // when the backoff after a failed call ends
-	failures int       // the number of consecutive failed calls
-	lastErr  error     // the error of the last call
+	drained   bool      // the last claim found no more ready jobs
+	scanAt    time.Time // when to look for due jobs and expired leases
+	renewAt   time.Time // when the running jobs need a heartbeat
+	retryAt   time.Time // when the backoff after a failed call ends
+	fullUntil time.Time // until when new dead letters get short errors, because the store was full
+	failures  int       // the number of consecutive failed calls
+	lastErr   error     // the error of the last call
 
 	shutdownErr error // ErrShutdownTimeout if the timeout has interrupted a handler
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -36,8 +37,11 @@ func (q *Queue[T]) counts() *engine.QueueCounts {
 	return c
 }
 
-// register makes the queue known to the debug page.
-func (q *Queue[T]) register() { q.counts() }
+// register makes the queue known to the debug page, and warns if the store could evict it.
+func (q *Queue[T]) register() {
+	q.counts()
+	evictable.Warn(q.store, "queue", q.name, q.keys[readyKey], false)
+}
 
 // log logs a message with the queue's name. Each message of each queue has its own rate limit.
 func (q *Queue[T]) log(level slog.Level, message string, args ...any) {

@@ -17,6 +17,13 @@ import (
 // sweepInterval is how often a pool applies Options.MaxDeadAge, unless that is shorter.
 const sweepInterval = time.Minute
 
+// A job needs more memory as a dead letter than in the ready list. In a full store, shorter errors make up for that.
+const (
+	shortErrorText   = 64               // the bytes of an error that are retained; luaShorten repeats it
+	shortenPerLetter = 8                // the older errors that are shortened for each new dead letter
+	fullPeriod       = 10 * time.Minute // how long new errors are short after the store was last full
+)
+
 // trimDeadScript takes the start of a lexicographical range, MaxDead and MaxDeadAge. It deletes a batch of dead letters
 // that exceed them, and returns their number and the start of the next batch, if any. The letters are sorted by the
 // time added, which precedes the time failed.
@@ -44,7 +51,7 @@ return {deleted, from}`)
 // letters, looking at one batch at most, and returns the start of the rest. It skips letters with large values.
 var shortenDeadScript = script.New[string](luaStart + luaShorten + `
 local from, wanted, size = ARGV[1], ARGV[2] + 0, 0
-for _ = 1, 1024 do
+for _ = 1, math.min(4 * wanted, 4096) do
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
 	if not letter then return '-' end
 	local header, text, value = string.match(letter, '^([^ ]+ %d+ %d+ %d+ )([^\n]*)()')
@@ -61,7 +68,7 @@ return from`)
 // A janitor applies the limits on dead letters for a pool, in its own goroutine, so that heartbeats do not wait for it.
 type janitor struct {
 	buried chan struct{} // signals new dead letters
-	debt   atomic.Int64  // the dead letters that were added to a full store, and for which no error has been shortened
+	debt   atomic.Int64  // the number of errors to shorten
 }
 
 // sweep runs the pool's janitor until ctx is done.

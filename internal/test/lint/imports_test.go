@@ -103,7 +103,7 @@ func layers() []row {
 		{"types/lock", []string{"internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
 		{"types/limiter", []string{"internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},
 		{"types/queue/internal/cron", nil},
-		{"types/queue", []string{"types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
+		{"types/queue", []string{"internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
 		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",

@@ -1,0 +1,83 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/store"
+)
+
+func bury(context.Context, Job[int]) error { return Permanent(errFailed) }
+
+func TestMaxDeadKeepsNewest(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		unlimited := New[int](s, "q", Options{})
+		for i := range 600 {
+			add(t, unlimited, i)
+		}
+		stop := start(t, unlimited, 8, bury)
+		pass(time.Hour)
+		require.NoError(t, stop())
+		requireStats(t, unlimited, Stats{Dead: 600})
+
+		q := New[int](s, "q", Options{MaxDead: 2})
+		start(t, q, 1, bury)
+		requireStats(t, q, Stats{Dead: 2})
+		add(t, q, 600)
+		dead := deadLetters(t, q)
+		require.Len(t, dead, 2)
+		require.Equal(t, []int{599, 600}, []int{dead[0].Value, dead[1].Value})
+	})
+}
+
+func TestMaxDeadAgeCountsFromFailure(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{MaxDeadAge: time.Hour})
+		for i := range 600 { // the first half fails half an hour after the second
+			addWith(t, q, i, JobOptions{Delay: time.Duration(1-i/300) * time.Hour / 2, Timeout: time.Hour})
+		}
+		start(t, q, 8, bury)
+		pass(time.Hour - time.Second)
+		requireStats(t, q, Stats{Dead: 600})
+		pass(sweepInterval)
+		requireStats(t, q, Stats{Dead: 300})
+		require.Zero(t, deadLetters(t, q)[0].Value)
+		pass(time.Hour / 2)
+		requireNoKeys(t, s)
+	})
+}
+
+// TestErrorsDoNotOverfillStore lets a backlog fail with messages that are much larger than the jobs.
+func TestErrorsDoNotOverfillStore(t *testing.T) {
+	const limit, jobs = 1 << 18, 1000
+	long := errors.New(strings.Repeat("café \"noir\"\n", 100))
+	for _, failure := range []error{long, Permanent(long)} {
+		bubble(t, store.Options{MaxMemory: limit}, func(t *testing.T, s *store.Store) {
+			q := New[int](s, "q", Options{Backoff: func(int) time.Duration { return time.Hour }})
+			for i := range jobs {
+				add(t, q, i)
+			}
+			var peak atomic.Int64
+			start(t, q, 1, func(context.Context, Job[int]) error {
+				time.Sleep(time.Millisecond)
+				peak.Store(max(peak.Load(), s.Stats().Memory))
+				return failure
+			})
+			pass(time.Minute)
+			require.Less(t, peak.Load(), int64(limit*12/10))
+			require.Less(t, s.Stats().Memory, int64(limit))
+			dead := deadLetters(t, q)
+			require.Len(t, entries(t, q, Delayed), jobs-len(dead))
+			for _, d := range dead {
+				require.True(t, strings.HasPrefix(long.Error(), strings.TrimSuffix(d.LastError, "...")), d.LastError)
+				require.Greater(t, len(d.LastError), 20)
+			}
+		})
+	}
+}
