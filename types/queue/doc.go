@@ -19,12 +19,34 @@
 //
 // A waiting job is delayed until it is due, and ready after that. Workers claim ready jobs in about the order in
 // which they became due. A claim gives the worker a lease on the job, which [Queue.Run] renews for as long as the
-// handler runs. An attempt fails if the handler returns an error or panics, or if the lease expires, for example
-// because the process was killed. After [Options.MaxAttempts] failed attempts the job becomes a dead letter. It stays
-// in the store until you requeue or delete it; see [Queue.Dead].
+// handler runs. An attempt fails if the handler returns an error, panics or exceeds its timeout, or if the lease
+// expires, for example because the process was killed. After [Options.MaxAttempts] failed attempts the job becomes a
+// dead letter. It stays in the store until you requeue or delete it; see [Queue.Dead].
 //
-// A finished job takes no memory, and an empty queue has no keys. Idle workers write nothing. They wait for a
-// pub/sub message or for the next due time, and poll every five seconds in case a message was lost.
+// A finished job takes no memory. Idle workers write nothing. They wait for a pub/sub message or for the next due
+// time, and poll every five seconds in case a message was lost.
+//
+// # In production
+//
+// Set [Options.Timeout], so that a hung job frees its worker, and [Options.MaxDead] or [Options.MaxDeadAge]. Then:
+//
+//	add a job together with other writes     Queue.In
+//	add a job only once, or with headers     Queue.AddWith
+//	add a job every hour, or by cron         Queue.Repeat
+//	postpone a job from its handler          Snooze
+//	inspect, cancel or hold jobs             Queue.Jobs, Queue.Cancel, Queue.Pause
+//
+// Each failed attempt is logged to the store's logger, with the names of the queue and the job and the handler's
+// error, up to 10 times a minute for each queue. Words of the error that occur in the job's value are masked. The
+// debug page (store/debug) shows the jobs and their errors, and store/metrics has metrics and traces.
+//
+// A deployment may change the type of the jobs, provided that the new type can also decode the old jobs. A worker
+// that cannot decode a job leaves it for other workers, and tries again within a minute. This counts as a failed
+// attempt only once the job is an hour old.
+//
+// A job that crashes its process costs the jobs that were running with it an attempt. To separate them, jobs whose
+// leases expire together are retried at random times within [Options.Lease]. That period doubles with each attempt, up
+// to an hour, and each Run starts only one such job at a time that is on its last attempt.
 //
 // # Guarantees
 //
@@ -41,9 +63,9 @@
 //   - Redis replicates asynchronously, so a failover can undo the latest writes: an added job is lost, and a running
 //     or finished job runs again. Set remote.Options.Wait to the number of replicas, so that Add succeeds only after
 //     all of them have the job.
-//   - An allkeys eviction policy can evict the queue's keys, and with them all jobs. The keys have no TTL, so they
-//     are safe under noeviction and the volatile policies. When the store is full, Add fails with
-//     [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the queue.
+//   - Reside's stores and servers never evict a queue. Redis does so under an allkeys policy, and the queue then logs a
+//     warning. When the store is full, Add fails with [store.ErrNoMemory] or [store.ErrDisk], and workers continue to
+//     drain the queue.
 //
 // # Time
 //
@@ -55,9 +77,9 @@
 //
 // # Stored format
 //
-// A queue has up to five keys, named queue:{name}:ready and so on. The name is their hash tag, so they are in one
-// cluster slot. In the tag, "%" is written as "%25", "}" as "%7D", and an empty name as "%". Times are Unix
-// milliseconds. A job's record is "<ID> <failed attempts> <time added> <encoded value>".
+// The keys of a queue are named queue:{name}:ready and so on, after [Options.Prefix]. The name is their hash tag, so
+// they are in one cluster slot. In the tag, "%" is written as "%25", "}" as "%7D", and an empty name as "%". Times are
+// Unix milliseconds. A job's record is "<ID> <failed attempts> <time added> <encoded value>".
 //
 //	ready      list        records of jobs that were added without a delay
 //	scheduled  sorted set  records of all other waiting jobs, scored by due time
@@ -65,5 +87,16 @@
 //	leases     sorted set  lease names, scored by expiration time
 //	dead       sorted set  "<ID> <attempts> <time added> <time failed> <quoted error>\n<encoded value>", with score 0
 //
-// Workers subscribe to the channel that has the name of the ready key.
+// The other keys are optional. Version e38dd3c ignores them, so it can share a queue until you use job options or
+// Pause. Metadata is a URL's query with the parameters unique, timeout, crashed and h.<header>.
+//
+//	meta       hash        ID -> metadata of a waiting or running job
+//	deadmeta   hash        ID -> metadata of a dead letter
+//	unique     hash        unique ID -> "<ID> <first due time>"
+//	errors     sorted set  "<ID> <last error>", scored by the job's due time
+//	paused     string      the time of Pause
+//	state      hash        "repeat:<schedule>" -> the time of its last job
+//
+// Workers subscribe to the channel that has the name of the ready key. A message is empty, or the name of a canceled
+// lease.
 package queue

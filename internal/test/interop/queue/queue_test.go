@@ -100,6 +100,8 @@ func TestBackends(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, backend.Backend){
 			"EachJobRunsOnce": testEachJobRunsOnce, "Delay": testDelay, "DeadLetters": testDeadLetters,
 			"ShutdownTimeout": testShutdownTimeout, "Transaction": testTransaction, "Names": testNames,
+			"BusyTransactions": testBusyTransactions, "UniqueInTransaction": testUniqueInTransaction,
+			"ListPauseAndCancel": testListPauseAndCancel, "Retention": testRetention, "Repeat": testRepeat,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, b) })
 		}
@@ -152,19 +154,22 @@ func testDeadLetters(t *testing.T, b backend.Backend) {
 	s, o := b.Open(t), patient()
 	o.MaxAttempts = 3
 	q := queue.New[int](s, "dead", o)
-	ids := []string{add(t, queue.New[string](s, "dead", o), "not a number"), add(t, q, 7)}
+	_, err := types.NewList[string](s, "queue:{dead}:ready").PushBack(t.Context(), "0 0 0 an old job that is not a number")
+	require.NoError(t, err)
+	ids := []string{"0", add(t, q, 7)}
 	jobs := make(chan queue.Job[int], 10)
 	stop := start(t, q, 1, sendTo(jobs, errFailed))
 	for attempt := 1; attempt <= 3; attempt++ {
 		require.Equal(t, attempt, receive(t, jobs).Attempt)
 	}
+	awaitDepth(t, q, queue.Stats{Dead: 2})
 	require.NoError(t, stop())
 	var listed []string
 	for d, err := range q.Dead(t.Context()) {
 		undecodable := errors.Is(err, types.ErrDecode)
 		listed = append(listed, fmt.Sprint(d.ID, " ", d.Value, d.Attempt, d.LastError == "failed", undecodable))
 	}
-	require.Equal(t, []string{ids[0] + " 0 1 false true", ids[1] + " 7 3 true false"}, listed)
+	require.Equal(t, []string{ids[0] + " 0 3 false true", ids[1] + " 7 3 true false"}, listed)
 
 	for _, want := range []bool{true, false} {
 		deleted, err := q.DeleteDead(t.Context(), ids[0])
