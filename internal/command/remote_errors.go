@@ -28,10 +28,22 @@ func Unconfirmed(err error) bool {
 	return ok
 }
 
+// TrimScriptPosition removes the suffix that a server appends to an error that a script has raised, such as
+// " script: <SHA1>, on @user_script:1.". The error's own text may contain " script: " too.
+func TrimScriptPosition(text string) string {
+	const marker = " script: "
+	if i := strings.LastIndex(text, marker); i >= 0 {
+		if _, rest, _ := strings.Cut(text[i+len(marker):], " "); strings.HasPrefix(rest, "on ") {
+			return text[:i]
+		}
+	}
+	return text
+}
+
 // ParseError converts the text of a server's error reply to an error; it is the inverse of ErrorText. For errors
 // that the typed API exposes, it returns the same value that the local op would.
 func ParseError(text string) error {
-	text, _, _ = strings.Cut(text, " script: ")                    // drop the script position
+	text = TrimScriptPosition(text)
 	text, _, _ = strings.Cut(text, ", with args beginning with: ") // drop the arguments, which may contain user data
 	for _, err := range []error{
 		engine.ErrWrongType, engine.ErrNoMemory, engine.ErrReplica, engine.ErrNoReplicas, arg.ErrNotInt, arg.ErrNotFloat,

@@ -65,7 +65,8 @@ func newServers(o Options, clock store.Clock) *servers {
 		reads:    replicaReads{pinned: map[string]int{}, avoided: map[string]time.Time{}},
 	}
 	if o.Logger != nil {
-		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed)
+		s.log = asynclog.New(o.Logger, -1, errSilent, errNotPrimary, errRetired, errUnreachable, net.ErrClosed,
+			ErrUnknown)
 	}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.local = engine.New(engine.Options{Replica: true, Databases: max(o.Database+1, 16), Log: s.log, Clock: clock})

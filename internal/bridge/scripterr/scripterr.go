@@ -5,8 +5,11 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 )
@@ -33,8 +36,42 @@ func Reword(err error, keys string) error {
 	case errors.Is(err, store.ErrReplica):
 		return &rewordedError{store.ErrReplica.Error(), err}
 	}
-	text, _, _ := strings.Cut(strings.TrimPrefix(raised.Code+" "+raised.Text, "ERR "), " script: ")
-	return &rewordedError{"reside: " + text, err}
+	text := command.TrimScriptPosition(strings.TrimPrefix(raised.Code+" "+raised.Text, "ERR "))
+	return &rewordedError{"reside: " + strings.Replace(text, "ACL failure in script: ", "NOPERM ", 1), err}
+}
+
+// ForLog returns an error that describes the failure err of a call to a store, and that a store's log prints in full.
+// The log withholds the text of a server's reply, which may contain keys. ForLog returns err if it cannot describe it.
+func ForLog(err error) error {
+	for _, known := range []error{
+		store.ErrWrongType, store.ErrNoMemory, store.ErrReplica, store.ErrNoReplicas, store.ErrDisk, store.ErrClosed,
+		store.ErrInTx, store.ErrTooLong, sharding.ErrUnavailable,
+	} {
+		if errors.Is(err, known) {
+			return asynclog.Errorf("%v", known)
+		}
+	}
+	var raised *script.Error
+	var reply arg.Error
+	switch {
+	case errors.As(err, &raised):
+		return describeReply(raised.Code, raised.Text)
+	case errors.As(err, &reply):
+		return describeReply(reply.Code, reply.Text)
+	}
+	return err
+}
+
+// describeReply describes an error reply without its text.
+func describeReply(code, text string) error {
+	// Redis 7.0 begins a denial inside a script with "The user executing the script".
+	if code == "NOPERM" || strings.HasPrefix(text, "ACL failure") || strings.HasPrefix(text, "The user executing") {
+		return asynclog.Errorf("the server's ACL denies a command, a key or a channel; see ACL LOG")
+	}
+	if strings.Trim(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
+		code = "ERR"
+	}
+	return asynclog.Errorf("error reply %s (text withheld)", code)
 }
 
 type rewordedError struct {
