@@ -13,11 +13,11 @@ func KeySlot(key []byte) int {
 			key = key[open+1:][:n]
 		}
 	}
-	return int(crc16(key) % Count)
+	return int(crc16(0, key) % Count)
 }
 
-// crc16 returns the CRC-16/XMODEM checksum of p. The polynomial has so few terms that no lookup table is needed.
-func crc16(p []byte) (sum uint16) {
+// crc16 adds p to the CRC-16/XMODEM checksum sum. The polynomial has so few terms that no lookup table is needed.
+func crc16(sum uint16, p []byte) uint16 {
 	for _, b := range p {
 		x := sum>>8 ^ uint16(b)
 		x ^= x >> 4

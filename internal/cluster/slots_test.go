@@ -10,7 +10,7 @@ import (
 func TestKeySlot(t *testing.T) {
 	require.Equal(t, 0x31c3, KeySlot([]byte("123456789")))
 	for key, counts := range map[string]string{"x{a}{b}": "a", "{}{a}": "{}{a}", "{{a}}": "{a", "}a{": "}a{", "": ""} {
-		require.Equal(t, int(crc16([]byte(counts))%Count), KeySlot([]byte(key)), key)
+		require.Equal(t, int(crc16(0, []byte(counts))%Count), KeySlot([]byte(key)), key)
 	}
 }
 

@@ -29,11 +29,12 @@ func Unconfirmed(err error) bool {
 }
 
 // TrimScriptPosition removes the suffix that a server appends to an error that a script has raised, such as
-// " script: <SHA1>, on @user_script:1.". The error's own text may contain " script: " too.
+// " script: <SHA1>, on @user_script:1.". Valkey 9 omits the SHA1. The error's own text may contain " script: " too.
 func TrimScriptPosition(text string) string {
 	const marker = " script: "
 	if i := strings.LastIndex(text, marker); i >= 0 {
-		if _, rest, _ := strings.Cut(text[i+len(marker):], " "); strings.HasPrefix(rest, "on ") {
+		name, rest, _ := strings.Cut(text[i+len(marker):], " ")
+		if name == "on" || strings.HasSuffix(name, ",") && strings.HasPrefix(rest, "on ") {
 			return text[:i]
 		}
 	}

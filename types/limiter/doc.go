@@ -28,7 +28,14 @@
 // is full. A denied call writes nothing, except once after the clock has gone back.
 //
 // Deleting the string refills the bucket. So does eviction, and a failover or restart can forget recent events. Give
-// each limit its own prefix. If you change a limit, existing buckets are full at the same time as before the change.
+// each limit its own prefix. If you change a limit, existing buckets are full at the same time as before the change,
+// unless you set [Limit.InKey].
 //
-// After an error, such as remote.ErrUnknown, the tokens may have been taken. The call is not repeated.
+// The tokens of a canceled Wait that has other waiters after it are listed in a sorted set with a TTL. Its name is that
+// of the string followed by ":canceled", and by a number if that is needed to put both in one cluster slot.
+//
+// # Errors
+//
+// After an error, such as remote.ErrUnknown, the tokens may have been taken. The call is not repeated. Failures that no
+// caller receives are logged to the store's logger, with the prefix but without the key.
 package limiter

@@ -64,19 +64,6 @@ if granted and cost + costFrac > 0 or now < at then -- after the clock has gone 
 end
 return struct.pack('<Hddd', granted and magic or 0, now, debt, frac)`)
 
-// refundScript restores the state ARGV[2] of KEYS[1] if the bucket is full at the same time as in the state ARGV[1],
-// which means that no later call has taken tokens.
-var refundScript = script.New[int64](`
-local state = redis.call('GET', KEYS[1])
-if state and #state == 26 then
-	local _, at, debt, frac = struct.unpack('<Hddd', state)
-	local _, myAt, myDebt, myFrac = struct.unpack('<Hddd', ARGV[1])
-	if at + debt == myAt + myDebt and frac == myFrac then
-		redis.call('SET', KEYS[1], ARGV[2], 'KEEPTTL')
-	end
-end
-return 0`)
-
 // These bounds keep the numbers in the scripts below 2^53.
 const (
 	maxRate = 1e12

@@ -19,7 +19,10 @@ type HTTPOptions struct {
 	// responds with 429 Too Many Requests.
 	Denied http.Handler
 	// OnError is called if the store fails or times out. If it returns true, the request is served without a limit;
-	// otherwise the response is 503 Service Unavailable. The default returns false.
+	// otherwise the response is 503 Service Unavailable. The error is also logged. The default returns false.
+	//
+	// After three slow failures in a row for which it returned true, OnError is called at once, with the last error.
+	// If it returns true again, the request does not wait. One call at a time probes the store until it answers.
 	OnError func(r *http.Request, err error) (allow bool)
 	// Timeout limits how long a request waits for the store. It must be at least one millisecond. The default is one
 	// second.
@@ -34,6 +37,8 @@ type HTTPOptions struct {
 //	RateLimit-Reset                               the seconds until the bucket is full
 //	X-RateLimit-Reset                             the Unix time at which the bucket is full
 //	Retry-After                                   the seconds until the next token, if the request is denied
+//
+// If a request passes through several limits, the first five headers describe the one with the fewest tokens left.
 //
 // If next is nil or o is invalid, the handler responds to every request with 500 Internal Server Error and the reason.
 func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
@@ -51,24 +56,50 @@ func (l *Limiter) Middleware(next http.Handler, o HTTPOptions) http.Handler {
 			fail(w, http.StatusTooManyRequests)
 		})
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key := o.Key(r)
-		// The request's cancellation is ignored. Otherwise a client could cause an error, and so avoid the limit.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), o.Timeout)
-		result, err := l.Allow(ctx, key)
-		cancel()
-		if err == nil {
-			l.setHeaders(w.Header(), result)
+	if o.OnError == nil {
+		o.OnError = func(*http.Request, error) bool { return false }
+	}
+	return &middleware{l, next, o}
+}
+
+type middleware struct {
+	limiter *Limiter
+	next    http.Handler
+	HTTPOptions
+}
+
+func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// The request's cancellation is ignored. Otherwise a client could cause an error, and so avoid the limit.
+	l, ctx, key := m.limiter, context.WithoutCancel(r.Context()), m.Key(r)
+	outage := l.breaker.outage()
+	if outage != nil && m.OnError(r, outage) {
+		l.probe(ctx, key, m.Timeout)
+		m.serveUnchecked(w, r, outage, true)
+		return
+	}
+	result, slow, err := l.allowWithin(ctx, key, m.Timeout)
+	if err != nil {
+		allow := outage == nil && m.OnError(r, err) // OnError is called once for a request
+		if allow && slow {
+			l.breaker.fail(err)
 		}
-		switch {
-		case result.Allowed, err != nil && o.OnError != nil && o.OnError(r, err):
-			next.ServeHTTP(w, r)
-		case err != nil:
-			fail(w, http.StatusServiceUnavailable)
-		default:
-			o.Denied.ServeHTTP(w, r)
-		}
-	})
+		m.serveUnchecked(w, r, err, allow)
+		return
+	}
+	if l.setHeaders(w.Header(), result); result.Allowed {
+		m.next.ServeHTTP(w, r)
+	} else {
+		m.Denied.ServeHTTP(w, r)
+	}
+}
+
+// serveUnchecked serves or rejects a request whose limit could not be checked.
+func (m *middleware) serveUnchecked(w http.ResponseWriter, r *http.Request, err error, allow bool) {
+	if m.limiter.log("limiter: cannot check a request", err, "served", allow); allow {
+		m.next.ServeHTTP(w, r)
+	} else {
+		fail(w, http.StatusServiceUnavailable)
+	}
 }
 
 func misconfigured(reason string) http.Handler {
@@ -79,19 +110,34 @@ func misconfigured(reason string) http.Handler {
 
 func fail(w http.ResponseWriter, status int) { http.Error(w, http.StatusText(status), status) }
 
+// setHeaders describes r in h, unless h describes a tighter limit.
 func (l *Limiter) setHeaders(h http.Header, r Result) {
 	const roundUp = time.Second - 1
-	seconds := func(d time.Duration) string { return strconv.FormatInt(int64((d+roundUp)/time.Second), 10) }
+	seconds := func(d time.Duration) int64 { return int64((d + roundUp) / time.Second) }
+	if !r.Allowed {
+		h.Set("Retry-After", strconv.FormatInt(seconds(r.RetryAfter), 10))
+	}
+	if hasTighterLimit(h, r.Remaining, seconds(r.ResetAfter)) {
+		return
+	}
 	limit, remaining := strconv.Itoa(l.burst), strconv.Itoa(r.Remaining)
 	h.Set("Ratelimit-Limit", limit)
 	h.Set("Ratelimit-Remaining", remaining)
-	h.Set("Ratelimit-Reset", seconds(r.ResetAfter))
+	h.Set("Ratelimit-Reset", strconv.FormatInt(seconds(r.ResetAfter), 10))
 	h.Set("X-Ratelimit-Limit", limit)
 	h.Set("X-Ratelimit-Remaining", remaining)
 	h.Set("X-Ratelimit-Reset", strconv.FormatInt(bridge.Engine(l.store).Wall().Add(r.ResetAfter+roundUp).Unix(), 10))
-	if !r.Allowed {
-		h.Set("Retry-After", seconds(r.RetryAfter))
+}
+
+// hasTighterLimit reports whether h describes a limit that has fewer tokens left, or as many and a later reset.
+func hasTighterLimit(h http.Header, remaining int, reset int64) bool {
+	text := h.Get("Ratelimit-Remaining")
+	if text == "" { // the usual case, for which Atoi would allocate an error
+		return false
 	}
+	otherRemaining, err := strconv.Atoi(text)
+	otherReset, _ := strconv.ParseInt(h.Get("Ratelimit-Reset"), 10, 64)
+	return err == nil && (otherRemaining < remaining || otherRemaining == remaining && otherReset > reset)
 }
 
 // KeyByIP returns the IP address of the request's connection. For IPv6 it returns the /64 network, because one client

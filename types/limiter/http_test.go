@@ -12,6 +12,7 @@ import (
 
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/redistest"
+	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/limiter"
 )
 
@@ -67,6 +68,73 @@ func TestMiddlewareStoreErrors(t *testing.T) {
 		}, "rate:k"))
 		require.ErrorIs(t, reported, context.DeadlineExceeded)
 	})
+}
+
+func TestFailOpenDoesNotWaitDuringOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, s, log := newLoggingLimiter(t, limiter.Limit{Rate: 3, Per: time.Hour})
+		calls := 0
+		onError := func(allow bool) limiter.HTTPOptions {
+			return limiter.HTTPOptions{OnError: func(_ *http.Request, err error) bool {
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				calls++
+				return allow
+			}}
+		}
+		require.NoError(t, s.Update(t.Context(), func(context.Context, *store.Tx) error { // blocks the key
+			start := time.Now()
+			for range 100 {
+				require.Equal(t, http.StatusNoContent, get(t.Context(), l, onError(true), "secret").Code)
+			}
+			require.Equal(t, 3*time.Second, time.Since(start))
+			require.Equal(t, http.StatusServiceUnavailable, get(t.Context(), l, onError(false), "secret").Code)
+			require.Equal(t, 4*time.Second, time.Since(start), "expected a fail-closed request to ask the store")
+			synctest.Wait()
+			for range 100 {
+				get(t.Context(), l, onError(true), "secret")
+			}
+			require.Equal(t, 4*time.Second, time.Since(start), "expected a failed probe to leave the breaker open")
+			return nil
+		}, "rate:secret"))
+		synctest.Wait()
+		w := get(t.Context(), l, onError(true), "secret")
+		require.Equal(t, "1", w.Header().Get("Ratelimit-Remaining"), "expected one probe and this request to count")
+		require.Equal(t, 201, calls)
+		text := log()
+		require.Contains(t, text, `cannot check a request" limit=rate: error="context deadline exceeded" served=true`)
+		require.NotContains(t, text, "secret")
+	})
+}
+
+func TestBadKeyDoesNotDisableTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, s := newLimiter(t, nil, limiter.Limit{Rate: 1})
+		require.NoError(t, types.NewString[string](s, "rate:bad").Set(t.Context(), "text"))
+		failOpen := limiter.HTTPOptions{OnError: func(*http.Request, error) bool { return true }}
+		allow(t, l, 1)
+		for range 10 {
+			get(t.Context(), l, failOpen, "bad")
+		}
+		require.Equal(t, http.StatusTooManyRequests, get(t.Context(), l, failOpen, "k").Code)
+	})
+}
+
+func TestStackedLimitsReportTheTighter(t *testing.T) {
+	daily := limiter.Limit{Rate: 1, Per: 24 * time.Hour}
+	for _, limits := range [][]limiter.Limit{
+		{daily, {Rate: 100}}, {{Rate: 100}, daily}, {daily, {Rate: 1}}, {{Rate: 1}, daily},
+	} {
+		h, w := respond(http.StatusNoContent), httptest.NewRecorder()
+		for _, limit := range limits {
+			l, _ := newLimiter(t, redistest.NewClock(time.Unix(1000, 0)), limit)
+			h = l.Middleware(h, limiter.HTTPOptions{Timeout: time.Hour})
+		}
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+		require.Equal(t, http.Header{
+			"Ratelimit-Limit": {"1"}, "Ratelimit-Remaining": {"0"}, "Ratelimit-Reset": {"86400"},
+			"X-Ratelimit-Limit": {"1"}, "X-Ratelimit-Remaining": {"0"}, "X-Ratelimit-Reset": {"87400"},
+		}, w.Header(), "%+v", limits)
+	}
 }
 
 func TestMiddlewareInvalidOptions(t *testing.T) {

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -27,6 +27,10 @@ type Limit struct {
 	// Burst is the number of tokens that can be taken at once. Refilling them must not take more than 50 years. The
 	// default is Rate.
 	Burst int
+	// InKey puts the limit into the name of each key, as in "rate:1000/1m0s/50:ada" for Rate, Per and Burst. A key
+	// whose limit changes, as when a customer changes plans, then starts with a full bucket. Otherwise its bucket stays
+	// empty for as long as under the old limit. Setting InKey also starts new buckets. The default is false.
+	InKey bool
 }
 
 // A Result is the decision about one request, and the state of the key's bucket after it.
@@ -37,13 +41,14 @@ type Result struct {
 	ResetAfter time.Duration // the time until the bucket is full
 }
 
-// A Limiter applies one limit to each key separately. It is safe for concurrent use, and holds no state of its own.
+// A Limiter applies one limit to each key separately. It is safe for concurrent use. The buckets are in the store.
 type Limiter struct {
 	store    *store.Store
 	prefix   string
 	burst    int
 	interval interval
 	capacity span // the duration of the burst
+	breaker  breaker
 }
 
 // New returns a limiter that stores the state of each key under prefix+key. It does not access the store. If limit is
@@ -53,6 +58,9 @@ func New(s *store.Store, prefix string, limit Limit) (*Limiter, error) {
 	i, err := newInterval(limit)
 	if err != nil {
 		return nil, err
+	}
+	if limit.InKey {
+		prefix = fmt.Sprintf("%s%d/%v/%d:", prefix, limit.Rate, limit.Per, limit.Burst)
 	}
 	return &Limiter{store: s, prefix: prefix, burst: limit.Burst, interval: i, capacity: i.times(limit.Burst)}, nil
 }
@@ -75,42 +83,6 @@ func (l *Limiter) AllowN(ctx context.Context, key string, n int) (Result, error)
 	return result, nil
 }
 
-// Wait is WaitN for one token.
-func (l *Limiter) Wait(ctx context.Context, key string) error { return l.WaitN(ctx, key, 1) }
-
-// WaitN reserves the next n tokens of key's bucket, and waits until they have been refilled. Waiters in all processes
-// therefore proceed in order of arrival, and Allow is denied while any of them waits.
-//
-// If the wait would last beyond ctx's deadline, WaitN reserves nothing and immediately returns an error that matches
-// context.DeadlineExceeded. That check is skipped if store.Options.Clock is set, because deadlines are in real time.
-// If ctx is canceled during the wait, the tokens are returned, unless later tokens have been reserved.
-func (l *Limiter) WaitN(ctx context.Context, key string, n int) error {
-	eng, maxDelay := bridge.Engine(l.store), maxSpan
-	if deadline, ok := ctx.Deadline(); ok && eng.Clock() == (engine.SystemClock{}) {
-		maxDelay = min(max(deadline.Sub(eng.Clock().Now()), 0), maxSpan)
-	}
-	r, err := l.reserve(ctx, key, n, maxDelay)
-	switch {
-	case err != nil:
-		return l.wrap(err)
-	case !r.granted:
-		return l.wrap(fmt.Errorf("the tokens are not available for %v: %w", r.delay, context.DeadlineExceeded))
-	case r.delay == 0:
-		return nil
-	}
-	due := make(chan struct{})
-	defer eng.Clock().AfterFunc(r.delay, func() { close(due) }).Stop()
-	select {
-	case <-due:
-		return nil
-	case <-eng.Done():
-		return l.wrap(store.ErrClosed)
-	case <-ctx.Done():
-		l.refund(ctx, key, r)
-		return l.wrap(ctx.Err())
-	}
-}
-
 // A reservation is the outcome of a request.
 type reservation struct {
 	granted       bool
@@ -118,7 +90,8 @@ type reservation struct {
 	before, after state
 }
 
-// reserve takes n tokens if they are available within maxDelay.
+// reserve takes n tokens if they are available within maxDelay. If a local store has taken them but has not confirmed
+// that the write is durable, reserve returns both the reservation and an error.
 func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.Duration) (reservation, error) {
 	if n < 0 || n > l.burst {
 		return reservation{}, fmt.Errorf("%w: requested %d, and the burst is %d", ErrTokens, n, l.burst)
@@ -127,7 +100,8 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 	maxDebt := span{slack.micros + maxDelay.Microseconds(), slack.frac}
 	var r reservation
 	var err error
-	if r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom)}); err != nil {
+	r.after, r.granted, err = l.take(ctx, l.prefix+key, request{cost, maxDebt, int64(l.interval.denom)})
+	if err != nil && !r.granted {
 		return reservation{}, err
 	}
 	if r.after.debt.micros < 0 || r.after.debt.frac < 0 {
@@ -137,18 +111,13 @@ func (l *Limiter) reserve(ctx context.Context, key string, n int, maxDelay time.
 		r.before.debt = l.interval.subtract(r.after.debt, cost)
 	}
 	r.delay = r.before.debt.minus(slack)
-	return r, nil
+	return r, err
 }
 
-// refundTimeout is the longest time for which a canceled WaitN tries to return its tokens.
-const refundTimeout = time.Second
-
-// refund undoes r if it is the key's latest reservation. Undoing an earlier one would let a new caller proceed at the
-// same time as a later waiter. A failure only wastes the tokens, so it is ignored.
-func (l *Limiter) refund(ctx context.Context, key string, r reservation) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), refundTimeout)
-	defer cancel()
-	_, _ = refundScript.Run(ctx, l.store, []string{l.prefix + key}, r.after.encode(), r.before.encode())
+// log reports a failure that the caller does not receive. Like wrap, it omits the key.
+func (l *Limiter) log(message string, err error, args ...any) {
+	args = append([]any{"limit", l.prefix, "error", scripterr.ForLog(err)}, args...)
+	bridge.Engine(l.store).Log().Emit(message+l.prefix, slog.LevelWarn, message, args...)
 }
 
 // wrap adds the limiter's prefix to err. It omits the key, which may be a secret such as an API key.

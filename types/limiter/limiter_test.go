@@ -222,20 +222,14 @@ func TestWaitWithTestClockIgnoresDeadline(t *testing.T) {
 	})
 }
 
-func TestCanceledWaitReturnsOnlyLatestTokens(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, _ := newLimiter(t, nil, limiter.Limit{Rate: 1, Per: time.Minute})
-		allow(t, l, 1)
-		var cancels []func()
-		for range 4 {
-			ctx, cancel := context.WithCancel(t.Context())
-			done := startWait(ctx, l)
-			cancels = append(cancels, func() { cancel(); require.ErrorIs(t, <-done, context.Canceled) })
-			time.Sleep(time.Second)
-		}
-		for _, step := range []struct{ waiter, minutes int }{{0, 5}, {3, 4}, {2, 3}, {1, 2}} {
-			cancels[step.waiter]()
-			require.Equal(t, time.Duration(step.minutes)*time.Minute-4*time.Second, allow(t, l, 0).ResetAfter)
-		}
-	})
+func TestLimitInKeyStartsNewBucket(t *testing.T) {
+	daily, s := newLimiter(t, redistest.NewClock(time.Time{}), limiter.Limit{Rate: 1000, Per: 24 * time.Hour, InKey: true})
+	allow(t, daily, 500)
+	raised, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1000, Per: time.Minute, Burst: 50, InKey: true})
+	require.NoError(t, err)
+	require.Equal(t, 49, allow(t, raised, 1).Remaining)
+	require.Equal(t, 500, allow(t, daily, 0).Remaining)
+	n, err := s.Exists(t.Context(), "rate:1000/24h0m0s/1000:k", "rate:1000/1m0s/50:k")
+	require.NoError(t, err)
+	require.EqualValues(t, 2, n)
 }

@@ -90,7 +90,7 @@ func (c *comparison) run(advance func(time.Duration)) {
 			switch event := c.IntN(10); {
 			case event == 0 && granted:
 				r := reservation{after: after, before: state{after.at, l.interval.subtract(after.debt, q.cost)}}
-				c.both(func(l *Limiter) error { l.refund(c.t.Context(), "k", r); return nil })
+				c.both(func(l *Limiter) error { return l.refund(c.t.Context(), "k", r) })
 			case event == 1: // as if the clock had gone back, which the system clock cannot do here
 				c.set(state{after.at + oneOf[int64](c, 1, 1e6), after.debt}.encode())
 			}

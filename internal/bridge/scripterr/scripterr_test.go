@@ -24,7 +24,7 @@ func TestOnlyTheScriptPositionIsRemoved(t *testing.T) {
 		"bad script: it is too long, on top": "bad script: it is too long, on top",
 		"plain":                              "plain",
 	} {
-		for _, suffix := range []string{"", position} {
+		for _, suffix := range []string{"", position, " script: on @user_script:2."} {
 			require.EqualError(t, scripterr.Reword(&script.Error{Code: "ERR", Text: text + suffix}, ""), "reside: "+want)
 			require.EqualError(t, command.ParseError("ERR "+text+suffix), text)
 		}
