@@ -1,18 +1,19 @@
 // Package lock provides a lock that excludes goroutines and processes that share a store. It works the same on a store
 // in memory, in a directory, and on a server or cluster with Redis 7.0 or later.
 //
-//	lease, err := lock.New(s, "lock:report", lock.Options{}).Wait(ctx)
-//	if err != nil {
-//		return err
-//	}
-//	defer lease.Release(ctx)
-//	return writeReport(lease.Context(), lease.Token())
+//	return lock.New(s, "lock:report", lock.Options{}).Do(ctx, func(ctx context.Context, token int64) error {
+//		return writeReport(ctx, token) // stops if the caller's ctx is done or the lock is lost
+//	})
+//
+// Waiters in all processes take turns in order of arrival. [Lock.Wait] and [Lock.Try] leave the release to the caller.
 //
 // # Leases
 //
 // The holder of a lock has a [Lease]. The lock's key has a TTL, so that the lock becomes free if the holder crashes.
 // The lease renews the TTL in the background until it is released. If it cannot, its context is canceled before the key
 // can expire. Do the protected work with that context. The lock is not reentrant.
+//
+// Failed renewals, lost leases and other failures in the background are logged to the store's logger, without the key.
 //
 // # Fencing tokens
 //
@@ -41,12 +42,20 @@
 // # Keys
 //
 //	<key>                              a random string with a TTL, while the lock is held
-//	reside:lock:{<n>}:token            the last fencing token of all locks in one hash slot; it has no TTL
-//	reside:lock:{<n>}:waiting:<key>    exists while the lock has waiters; it has a TTL
+//	reside:lock:{<n>}:token            the last fencing token of all locks in one hash slot
+//	reside:lock:{<n>}:waiting:<key>    exists while the lock has waiters; it has a TTL, as have the next two
+//	reside:lock:{<n>}:queue:<key>      the waiting processes, in order
+//	reside:lock:{<n>}:turn:<key>       the time since which the first of them could have taken the lock
+//	reside:lock:floor:<0 to 15>        the last fencing token of 1,024 slots, only in a local store
 //
-// The hash tag n is the smallest positive number in the same cluster slot as the key. A database has at most 16,384
-// counters, however many names are locked. The release of a lock that has waiters is published on the channel
-// reside:lock:released. An ACL user needs access to the keys reside:lock:*, and polls if it cannot use the channel.
+// The hash tag n is the smallest positive number in the same cluster slot as the key. The release of a lock that has
+// waiters is published on the channel reside:lock:released. [Options.Prefix] precedes all of these names. Waiters poll
+// if their ACL user cannot use the channel.
+//
+// In a local store the counter of a slot expires a day after its last use, and the floors remain. The store's Redis
+// clients and earlier versions do not read the floors: their tokens can be lower if the clock then goes back by more
+// than a day. The counters that they write never expire, so a server has up to 16,384 of them. If the prefix has a hash
+// tag, all of its locks share one counter.
 //
 // The lock's key has the format of Redis's documented lock (SET with NX and PX), so this package, redislock and redsync
 // on one server exclude each other. Those libraries publish nothing, so waiters also poll.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -11,7 +13,29 @@ import (
 	"github.com/residedb/reside/types/lock"
 )
 
+// The work stops when the program shuts down, and also if the lock is lost.
 func Example() {
+	ctx, shutDown := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer shutDown()
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+
+	err := lock.New(s, "lock:report", lock.Options{}).Do(ctx, func(ctx context.Context, _ int64) error {
+		for page := 1; ctx.Err() == nil; page++ {
+			if fmt.Println("page", page); page == 2 {
+				shutDown() // as if the user had pressed Ctrl-C
+			}
+		}
+		return ctx.Err()
+	})
+	fmt.Println(err)
+	// Output:
+	// page 1
+	// page 2
+	// context canceled
+}
+
+func ExampleLock_Try() {
 	ctx := context.Background()
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()

@@ -2,7 +2,7 @@ package lock
 
 import (
 	"strconv"
-	"sync"
+	"strings"
 
 	"github.com/residedb/reside/internal/cluster"
 )
@@ -10,25 +10,40 @@ import (
 // channel receives the key of each released lock that has waiters.
 const channel = "reside:lock:released"
 
-// slotKeys returns the names of the token counter and the waiting flag of a lock. Both are in the same cluster slot as
-// key. They cannot use key as their hash tag, because it may be empty or contain braces.
-func slotKeys(key string) (counter, waiting string) {
+// floors is the number of floors in a local store. A single one would serialize the acquisitions of all locks.
+const floors = 16
+
+// names holds the names of a lock's keys, each with the prefix. The package comment describes them.
+type names struct{ prefix, key, counter, floor, waiting, queue string }
+
+// newNames returns the names for a lock. All but the floor are in the same cluster slot. They cannot use key as their
+// hash tag, because it may be empty or contain braces.
+func newNames(prefix, key string) names {
+	n := names{prefix: prefix, key: prefix + key}
+	slot := cluster.KeySlot([]byte(n.key))
 	var buf [10]byte
-	tag := string(strconv.AppendInt(buf[:0], int64(slotTags()[cluster.KeySlot([]byte(key))]), 10))
-	both := "reside:lock:{" + tag + "}:token" + "reside:lock:{" + tag + "}:waiting:" + key // one allocation
-	n := len("reside:lock:{}:token") + len(tag)
-	return both[:n], both[n:]
+	tag, floor := string(strconv.AppendInt(buf[:0], int64(cluster.Tag(slot)), 10)), strconv.Itoa(slot%floors)
+	all := prefix + "reside:lock:{" + tag + "}:token" + prefix + "reside:lock:floor:" + floor + // one allocation
+		prefix + "reside:lock:{" + tag + "}:waiting:" + key + prefix + "reside:lock:{" + tag + "}:queue:" + key
+	next := func(size int) (name string) {
+		name, all = all[:len(prefix)+size], all[len(prefix)+size:]
+		return name
+	}
+	n.counter = next(len("reside:lock:{}:token") + len(tag))
+	n.floor = next(len("reside:lock:floor:") + len(floor))
+	n.waiting = next(len("reside:lock:{}:waiting:") + len(tag) + len(key))
+	n.queue = all
+	return n
 }
 
-// slotTags returns, for each slot, the smallest positive number whose decimal form hashes to that slot.
-var slotTags = sync.OnceValue(func() *[cluster.Count]int32 {
-	tags := new([cluster.Count]int32)
-	var buf [10]byte
-	for n, missing := int32(1), cluster.Count; missing > 0; n++ {
-		if slot := cluster.KeySlot(strconv.AppendInt(buf[:0], int64(n), 10)); tags[slot] == 0 {
-			tags[slot] = n
-			missing--
-		}
-	}
-	return tags
-})
+func (n names) turn() string {
+	return strings.TrimSuffix(n.counter, "token") + "turn:" + n.key[len(n.prefix):]
+}
+
+func (n names) channel() string { return n.prefix + channel }
+
+// hasStrayBrace reports whether prefix would prevent the hash tag after it from taking effect, without having its own.
+func hasStrayBrace(prefix string) bool {
+	_, afterBrace, hasBrace := strings.Cut(prefix, "{")
+	return hasBrace && strings.IndexByte(afterBrace, '}') <= 0
+}

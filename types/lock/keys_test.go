@@ -16,19 +16,35 @@ func TestSlotKeysAreInTheKeysSlot(t *testing.T) {
 	}
 	counters := map[string]bool{}
 	for _, key := range keys {
-		counter, waiting := slotKeys(key)
-		slot := cluster.KeySlot([]byte(key))
-		if cluster.KeySlot([]byte(counter)) != slot || cluster.KeySlot([]byte(waiting)) != slot {
-			t.Fatalf("%q and %q are not both in the slot of %q", counter, waiting, key)
-		}
-		counters[counter] = true
+		counters[inOneSlot(t, "", key).counter] = true
 	}
 	require.Len(t, counters, cluster.Count)
+	for _, prefix := range []string{"shop:", "}", "{shop}:", "{{a}"} {
+		for _, key := range keys[:100] {
+			inOneSlot(t, prefix, key)
+		}
+	}
+}
+
+// inOneSlot returns the names of a lock, and fails the test unless those that a server needs are in one slot.
+func inOneSlot(t *testing.T, prefix, key string) names {
+	n := newNames(prefix, key)
+	for _, name := range []string{n.counter, n.waiting, n.queue, n.turn()} {
+		if cluster.KeySlot([]byte(name)) != cluster.KeySlot([]byte(prefix+key)) {
+			t.Fatalf("%q is not in the slot of %q", name, prefix+key)
+		}
+	}
+	return n
 }
 
 // TestSlotKeyNames pins the names, on which all versions that share a store must agree.
 func TestSlotKeyNames(t *testing.T) {
-	counter, waiting := slotKeys("job:{7}")
-	require.Equal(t, "reside:lock:{7}:token", counter)
-	require.Equal(t, "reside:lock:{7}:waiting:job:{7}", waiting)
+	for _, p := range []string{"", "shop:"} {
+		n := newNames(p, "job:{7}")
+		require.Equal(t, names{
+			prefix: p, key: p + "job:{7}", counter: p + "reside:lock:{7}:token", floor: p + "reside:lock:floor:4",
+			waiting: p + "reside:lock:{7}:waiting:job:{7}", queue: p + "reside:lock:{7}:queue:job:{7}",
+		}, n)
+		require.Equal(t, p+"reside:lock:{7}:turn:job:{7}", n.turn())
+	}
 }

@@ -7,8 +7,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
+)
+
+// The log message for a lost lease, and its causes without the lock's key.
+const leaseLost = "lock: lease lost"
+
+var (
+	errKeyLost    = asynclog.Errorf("the key has expired, or was deleted or overwritten")
+	errNotRenewed = asynclog.Errorf("the lease was not renewed in time")
 )
 
 // A Lease is the right to hold a lock. It renews itself until it is released or lost, or the store is closed. It is
@@ -20,12 +29,13 @@ type Lease struct {
 	values context.Context // the context of Try or Wait
 
 	mu       sync.Mutex
-	deadline time.Time     // the end of the lease, unless it is renewed
-	renewal  store.Timer   // starts the next renewal
-	expiry   store.Timer   // fires at the deadline; nil unless a renewal is in progress or has failed
-	renewErr error         // the error of the last renewal
-	cause    error         // the reason why the lease has ended, or nil
-	ctx      *leaseContext // nil until it is needed
+	deadline time.Time               // the end of the lease, unless it is renewed
+	renewal  store.Timer             // starts the next renewal
+	expiry   store.Timer             // fires at the deadline; nil unless a renewal is in progress or has failed
+	renewErr error                   // the error of the last renewal
+	cause    error                   // the reason why the lease has ended, or nil
+	ctx      *leaseContext           // nil until it is needed
+	bound    context.CancelCauseFunc // cancels the context that bind has returned, if any
 	released bool
 }
 
@@ -40,7 +50,7 @@ func newLease(ctx context.Context, lock *Lock, value string, token int64, sent, 
 
 // Context returns a context that is canceled when the lease ends. [context.Cause] then returns an error that matches
 // [ErrLost] or store.ErrClosed, or context.Canceled after Release. The context has the values of the context that was
-// passed to Try or Wait, but not its deadline or cancellation.
+// passed to Try or Wait, but not its deadline or cancellation. [Lock.Do] provides a context that has both.
 //
 // The context's Err method reads the clock, so it reports an expired lease even if the process has just resumed from a
 // pause and its timers have not run yet.
@@ -59,6 +69,18 @@ func (l *Lease) context() *leaseContext {
 		}
 	}
 	return l.ctx
+}
+
+// bind returns a context that is done when ctx is done or the lease ends. It may be called only once.
+func (l *Lease) bind(ctx context.Context) context.Context {
+	l.context() // ends the lease when the store is closed
+	ctx, cancel := context.WithCancelCause(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.bound = cancel; l.cause != nil {
+		cancel(l.cause)
+	}
+	return &leaseContext{Context: ctx, lease: l}
 }
 
 // Token returns the fencing token, which is positive and greater than that of every earlier lease of the lock. Tokens
@@ -88,8 +110,8 @@ func (l *Lease) Release(ctx context.Context) error {
 	}
 	if ended {
 		ctx, cancel := context.WithCancel(ctx)
-		cancel()                         // limits the retries
-		_ = l.lock.release(ctx, l.value) // a lost lease may still own the key
+		cancel()                           // limits the retries
+		l.lock.releaseIfHeld(ctx, l.value) // a lost lease may still own the key
 		return l.cause
 	}
 	return l.lock.wrap("release", l.lock.release(ctx, l.value))
@@ -129,8 +151,10 @@ func (l *Lease) renew() {
 	case err == nil:
 		l.extend(sent, eng.Clock().Now())
 	case errors.Is(err, ErrLost):
+		l.lock.log(leaseLost, errKeyLost)
 		l.end(fmt.Errorf("%w: key %q has expired, or was deleted or overwritten", ErrLost, l.lock.key))
 	default:
+		l.lock.log("lock: cannot renew a lease", err)
 		l.renewErr = reword(err)
 		l.renewAfter(l.lock.ttl / 10)
 	}
@@ -171,6 +195,7 @@ func (l *Lease) endIfInvalid() (ended bool) {
 	if now := l.lock.eng.Clock().Now(); now.Before(l.deadline) && now.Round(0).Before(l.deadline) {
 		return false
 	}
+	l.lock.log(leaseLost, errNotRenewed)
 	cause := fmt.Errorf("%w: key %q was not renewed in time", ErrLost, l.lock.key)
 	if l.renewErr != nil {
 		cause = fmt.Errorf("%w: %w", cause, l.renewErr)
@@ -184,6 +209,9 @@ func (l *Lease) end(cause error) {
 	if l.cause = cause; l.ctx != nil {
 		l.ctx.cancel(cause)
 		l.ctx.unhook()
+	}
+	if l.bound != nil {
+		l.bound(cause)
 	}
 	l.renewal.Stop()
 	if l.expiry != nil {

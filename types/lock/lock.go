@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
@@ -27,6 +28,12 @@ type Options struct {
 	// PollInterval is how often Wait tries again without a notification, which it does not get if the lock expires or
 	// another library releases it. It must be at least 1 millisecond. The default is 250 milliseconds.
 	PollInterval time.Duration
+	// Prefix is prepended to the names of the lock's key, its other keys and its channel, so that an ACL user who is
+	// limited to "shop:*" can use it. If Prefix contains "{", that must begin a hash tag. The default is no prefix.
+	//
+	// Prefix is part of the lock's name. To give the existing lock "shop:report" the prefix "shop:", change its key to
+	// "report". Handles with and without the prefix then still exclude each other, but do not take turns.
+	Prefix string
 }
 
 const (
@@ -36,22 +43,21 @@ const (
 )
 
 // A Lock is a handle for the lock with one key. It is cheap to create and safe for concurrent use. All handles with the
-// same key refer to the same lock.
+// same prefix and key refer to the same lock.
 type Lock struct {
 	store  *store.Store
 	eng    *engine.Engine
 	remote bool
 
-	key, counter, waiting string
-	ttl, poll             time.Duration
+	names
+	ttl, poll time.Duration
 }
 
 // New returns a handle for the lock with the given key. It does not access the store. If o is invalid, Try and Wait
 // fail with store.ErrOptions.
 func New(s *store.Store, key string, o Options) *Lock {
 	target := bridge.Target(s)
-	l := &Lock{store: s, eng: target.Engine, remote: target.Remote != nil, key: key}
-	l.counter, l.waiting = slotKeys(key)
+	l := &Lock{store: s, eng: target.Engine, remote: target.Remote != nil, names: newNames(o.Prefix, key)}
 	l.ttl, l.poll = cmp.Or(o.TTL, defaultTTL), cmp.Or(o.PollInterval, defaultPoll)
 	if l.ttl > minTTL {
 		l.ttl = l.ttl.Truncate(time.Millisecond)
@@ -60,13 +66,13 @@ func New(s *store.Store, key string, o Options) *Lock {
 }
 
 // Try acquires the lock if it is free. If it is held, Try returns nil, false and no error. The caller must release the
-// lease. ctx limits only the call: the lease continues after ctx is done.
+// lease. ctx limits only the call: the lease continues after ctx is done. Try does not let waiters go first.
 //
 // After an error the caller does not hold the lock. If the request may have been executed, as with remote.ErrUnknown,
 // the lock is released in the background, or else expires.
 func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 	if err = l.check(ctx); err == nil {
-		lease, err = l.acquire(ctx, false)
+		lease, err = l.acquireIfFree(ctx, false)
 	}
 	return lease, lease != nil, l.wrap("acquire", err)
 }
@@ -74,16 +80,43 @@ func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 // Wait is like [Lock.Try], but if the lock is held, it waits until it acquires the lock, ctx is done or the store
 // returns an error.
 //
-// Waiters that use the same store value form a queue. Only the first of them sends requests, and they share one
-// subscription with the waiters for all other locks. There is no order between processes, and Try ignores the queue.
+// Waiters in all processes get the lock in order of arrival. If a process does not take its turn, because it has crashed
+// or is disconnected, the others proceed after half a second plus two of its poll intervals, and at most five seconds.
+// Of the waiters that use the same store value, only the first sends requests. They share one subscription with the
+// waiters for all other locks.
 func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 	if err = l.check(ctx); err == nil && !hasWaiters(l) {
-		lease, err = l.acquire(ctx, false)
+		lease, err = l.acquireIfFree(ctx, true)
 	}
 	if lease == nil && err == nil {
 		lease, err = l.waitInQueue(ctx)
 	}
 	return lease, l.wrap("acquire", err)
+}
+
+// Do waits for the lock as [Lock.Wait] does, calls f with the fencing token, and releases the lock, even if f panics.
+// f's context is done when ctx is done or the lease ends, and [context.Cause] tells which. The lease is renewed until f
+// returns.
+//
+// Do returns f's error. If the lease ended early, the error also matches [ErrLost] or store.ErrClosed. Any other failure
+// to release the lock is only logged, because the work was exclusive and the lock expires.
+func (l *Lock) Do(ctx context.Context, f func(ctx context.Context, token int64) error) (err error) {
+	if f == nil {
+		return fmt.Errorf("%w: the function is nil", store.ErrOptions)
+	}
+	lease, err := l.Wait(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		switch failed := lease.Release(ctx); {
+		case !errors.Is(failed, ErrLost) && !errors.Is(failed, store.ErrClosed):
+			l.log(cannotRelease, failed)
+		case !errors.Is(err, failed): // f may have returned the cause of its context
+			err = errors.Join(err, failed)
+		}
+	}()
+	return f(lease.bind(ctx), lease.token)
 }
 
 // check returns an error if an attempt to acquire the lock must not start.
@@ -93,38 +126,46 @@ func (l *Lock) check(ctx context.Context) error {
 		return fmt.Errorf("%w: TTL is %v, but must be at least %v", store.ErrOptions, l.ttl, minTTL)
 	case l.poll < time.Millisecond:
 		return fmt.Errorf("%w: PollInterval is %v, but must be at least 1ms", store.ErrOptions, l.poll)
+	case hasStrayBrace(l.prefix):
+		return fmt.Errorf(`%w: the first "{" in Prefix must begin a hash tag, as in "{shop}:"`, store.ErrOptions)
 	}
 	return cmp.Or(ctx.Err(), l.eng.CheckBegin(ctx))
 }
 
-// acquire makes one attempt, and returns nil if the lock is held. If waiter is true, it then also asks to be notified
-// of the release. Each attempt has its own value, so that a delayed request cannot affect a later lease.
-func (l *Lock) acquire(ctx context.Context, waiter bool) (*Lease, error) {
+// acquireIfFree makes one attempt without joining the queue, and returns nil if the lock is held. If yield is true, it
+// also returns nil if the lock has waiters.
+func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
+	lease, _, err := l.acquire(ctx, func(value string) (int64, error) {
+		if token, ok, err := l.takeLocally(ctx, value, yield); ok {
+			return token, err
+		}
+		return l.takeByScript(ctx, value, yield)
+	})
+	return lease, err
+}
+
+// acquire makes one attempt by calling take, which returns the result of an acquireScript. If the lock is not acquired,
+// acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own value,
+// so that a delayed request cannot affect a later lease.
+func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
 	value, sent := rand.Text(), l.eng.Clock().Now()
-	var token int64
-	var err error
-	if poll := l.poll.Milliseconds(); waiter {
-		keys := []string{l.key, l.counter, l.waiting}
-		token, err = acquireScript.Run(ctx, l.store, keys, value, l.ttl.Milliseconds(), 3*poll, 20*poll)
-	} else {
-		token, err = acquireScript.Run(ctx, l.store, []string{l.key, l.counter}, value, l.ttl.Milliseconds())
-	}
+	token, err := take(value)
 	if err != nil && scripterr.MayHaveWritten(l.store, err) {
 		l.abandon(value)
 	}
-	if err != nil || token == 0 {
-		return nil, err
+	if err != nil || token <= 0 {
+		return nil, time.Duration(-token) * time.Millisecond, err
 	}
 	now := l.eng.Clock().Now()
 	if now.Sub(sent) > l.ttl/2 { // the call was slow or was retried, so little or none of the lease is left
 		sent = now
 		if err := l.renew(ctx, value); err != nil {
 			l.abandon(value)
-			return nil, err
+			return nil, 0, err
 		}
 		now = l.eng.Clock().Now()
 	}
-	return newLease(ctx, l, value, token, sent, now), nil
+	return newLease(ctx, l, value, token, sent, now), 0, nil
 }
 
 // validity returns how long a lease is valid after the request that set the TTL was sent. The margin is Redlock's: 1%
@@ -151,13 +192,16 @@ func (l *Lock) release(callerCtx context.Context, value string) error {
 		ctx, cancel = context.WithTimeout(ctx, l.ttl) // by then the key has expired
 		defer cancel()
 	}
-	keys := []string{l.key, l.waiting}
-	held, err := releaseScript.Run(ctx, l.store, keys, value)
+	keys, args := []string{l.key, l.waiting}, append(make([]any, 0, 2), value)
+	if l.prefix != "" {
+		args = append(args, l.channel())
+	}
+	held, err := releaseScript.Run(ctx, l.store, keys, args...)
 	switch {
 	case err == nil && held == 0:
 		return ErrLost
 	case errors.Is(err, command.ErrUnknown):
-		if _, err := releaseScript.Run(ctx, l.store, keys, value); err == nil {
+		if _, err := releaseScript.Run(ctx, l.store, keys, args...); err == nil {
 			return nil // even if the key is gone, because the first request may have deleted it
 		}
 	}
@@ -166,7 +210,29 @@ func (l *Lock) release(callerCtx context.Context, value string) error {
 
 // abandon releases, in the background, a lock that a failed attempt may have acquired.
 func (l *Lock) abandon(value string) {
-	go l.eng.Contained("lock release", func() { _ = l.release(context.Background(), value) })()
+	go l.eng.Contained("lock release", func() { l.releaseIfHeld(context.Background(), value) })()
+}
+
+// releaseIfHeld releases a lock whose key may not have the given value, and logs a failure.
+func (l *Lock) releaseIfHeld(ctx context.Context, value string) {
+	if err := l.release(ctx, value); !errors.Is(err, ErrLost) {
+		l.log(cannotRelease, err)
+	}
+}
+
+const cannotRelease = "lock: cannot release a lock"
+
+// log reports a failure that no caller receives, unless err is nil or the store is closed. It omits the lock's key,
+// which often names a customer or an order.
+func (l *Lock) log(message string, err error) {
+	if err == nil || l.eng.Closed() {
+		return
+	}
+	args := []any{"error", scripterr.ForLog(err)}
+	if l.prefix != "" {
+		args = append(args, "prefix", l.prefix)
+	}
+	l.eng.Log().Emit(message, slog.LevelWarn, message, args...)
 }
 
 // wrap adds the operation and the key to err, unless it is nil.

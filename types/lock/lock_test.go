@@ -40,7 +40,8 @@ func mustTry(t *testing.T, s *store.Store, key string) *lock.Lease {
 
 func TestInvalidOptions(t *testing.T) {
 	s := newStore(t, nil)
-	for _, o := range []lock.Options{{TTL: -1}, {TTL: 1}, {TTL: 9 * time.Millisecond}, {PollInterval: -1}} {
+	for _, o := range []lock.Options{{TTL: -1}, {TTL: 1}, {TTL: 9 * time.Millisecond}, {PollInterval: -1},
+		{Prefix: "a{"}, {Prefix: "{}"}} {
 		_, _, err := lock.New(s, "k", o).Try(t.Context())
 		require.ErrorIs(t, err, store.ErrOptions)
 		_, err = lock.New(s, "k", o).Wait(t.Context())

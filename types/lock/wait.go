@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"sync"
@@ -21,10 +22,11 @@ var listeners = struct {
 	m          map[database]*listener
 }{m: map[database]*listener{}}
 
-// A database identifies one database of one store.
+// A database identifies the locks with one prefix in one database of one store.
 type database struct {
-	eng   *engine.Engine
-	index int
+	eng    *engine.Engine
+	index  int
+	prefix string
 }
 
 // A listener is the subscription that all waiters in one database share.
@@ -33,14 +35,24 @@ type listener struct {
 	stop   context.CancelFunc
 }
 
-// A queue holds the waiters for one lock.
+// A queue holds the waiters of this process for one lock. It has one entry in the lock's queue in the store.
 type queue struct {
-	waiters int
-	head    chan struct{} // a semaphore, held by the only waiter that sends requests
+	waiters list.List     // of *waiter; only the first one sends requests
 	wake    chan struct{} // tells that waiter to try again
+
+	// Only the first waiter uses these fields.
+	entry    string // the name of the entry
+	enrolled bool   // the entry may exist
 }
 
-func (l *Lock) database() database { return database{l.eng, bridge.Target(l.store).DB} }
+// A waiter is a call of Wait.
+type waiter struct {
+	arrived time.Time
+	head    chan struct{} // closed when the waiter is the first of its queue
+	tried   bool
+}
+
+func (l *Lock) database() database { return database{l.eng, bridge.Target(l.store).DB, l.prefix} }
 
 // hasWaiters reports whether l's lock has a queue.
 func hasWaiters(l *Lock) bool {
@@ -52,23 +64,27 @@ func hasWaiters(l *Lock) bool {
 
 // waitInQueue waits until the caller is at the head of the lock's queue, and then until it acquires the lock.
 func (l *Lock) waitInQueue(ctx context.Context) (*Lease, error) {
-	q := join(l)
-	defer leave(l, q)
+	w := &waiter{arrived: l.eng.Clock().Now(), head: make(chan struct{})}
+	q, place := join(l, w)
+	defer func() {
+		if last := leave(l, q, place); last && q.enrolled {
+			l.withdraw(ctx, q.entry)
+		}
+	}()
 	select {
-	case q.head <- struct{}{}:
-		defer func() { <-q.head }()
+	case <-w.head:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	for {
-		if lease, err := l.acquireOrSleep(ctx, q); lease != nil || err != nil {
+	for ; ; w.tried = true {
+		if lease, err := l.acquireOrSleep(ctx, q, w); lease != nil || err != nil {
 			return lease, err
 		}
 	}
 }
 
-// acquireOrSleep makes one attempt. If the lock is held, it returns nil when the next attempt is due.
-func (l *Lock) acquireOrSleep(ctx context.Context, q *queue) (*Lease, error) {
+// acquireOrSleep makes one attempt. If that fails, it returns nil when the next attempt is due.
+func (l *Lock) acquireOrSleep(ctx context.Context, q *queue, w *waiter) (*Lease, error) {
 	if err := l.check(ctx); err != nil {
 		return nil, err
 	}
@@ -78,8 +94,12 @@ func (l *Lock) acquireOrSleep(ctx context.Context, q *queue) (*Lease, error) {
 	}
 	// The timer starts first, so that it fires even if a test advances the clock during the attempt.
 	defer l.eng.Clock().AfterFunc(l.poll, q.notify).Stop()
-	if lease, err := l.acquire(ctx, true); lease != nil || err != nil {
+	lease, delay, err := l.acquireInTurn(ctx, q, w)
+	if lease != nil || err != nil {
 		return lease, err
+	}
+	if delay > 0 {
+		defer l.eng.Clock().AfterFunc(delay, q.notify).Stop()
 	}
 	select {
 	case <-q.wake:
@@ -87,6 +107,16 @@ func (l *Lock) acquireOrSleep(ctx context.Context, q *queue) (*Lease, error) {
 	case <-l.eng.Done():
 	}
 	return nil, nil
+}
+
+// second returns the second waiter of q, or nil.
+func (q *queue) second() *waiter {
+	listeners.Lock()
+	defer listeners.Unlock()
+	if next := q.waiters.Front().Next(); next != nil {
+		return next.Value.(*waiter)
+	}
+	return nil
 }
 
 // notify makes the waiter at the head of q try again.
@@ -98,7 +128,7 @@ func (q *queue) notify() {
 }
 
 // join adds a waiter to the queue of l's lock. The first waiter in a database starts its listener.
-func join(l *Lock) *queue {
+func join(l *Lock, w *waiter) (*queue, *list.Element) {
 	listeners.Lock()
 	defer listeners.Unlock()
 	ln := listeners.m[l.database()]
@@ -106,45 +136,52 @@ func join(l *Lock) *queue {
 		ctx, stop := context.WithCancel(l.eng.Context())
 		ln = &listener{queues: map[string]*queue{}, stop: stop}
 		listeners.m[l.database()] = ln
-		go l.eng.Contained("lock subscription", func() { ln.run(ctx, l.store) })()
+		go l.eng.Contained("lock subscription", func() { ln.run(ctx, l) })()
 	}
 	q := ln.queues[l.key]
 	if q == nil {
-		q = &queue{head: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+		q = &queue{wake: make(chan struct{}, 1), entry: newEntry(l.poll)}
 		ln.queues[l.key] = q
+		close(w.head)
 	}
-	q.waiters++
-	return q
+	return q, q.waiters.PushBack(w)
 }
 
-// leave undoes join. The last waiter in a database stops its listener.
-func leave(l *Lock, q *queue) {
+// leave undoes join, and reports whether q is now empty. The last waiter in a database stops its listener.
+func leave(l *Lock, q *queue, place *list.Element) (last bool) {
 	listeners.Lock()
 	defer listeners.Unlock()
-	ln := listeners.m[l.database()]
-	if q.waiters--; q.waiters == 0 {
-		delete(ln.queues, l.key)
+	if next := place.Next(); next != nil && place == q.waiters.Front() {
+		close(next.Value.(*waiter).head)
 	}
+	if q.waiters.Remove(place); q.waiters.Len() > 0 {
+		return false
+	}
+	ln := listeners.m[l.database()]
+	delete(ln.queues, l.key)
 	if len(ln.queues) == 0 {
 		ln.stop()
 		delete(listeners.m, l.database())
 	}
+	return true
 }
 
-// run passes each release to the lock's queue until ctx is done.
-func (ln *listener) run(ctx context.Context, s *store.Store) {
+// run passes each release to the lock's queue until ctx is done. l is any of the listener's locks.
+func (ln *listener) run(ctx context.Context, l *Lock) {
 	for ctx.Err() == nil {
-		releases := types.NewTopic[string](s, channel).Subscribe(ctx)
+		releases := types.NewTopic[string](l.store, l.channel()).Subscribe(ctx)
 		ln.notifyAll() // a lock may have been released before the subscription began
 		for key, err := range releases {
 			if err == nil {
 				ln.notify(key)
 			} else if errors.Is(err, store.ErrGap) {
 				ln.notifyAll()
+			} else if ctx.Err() == nil {
+				l.log("lock: cannot subscribe to releases, waiters poll", err)
 			}
 		}
 		delay, elapsed := context.WithCancel(ctx)
-		timer := bridge.Engine(s).Clock().AfterFunc(resubscribeDelay, elapsed)
+		timer := l.eng.Clock().AfterFunc(resubscribeDelay, elapsed)
 		<-delay.Done()
 		timer.Stop()
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/interop/backend"
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 	"github.com/residedb/reside/types/limiter"
@@ -32,6 +33,7 @@ func TestOtherVersions(t *testing.T) {
 func runCases(t *testing.T, b backend.Backend) {
 	for name, test := range map[string]func(*testing.T, backend.Backend){
 		"burst": burst, "concurrent": concurrent, "large numbers": largeNumbers, "wait": wait, "bad input": badInput,
+		"canceled waiters": canceledWaiters,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, b) })
 	}
@@ -112,6 +114,35 @@ func wait(t *testing.T, b backend.Backend) {
 	}, 2*time.Minute, time.Millisecond)
 	cancel()
 	require.ErrorIs(t, <-done, context.Canceled)
+}
+
+// canceledWaiters cancels the interleaved waiters of two processes. One more waiter then moves to the front.
+func canceledWaiters(t *testing.T, b backend.Backend) {
+	limit := limiter.Limit{Rate: 7, Per: 7*year/100 + 1, Burst: 1}
+	limiters := []*limiter.Limiter{newLimiter(t, b.Open(t), limit), newLimiter(t, b.Open(t), limit)}
+	for _, key := range []string{"k", "{"} {
+		interval := allow(t, limiters[0], key, 1).ResetAfter
+		awaitTurns := func(n time.Duration) {
+			require.Eventually(t, func() bool {
+				r, err := limiters[0].AllowN(t.Context(), key, 0)
+				return err == nil && r.ResetAfter.Round(interval) == n*interval
+			}, testenv.HangTimeout, time.Millisecond)
+		}
+		var wg sync.WaitGroup
+		batch, cancelBatch := context.WithCancel(t.Context())
+		for i := range 50 {
+			wg.Go(func() { assert.ErrorIs(t, limiters[i%2].Wait(batch, key), context.Canceled) })
+		}
+		awaitTurns(51)
+		last, cancelLast := context.WithCancel(t.Context())
+		wg.Go(func() { assert.ErrorIs(t, limiters[0].Wait(last, key), context.Canceled) })
+		awaitTurns(52)
+		cancelBatch()
+		awaitTurns(2)
+		cancelLast()
+		awaitTurns(1)
+		wg.Wait()
+	}
 }
 
 func badInput(t *testing.T, b backend.Backend) {

@@ -36,6 +36,8 @@ func BenchmarkLock(b *testing.B) {
 		}},
 		{"reside_redis", cycle(server.Open(b))},
 		{"reside", cycle(backend.Memory(b).Open(b))},
+		{"reside_redis_wait", waitCycle(server.Open(b))},
+		{"reside_wait", waitCycle(backend.Memory(b).Open(b))},
 	}
 	for _, goroutines := range []int{1, 8} {
 		for _, p := range peers {
@@ -56,5 +58,12 @@ func cycle(s *store.Store) func(ctx context.Context, key string) error {
 			return cmp.Or(err, errHeld)
 		}
 		return lease.Release(ctx)
+	}
+}
+
+func waitCycle(s *store.Store) func(ctx context.Context, key string) error {
+	return func(ctx context.Context, key string) error {
+		lease, err := lock.New(s, key, lock.Options{TTL: time.Minute}).Wait(ctx)
+		return cmp.Or(err, lease.Release(ctx))
 	}
 }

@@ -66,7 +66,7 @@ func TestOtherVersions(t *testing.T) {
 func runCases(t *testing.T, b backend.Backend) {
 	for name, test := range map[string]func(*testing.T, backend.Backend){
 		"odd names": oddNames, "contention": contention, "data loss": dataLoss,
-		"wrong type": wrongType, "close": closing,
+		"wrong type": wrongType, "close": closing, "new prefix": newPrefix,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, b) })
 	}
@@ -118,6 +118,17 @@ func dataLoss(t *testing.T, b backend.Backend) {
 	require.Greater(t, second.Token(), first.Token())
 	require.ErrorIs(t, first.Release(t.Context()), lock.ErrLost)
 	requireHeld(t, s, "k")
+}
+
+// newPrefix moves a part of a lock's key into Prefix while the counter is ahead of the clock.
+func newPrefix(t *testing.T, b backend.Backend) {
+	s, ahead := b.Open(t), time.Now().Add(time.Hour).UnixMicro()
+	counter := types.NewString[int64](s, "reside:lock:{77}:token")
+	require.NoError(t, counter.Set(t.Context(), ahead))
+	lease := mustWait(t, s, "{77}", lock.Options{Prefix: "shop:"})
+	require.Greater(t, lease.Token(), ahead)
+	requireHeld(t, s, "shop:{77}")
+	require.NoError(t, s.Flush(t.Context())) // the other cases need tokens that follow the clock
 }
 
 func wrongType(t *testing.T, b backend.Backend) {
