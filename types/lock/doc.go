@@ -31,6 +31,8 @@
 // the key early:
 //
 //   - Eviction. The key has a TTL, so every policy except noeviction can evict it, including the volatile policies.
+//     The store's logger gets one warning if that is possible. In Reside, store.Options.NoEvict protects keys by name:
+//     list the lock's key and reside:lock:*.
 //   - Failover. Replication is asynchronous, so the promoted replica may lack the key or its last renewal. Setting
 //     remote.Options.Wait to the number of replicas prevents that, at the cost of a second round trip.
 //   - A restart that loses recent writes, FLUSHALL, and a client that deletes or overwrites the key.

@@ -100,7 +100,7 @@ func layers() []row {
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/command/reply", "internal/engine", "store"}},
 		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "internal/command/arg", "internal/sharding", "store", "store/script"}},
-		{"types/lock", []string{"internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
+		{"types/lock", []string{"internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue", []string{"internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
