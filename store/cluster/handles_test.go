@@ -235,7 +235,17 @@ func (c trio) lock(t *testing.T) func() {
 	return func() {
 		_, ok, err := other.Try(t.Context())
 		require.False(t, succeeded(ok, err))
+		done := make(chan error, 1)
+		go func() {
+			done <- lock.New(c.b.Local(), "lock", lock.Options{Prefix: "{k}"}).Do(t.Context(),
+				func(_ context.Context, token int64) error { assert.Greater(t, token, first.Token()); return nil })
+		}()
+		require.Eventually(t, func() bool {
+			queues, _ := c.a.Store().Keys(t.Context(), "{k}*:queue:lock")
+			return len(queues) == 1
+		}, testenv.HangTimeout, time.Millisecond)
 		require.NoError(t, first.Release(t.Context()))
+		require.NoError(t, <-done)
 		second := succeeded(other.Wait(t.Context()))
 		require.Greater(t, second.Token(), first.Token())
 		require.NoError(t, second.Release(t.Context()))

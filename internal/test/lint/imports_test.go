@@ -122,6 +122,7 @@ func layers() []row {
 		{"examples/dump", []string{"internal/cli/...", "store"}},
 		{"examples/...", []string{"types", "types/limiter", "types/queue", "store", "store/resp", "store/redistest",
 			"store/remote", "store/cluster/...", "store/debug", "persist/...", "replicate/...", "*"}},
+		{"internal/test/interop/peer", []string{"types", "types/limiter", "types/lock", "types/queue", "store", "store/remote"}},
 		{"internal/test/interop/...", []string{"types", "store", "store/resp", "store/redistest", "store/remote", "internal/test/oracle", "*"}},
 		{"internal/bench/...", []string{"types", "types/limiter", "store", "store/resp", "persist/...", "internal/...", "*"}}, // a separate module; imports the peers and the measured packages
 	}
