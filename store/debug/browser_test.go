@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,6 +41,8 @@ func browse(t *testing.T, args ...string) string {
 	require.NotContains(t, log.String(), "Content Security Policy", "the page violates its own policy")
 	return string(out)
 }
+
+var searchText = regexp.MustCompile(`name="q" value="[^"]*"`)
 
 // The flags that select a color scheme.
 const (
@@ -72,11 +75,11 @@ func TestBrowser(t *testing.T) {
 		for _, query := range queries {
 			dom := browse(t, "--dump-dom", srv.URL+"/no-policy"+query)
 			require.Contains(t, dom, "Reside</title>", query)
-			dom, _, _ = strings.Cut(dom, `name="q"`) // older versions do not escape < in the value of an attribute
+			dom = searchText.ReplaceAllString(dom, "") // older versions do not escape < in the value of an attribute
 			require.NotRegexp(t, injected, dom, query)
 			require.Zero(t, canaries.Load(), query)
 		}
-		for _, path := range []string{"/debug/?page=keys", "/cluster/"} {
+		for _, path := range []string{"/debug/?page=keys", "/debug/?page=queues", "/debug/" + queries[1], "/cluster/"} {
 			dom := browse(t, "--dump-dom", srv.URL+path)
 			require.NotRegexp(t, injected, dom, path)
 			require.Contains(t, plain(dom), hostile[0], path)

@@ -37,9 +37,8 @@ type memberRow struct {
 	Lag             uint64
 }
 
-// fillCluster collects the data of the only page of a cluster node.
-func (h *Handler) fillCluster(p *page) {
-	s := h.node.Status()
+// fillCluster collects the data of the overview of a cluster node.
+func (h *Handler) fillCluster(p *page, s sharding.Status) {
 	v := &clusterView{ID: lineOf(cmp.Or(s.Cluster, "not joined yet")), Client: clientFacts(h.store.Stats().Remote)}
 	var up, led, keys int64
 	for _, n := range s.Nodes {
@@ -72,13 +71,12 @@ func (h *Handler) fillCluster(p *page) {
 		{"Snapshots sent", formatCount(s.SnapshotsSent)},
 		{"Snapshots received", formatCount(s.SnapshotsReceived)},
 	}
-	p.Name, p.Tabs = "overview", []tab{{"overview", "Cluster"}}
-	p.Cluster, p.Problems = v, clusterProblems(s)
+	p.Cluster = v
 }
 
 func clusterProblems(s sharding.Status) (all []problem) {
 	if slices.ContainsFunc(s.Shards, func(s sharding.ShardStatus) bool { return s.Leader == "" }) {
-		all = append(all, problem{true, "A shard has no leader", lineOf("Its calls wait until one is elected.")})
+		all = append(all, failure("A shard has no leader", lineOf("Its calls wait until one is elected.")))
 	}
 	for _, detail := range s.Problems {
 		all = append(all, warning("The cluster needs attention", detail))

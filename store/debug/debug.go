@@ -1,5 +1,5 @@
 // Package debug serves a read-only web page about a store: plots of its load, its memory by type and key prefix, slow
-// calls, persistence, replication, clients, caches and a key browser.
+// calls, persistence, replication, clients, caches, queues with their jobs, and a key browser.
 //
 //	h := debug.NewHandler(s, debug.Options{ShowKeys: true})
 //	defer h.Close()
@@ -11,6 +11,7 @@ package debug
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"net/http"
@@ -26,10 +27,12 @@ import (
 // Options configure a [Handler]. The zero value shows neither keys nor values, and needs no password.
 type Options struct {
 	// ShowKeys enables the key browser, and shows key prefixes, the biggest keys, the keys of slow typed calls and the
-	// names that clients have given themselves. The default is false.
+	// names that clients have given themselves. It also shows the prefixes of queues, the unique IDs of jobs, and the
+	// names of queues that this program does not use. The default is false.
 	ShowKeys bool
 	// ShowValues also shows values, including hash fields and set members, and the texts that can contain them: the
-	// arguments of slow commands, and error messages. It has no effect without ShowKeys. The default is false.
+	// arguments of slow commands, the headers of jobs, and error messages. It has no effect without ShowKeys. The
+	// default is false.
 	ShowValues bool
 	// Password enables HTTP basic authentication, with any user name. Browsers send the password in the clear unless
 	// the page is served over TLS. The default is no authentication.
@@ -58,13 +61,15 @@ type Handler struct {
 	observer  *engine.CallObserver // nil for a remote store
 	history   history
 	slow      slowCalls
+	queues    *queueMonitor
 
-	closeOnce sync.Once
-	closed    chan struct{}
-	collector sync.WaitGroup
+	closeOnce  sync.Once
+	closed     chan struct{}
+	stopQueues context.CancelFunc
+	collector  sync.WaitGroup
 }
 
-// NewHandler returns a handler for all databases of s, and starts collecting statistics in one goroutine. Collection
+// NewHandler returns a handler for all databases of s, and starts collecting statistics in the background. Collection
 // ends when the handler or the store is closed.
 func NewHandler(s *store.Store, o Options) *Handler {
 	o.ShowValues = o.ShowValues && o.ShowKeys
@@ -72,8 +77,11 @@ func NewHandler(s *store.Store, o Options) *Handler {
 	h := &Handler{
 		store: s, eng: bridge.Engine(s), opts: o, node: bridge.Node(s),
 		remote: bridge.Target(s).Remote != nil, defaultDB: bridge.Target(s).DB,
-		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}),
+		renders: make(chan struct{}, maxRenders), closed: make(chan struct{}), queues: newQueueMonitor(s),
 	}
+	ctx, stop := context.WithCancel(h.eng.Context())
+	h.stopQueues = stop
+	h.collector.Go(h.eng.Contained("debug page statistics", func() { h.queues.run(ctx) }))
 	if !h.remote {
 		h.observeCalls()
 		h.collector.Go(h.eng.Contained("debug page statistics", h.collect))
@@ -85,6 +93,7 @@ func NewHandler(s *store.Store, o Options) *Handler {
 // and may be called more than once.
 func (h *Handler) Close() error {
 	h.closeOnce.Do(func() { close(h.closed) })
+	h.stopQueues()
 	h.collector.Wait()
 	return nil
 }

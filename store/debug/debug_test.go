@@ -3,6 +3,7 @@ package debug
 import (
 	"context"
 	"errors"
+	"iter"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -107,7 +108,10 @@ type idleRemote struct{ command.Remote }
 
 func (idleRemote) Stats() command.RemoteStats      { return command.RemoteStats{Calls: 1234} }
 func (idleRemote) NearStats() (hits, misses int64) { return 0, 0 }
-func (idleRemote) Close()                          {}
+func (idleRemote) Shards(context.Context) iter.Seq2[command.Remote, error] {
+	return func(func(command.Remote, error) bool) {}
+}
+func (idleRemote) Close() {}
 
 func TestRemoteStore(t *testing.T) {
 	s := bridge.NewRemote(idleRemote{}, engine.New(engine.Options{}), 0)

@@ -2,6 +2,7 @@ package debug
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -16,9 +17,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
 )
 
 // numbered returns the names prefix0 to prefix(n-1).
@@ -215,7 +218,15 @@ func hostileStore(t *testing.T) (h *Handler, queries []string) {
 		must(s.Exists(ctx, text))
 		must(types.NewHash[string, string](s, "hash").Set(ctx, text, text))
 	}
+	q := queue.New[string](s, hostile[0], queue.Options{Prefix: hostile[1]})
+	for _, text := range hostile {
+		must(q.AddWith(ctx, text, queue.JobOptions{UniqueID: text, Headers: map[string]string{text: text}}))
+	}
+	bury(t, q, errors.New)
+	addForeign(t, s, hostile[1]+"queue:{"+hostile[0]+"}:ready", hostile[0])
+	jobs := (&queueState{name: engine.QueueName{Prefix: hostile[1], Name: hostile[0]}}).link()
 	return h, []string{
+		"?page=queues", jobs, jobs + "&state=ready", jobs + "&q=" + url.QueryEscape(hostile[1]),
 		"?page=overview", "?page=memory", "?page=slow", "?page=clients", "?page=keys", linkTo("hash"),
 		linkTo(hostile[0]), "?page=keys&q=" + url.QueryEscape(hostile[1]),
 	}

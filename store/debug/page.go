@@ -16,12 +16,15 @@ import (
 
 	"github.com/residedb/reside/internal/ds/jsondoc"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
 )
 
 var (
 	//go:embed page.html
 	pageHTML string
+	//go:embed queues.html
+	queuesHTML string
 	//go:embed style.css
 	styleCSS string
 )
@@ -40,13 +43,13 @@ var assets = sync.OnceValue(func() compiledAssets {
 			"style": func() template.CSS { return template.CSS(styleCSS) },
 			"bytes": formatBytes, "count": formatCount, "duration": formatDuration, "clock": formatClock,
 			"ratio": formatRatio,
-		}).Parse(pageHTML)),
+		}).Parse(pageHTML + queuesHTML)),
 		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'; " +
 			"img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
 	}
 })
 
-// page is the data of the template. One of the fields from Message to Key is set.
+// page is the data of the template. One of the fields from Message to Jobs is set.
 type page struct {
 	Name     string // of the selected tab
 	Tabs     []tab
@@ -61,12 +64,17 @@ type page struct {
 	Clients  *clientsView
 	Keys     *keysView
 	Key      *keyView
+	Queues   *queuesView
+	Jobs     *jobsView
 }
 
 type tab struct{ Name, Title string }
 
+var queuesTab = tab{"queues", "Queues"}
+
 var tabs = []tab{
 	{"overview", "Overview"}, {"memory", "Memory"}, {"slow", "Slow calls"}, {"clients", "Clients"}, {"keys", "Keys"},
+	queuesTab,
 }
 
 // A messageError is a page that consists of an explanation.
@@ -106,10 +114,12 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 
 // fill collects the data of the page p.Name.
 func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
-	if h.node != nil {
-		h.fillCluster(p)
-		p.Refresh = q.Has("refresh")
-		return nil
+	forQueues := p.Name == "queues" || p.Name == "queue"
+	if forQueues || p.Name == "overview" {
+		h.queues.update(ctx, true)
+	}
+	if h.remote {
+		return h.fillRemote(ctx, p, q, forQueues)
 	}
 	s := h.readStatus()
 	p.Problems = h.problems(s)
@@ -127,9 +137,41 @@ func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
 	case "key":
 		p.Name = "keys"
 		p.Key, err = h.key(q)
+	case "queues", "queue":
+		err = h.fillQueues(ctx, p, q)
 	default:
 		err = message(http.StatusNotFound, "There is no such page", "Choose one of the tabs above.")
 	}
+	return err
+}
+
+// fillRemote is like fill for a remote store or a cluster node, which have only an overview and queues.
+func (h *Handler) fillRemote(ctx context.Context, p *page, q url.Values, forQueues bool) error {
+	p.Tabs, p.Problems = []tab{tabs[0], queuesTab}, h.queueProblems()
+	var status sharding.Status
+	if h.node != nil {
+		status = h.node.Status()
+		p.Tabs[0].Title, p.Problems = "Cluster", append(clusterProblems(status), p.Problems...)
+	}
+	if forQueues {
+		return h.fillQueues(ctx, p, q)
+	}
+	if p.Name = "overview"; h.node == nil {
+		return remoteMessage(h.store.Stats())
+	}
+	h.fillCluster(p, status)
+	p.Refresh = q.Has("refresh")
+	return nil
+}
+
+// fillQueues collects the list of queues, or the jobs of one.
+func (h *Handler) fillQueues(ctx context.Context, p *page, q url.Values) (err error) {
+	if p.Name == "queues" {
+		p.Queues, p.Refresh = h.queuesView(h.queues.report()), q.Has("refresh")
+		return nil
+	}
+	p.Name = "queues"
+	p.Jobs, err = h.jobs(ctx, q)
 	return err
 }
 
@@ -147,8 +189,6 @@ func (h *Handler) unavailable() *messageError {
 			"A panic interrupted a change, so the store has closed itself. The program's log has the details.")
 	case h.eng.Closed():
 		return message(http.StatusServiceUnavailable, "The store is closed", "The program has called Store.Close.")
-	case h.remote && h.node == nil:
-		return remoteMessage(h.store.Stats())
 	}
 	return nil
 }

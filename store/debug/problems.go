@@ -28,16 +28,22 @@ type problem struct {
 	Severe bool // data is at risk, or calls fail
 	Title  string
 	Detail text
+	Link   string // to a page with more details, or ""
 }
 
 // problems returns the problems in s, the severe ones first.
 func (h *Handler) problems(s *status) []problem {
-	all := slices.Concat(h.diskProblems(s), h.replicationProblems(s.link), memoryProblems(s), usageProblems(s))
+	all := slices.Concat(h.diskProblems(s), h.replicationProblems(s.link), memoryProblems(s), usageProblems(s),
+		h.queueProblems())
 	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
 }
 
 func warning(title, detail string) problem { return problem{Title: title, Detail: lineOf(detail)} }
+
+func failure(title string, detail text) problem {
+	return problem{Severe: true, Title: title, Detail: detail}
+}
 
 func (h *Handler) diskProblems(s *status) (all []problem) {
 	for _, x := range []struct {
@@ -50,7 +56,7 @@ func (h *Handler) diskProblems(s *status) (all []problem) {
 		{"The last log rewrite failed", s.persistence.Rewrite.Err},
 	} {
 		if x.err != nil {
-			all = append(all, problem{true, x.title, h.errorText(x.err)})
+			all = append(all, failure(x.title, h.errorText(x.err)))
 		}
 	}
 	return all
@@ -59,12 +65,12 @@ func (h *Handler) diskProblems(s *status) (all []problem) {
 func (h *Handler) replicationProblems(l psync.Status) (all []problem) {
 	switch {
 	case errors.Is(l.Err, store.ErrBehind):
-		all = append(all, problem{true, "The store has lost data that a replica has", lineOf(store.ErrBehind.Error())})
+		all = append(all, failure("The store has lost data that a replica has", lineOf(store.ErrBehind.Error())))
 	case l.Address == "":
 	case l.Phase == psync.Loading:
 		all = append(all, warning("A full sync from the primary is in progress", formatBytes(l.Loaded)+" received."))
 	case l.Phase != psync.Following && l.Err != nil:
-		all = append(all, problem{true, "The link to the primary is down", h.errorText(l.Err)})
+		all = append(all, failure("The link to the primary is down", h.errorText(l.Err)))
 	case l.Phase != psync.Following:
 		all = append(all, warning("The store is not connected to its primary", "Last caught up: "+caughtUp(l.Lag)+"."))
 	case l.Lag > maxLinkLag:
@@ -101,7 +107,7 @@ func memoryProblems(s *status) []problem {
 	case s.stats.Memory < s.limit:
 		return []problem{warning("Memory is near its limit", used+"At the limit, writes that add data will fail.")}
 	}
-	return []problem{{true, "Memory is full", lineOf(used + "Writes that add data fail, because eviction is off.")}}
+	return []problem{failure("Memory is full", lineOf(used+"Writes that add data fail, because eviction is off."))}
 }
 
 func usageProblems(s *status) (all []problem) {

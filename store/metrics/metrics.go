@@ -1,5 +1,5 @@
-// Package metrics defines the metrics of stores and caches. Package prommetrics exports them to Prometheus, and
-// package otelmetrics to OpenTelemetry. A program compiles only the exporter that it imports.
+// Package metrics defines the metrics of stores, caches and queues. Package prommetrics exports them to Prometheus,
+// and package otelmetrics to OpenTelemetry. A program compiles only the exporter that it imports.
 //
 // Nothing runs in the background: a [Source] is read when it is scraped.
 package metrics
@@ -34,14 +34,15 @@ const (
 	Seconds = "s"  // durations and Unix timestamps
 )
 
-// Source is a named store or cache whose metrics can be read. Create one with [Store] or [Cache].
+// Source is a named store, cache or queue whose metrics can be read. Create one with [Store], [Cache] or [Queue].
 type Source struct {
 	label, name string
 	isNil       bool
 	groups      []metricGroup
 }
 
-// Label returns the label that identifies the source. The key is "store" or "cache", and the value is its name.
+// Label returns the label that identifies the source. The key is "store", "cache" or "queue", and the value is its
+// name.
 func (s Source) Label() (key, value string) { return s.label, s.name }
 
 // Metrics returns all metrics that Read may yield.
@@ -66,15 +67,15 @@ func (s Source) Read() iter.Seq2[Metric, float64] {
 	}
 }
 
-// Check returns an error if the sources cannot be exported together. Each must come from Store or Cache, have a
-// store or cache that is not nil, and have a non-empty UTF-8 name that is unique among the sources of its type.
+// Check returns an error if the sources cannot be exported together. Each must come from Store, Cache or Queue
+// with an argument that is not nil, and have a non-empty UTF-8 name that is unique among the sources of its type.
 func Check(sources ...Source) error {
 	seen := map[[2]string]bool{}
 	for _, s := range sources {
 		id := [2]string{s.label, s.name}
 		switch {
 		case s.label == "":
-			return errors.New("metrics: source was not created by metrics.Store or metrics.Cache")
+			return errors.New("metrics: source was not created by metrics.Store, metrics.Cache or metrics.Queue")
 		case s.name == "" || !utf8.ValidString(s.name):
 			return fmt.Errorf("metrics: invalid %s name %q: must be non-empty UTF-8", s.label, s.name)
 		case s.isNil:

@@ -32,10 +32,14 @@ func remoteOf(s *store.Store) store.RemoteStats { return s.Stats().Remote }
 
 // Cache returns a source for c, which is a *types.Cache of any key and value types.
 func Cache(name string, c interface{ Stats() types.CacheStats }) Source {
-	v := reflect.ValueOf(c)
-	return Source{label: "cache", name: name, isNil: c == nil || v.Kind() == reflect.Pointer && v.IsNil(), groups: []metricGroup{
+	return Source{label: "cache", name: name, isNil: isNil(c), groups: []metricGroup{
 		newGroup(cacheMetrics, func() (types.CacheStats, bool) { return c.Stats(), true }),
 	}}
+}
+
+func isNil(x any) bool {
+	v := reflect.ValueOf(x)
+	return x == nil || v.Kind() == reflect.Pointer && v.IsNil()
 }
 
 func isOpen(s *store.Store) bool { return !bridge.Engine(s).Closed() }

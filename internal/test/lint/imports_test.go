@@ -94,8 +94,6 @@ func layers() []row {
 		{"store/miniredis/...", []string{"store/redistest/standin"}}, // a separate module, which may be used under miniredis's path
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
-		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
-			"internal/base/glob", "internal/ds/..."}},
 		{"internal/bridge/codec", []string{"types"}},
 		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/command/reply", "internal/engine", "store"}},
@@ -104,6 +102,8 @@ func layers() []row {
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},
 		{"types/queue/internal/cron", nil},
 		{"types/queue", []string{"internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
+		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
+			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
 			"internal/command/replay", "internal/repl/propagate", "internal/engine/runner", "internal/wire"}},
 		{"store/remote", []string{"internal/sharding", "internal/bridge", "store/remote/internal/txn", "store", "store/resp", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/event", "internal/base/glob", "internal/pubsub",

@@ -1,4 +1,4 @@
-// Package otelmetrics exports the metrics of stores and caches to OpenTelemetry.
+// Package otelmetrics exports the metrics of stores, caches and queues to OpenTelemetry.
 //
 //	registration, err := otelmetrics.Register(otel.GetMeterProvider(), metrics.Store("sessions", s))
 package otelmetrics
@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/residedb/reside/store/metrics"
+	"github.com/residedb/reside/store/metrics/internal/scrape"
 )
 
 // ScopeName is the instrumentation scope of the instruments.
@@ -59,12 +60,10 @@ type observer struct {
 	instruments map[metrics.Metric]metric.Float64Observable
 }
 
-func (o observer) observe(_ context.Context, to metric.Observer) error {
-	for _, s := range o.sources {
-		label := metric.WithAttributes(attribute.String(s.Label()))
-		for m, v := range s.Read() {
-			to.ObserveFloat64(o.instruments[m], v, label)
-		}
+func (o observer) observe(ctx context.Context, to metric.Observer) error {
+	for _, v := range scrape.Read(ctx, o.sources) {
+		label := metric.WithAttributes(attribute.String(o.sources[v.Source].Label()))
+		to.ObserveFloat64(o.instruments[v.Metric], v.Value, label)
 	}
 	return nil
 }

@@ -1,14 +1,16 @@
-// Package prommetrics exports the metrics of stores and caches to Prometheus.
+// Package prommetrics exports the metrics of stores, caches and queues to Prometheus.
 //
 //	prometheus.MustRegister(prommetrics.NewCollector(metrics.Store("sessions", s)))
 package prommetrics
 
 import (
+	"context"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/residedb/reside/store/metrics"
+	"github.com/residedb/reside/store/metrics/internal/scrape"
 )
 
 // NewCollector returns a collector that reads the sources at each scrape. A registry accepts several such
@@ -27,35 +29,31 @@ func NewCollector(sources ...metrics.Source) prometheus.Collector {
 		for _, m := range s.Metrics() {
 			descs[m] = prometheus.NewDesc(nameOf(m), m.Help, nil, prometheus.Labels{key: value})
 		}
-		c = append(c, described{s, descs})
+		c.sources, c.descs = append(c.sources, s), append(c.descs, descs)
 	}
 	return &c
 }
 
-type collector []described
-
-type described struct {
-	metrics.Source
-	descs map[metrics.Metric]*prometheus.Desc
+type collector struct {
+	sources []metrics.Source
+	descs   []map[metrics.Metric]*prometheus.Desc // parallel to sources
 }
 
 func (c collector) Describe(to chan<- *prometheus.Desc) {
-	for _, s := range c {
-		for _, d := range s.descs {
+	for _, descs := range c.descs {
+		for _, d := range descs {
 			to <- d
 		}
 	}
 }
 
 func (c collector) Collect(to chan<- prometheus.Metric) {
-	for _, s := range c {
-		for m, v := range s.Read() {
-			kind := prometheus.GaugeValue
-			if m.Kind == metrics.Counter {
-				kind = prometheus.CounterValue
-			}
-			to <- prometheus.MustNewConstMetric(s.descs[m], kind, v)
+	for _, v := range scrape.Read(context.Background(), c.sources) {
+		kind := prometheus.GaugeValue
+		if v.Metric.Kind == metrics.Counter {
+			kind = prometheus.CounterValue
 		}
+		to <- prometheus.MustNewConstMetric(c.descs[v.Source][v.Metric], kind, v.Value)
 	}
 }
 

@@ -3,6 +3,7 @@ package prommetrics
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,7 @@ func TestNamesAreConventionalAndDocumented(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
 	var page strings.Builder
-	for _, m := range append(metrics.Store("", nil).Metrics(), metrics.Cache("", nil).Metrics()...) {
+	for _, m := range slices.Concat(metrics.Store("", nil).Metrics(), metrics.Cache("", nil).Metrics(), metrics.Queue("", nil).Metrics()) {
 		require.Contains(t, string(readme), fmt.Sprintf("| `%s` | `%s` | %s |", nameOf(m), m.Name, m.Help))
 		fmt.Fprintf(&page, "# HELP %[1]s %[2]s\n# TYPE %[1]s %[3]s\n%[1]s 1\n", nameOf(m), m.Help, []string{"gauge", "counter"}[m.Kind])
 	}

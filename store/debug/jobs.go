@@ -1,0 +1,237 @@
+package debug
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
+)
+
+// The limits on the page of a queue. It reads the jobs from the first one on, so they also limit paging and searching.
+const (
+	jobsPerPage  = 25
+	maxJobsRead  = 100_000
+	maxJobBytes  = 64 << 20
+	jobsTimeout  = 5 * time.Second
+	causesSample = 5000 // dead letters whose errors are summarized
+	maxCauses    = 10
+	maxHeaders   = 16 // of one job
+)
+
+// A job is a job in any state.
+type job struct {
+	queue.Job[clipped]
+	at        time.Time // when it is due, or when it became a dead letter
+	lastError string
+	corrupt   bool
+}
+
+type jobsView struct {
+	queueRow
+	ID, State, Search string
+	States            []stateChoice
+	TimeTitle         string
+	ShowValues        bool
+	Causes            []causeRow
+	Summarized        int64 // dead letters that Causes covers
+	Jobs              []jobRow
+	Examined          int64
+	Filtered          bool
+	Exhausted         bool  // a limit has ended the reading
+	ReadErr           *text // or nil
+	All, First, Next  string
+}
+
+type stateChoice struct {
+	Name, Title, Link string
+	Jobs              int64
+}
+
+type jobRow struct {
+	ID, UniqueID, LastError text
+	Attempt                 int
+	Added, At               time.Time
+	Corrupt                 bool
+	Value                   *decoded // nil if it is hidden
+	Headers                 []header
+	MoreHeaders             int
+}
+
+type header struct{ Name, Value text }
+
+// jobs returns one page of the jobs that a queue has in one state.
+func (h *Handler) jobs(ctx context.Context, q url.Values) (*jobsView, error) {
+	id, err1 := number(q, "id", 16)
+	from, err2 := number(q, "from", 10)
+	cause, err3 := number(q, "cause", 16)
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return nil, err
+	}
+	if len(q.Get("q")) > maxPattern {
+		return nil, badParameter("q")
+	}
+	queues := h.queues.report().queues
+	i := slices.IndexFunc(queues, func(q queueState) bool { return q.id() == id })
+	if i < 0 {
+		return nil, message(http.StatusNotFound, "There is no such queue", "The tab Queues lists the known ones.")
+	}
+	v := h.newJobsView(&queues[i], q)
+	if !slices.ContainsFunc(v.States, func(s stateChoice) bool { return s.Name == v.State }) {
+		return nil, badParameter("state")
+	}
+	if v.Err != nil {
+		return v, nil
+	}
+	ctx, cancel := limitCalls(ctx, jobsTimeout)
+	defer cancel()
+	more := h.readJobs(v, jobsOf(ctx, h.queues.open(queues[i].name), v.State), from, cause)
+
+	first := v.All
+	if v.Search != "" {
+		first += "&q=" + url.QueryEscape(v.Search)
+	}
+	if cause != 0 {
+		first += "&cause=" + strconv.FormatUint(cause, 16)
+	}
+	if v.Filtered = first != v.All; from > 0 {
+		v.First = first
+	}
+	if more {
+		v.Next = first + "&from=" + strconv.FormatUint(from+jobsPerPage, 10)
+	}
+	return v, nil
+}
+
+// newJobsView returns the page of a queue without its jobs. The default state is the one that most needs attention.
+func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
+	v := &jobsView{
+		queueRow: h.queueRowOf(state), ID: strconv.FormatUint(state.id(), 16), Search: q.Get("q"),
+		ShowValues: h.opts.ShowValues,
+	}
+	link := v.Link + "&state="
+	v.States = []stateChoice{
+		{"ready", "Ready", link + "ready", v.Ready}, {"delayed", "Delayed", link + "delayed", v.Delayed},
+		{"running", "Running", link + "running", v.Running}, {"dead", "Dead", link + "dead", v.Dead},
+	}
+	v.State = v.States[max(slices.IndexFunc(v.States, func(s stateChoice) bool { return s.Jobs > 0 }), 0)].Name
+	if v.Dead > 0 {
+		v.State = "dead"
+	}
+	v.State = cmp.Or(q.Get("state"), v.State)
+	v.All = link + v.State
+	v.TimeTitle = map[string]string{"ready": "Due", "delayed": "Due", "running": "Lease ends", "dead": "Failed"}[v.State]
+	return v
+}
+
+// jobsOf returns the jobs of q in the named state. An error ends the iteration.
+func jobsOf(ctx context.Context, q *queue.Queue[clipped], state string) iter.Seq2[job, error] {
+	return func(yield func(job, error) bool) {
+		emit := func(j job, err error) bool {
+			if j.corrupt = errors.Is(err, types.ErrDecode); j.corrupt { // clipCodec itself never fails
+				err = nil
+			}
+			return yield(j, err) && err == nil
+		}
+		if state == "dead" {
+			q.Dead(ctx)(func(d queue.DeadLetter[clipped], err error) bool {
+				return emit(job{Job: d.Job, at: d.Failed, lastError: d.LastError}, err)
+			})
+			return
+		}
+		states := map[string]queue.State{"ready": queue.Ready, "delayed": queue.Delayed, "running": queue.Running}
+		q.Jobs(ctx, states[state])(func(e queue.Entry[clipped], err error) bool {
+			return emit(job{Job: e.Job, at: e.Due, lastError: e.LastError}, err)
+		})
+	}
+}
+
+// readJobs fills v with a page of the jobs that match v.Search and, unless it is 0, the ID of a cause. It skips the
+// first skip of them, and reports whether more follow.
+func (h *Handler) readJobs(v *jobsView, jobs iter.Seq2[job, error], skip, cause uint64) (more bool) {
+	summarize := v.State == "dead" && v.Search == "" && skip == 0 && cause == 0
+	causes, size := causeCounts{}, 0
+	for j, err := range jobs {
+		if err != nil {
+			why := h.storeErrorText(err)
+			v.ReadErr = &why
+			break
+		}
+		if v.Exhausted = v.Examined == maxJobsRead || size > maxJobBytes; v.Exhausted {
+			break
+		}
+		v.Examined++
+		size += j.Value.size + len(j.lastError)
+		if j = h.redact(j); summarize {
+			causes.add(j.lastError)
+		}
+		switch {
+		case !j.contains(v.Search) || cause != 0 && causeID(j.lastError) != cause:
+		case skip > 0:
+			skip--
+		case len(v.Jobs) < jobsPerPage:
+			v.Jobs = append(v.Jobs, h.jobRowOf(j))
+		default:
+			more = true
+		}
+		if more && (!summarize || v.Examined >= causesSample) {
+			break
+		}
+	}
+	if v.Exhausted = v.Exhausted && !more; summarize {
+		v.Causes, v.Summarized = causes.top(v.All), v.Examined
+	}
+	return more
+}
+
+// redact returns j without the parts that the options hide, so that a search cannot reveal them either. It does not
+// remove the headers, which are not searched.
+func (h *Handler) redact(j job) job {
+	if !h.opts.ShowKeys {
+		j.UniqueID = ""
+	}
+	if !h.opts.ShowValues {
+		j.Value, j.lastError = clipped{}, publicCause(j.lastError)
+		if j.corrupt || strings.Trim(j.ID, "0123456789abcdef") != "" { // the start of a record that is not a job's
+			j.ID = ""
+		}
+	}
+	return j
+}
+
+func (j job) contains(s string) bool {
+	return strings.Contains(j.ID, s) || strings.Contains(j.UniqueID, s) || strings.Contains(j.lastError, s) ||
+		bytes.Contains(j.Value.head, []byte(s))
+}
+
+func (h *Handler) jobRowOf(j job) jobRow {
+	row := jobRow{
+		ID: lineOf(j.ID), UniqueID: lineOf(j.UniqueID), LastError: errorLines(j.lastError), Attempt: j.Attempt,
+		Added: j.Added, At: j.at, Corrupt: j.corrupt,
+	}
+	if !h.opts.ShowValues || j.corrupt {
+		return row
+	}
+	value, headers := decode(j.Value, false), j.Headers()
+	row.Value, row.MoreHeaders = &value, max(len(headers)-maxHeaders, 0)
+	for _, name := range slices.Sorted(maps.Keys(headers))[:len(headers)-row.MoreHeaders] {
+		row.Headers = append(row.Headers, header{lineOf(name), lineOf(headers[name])})
+	}
+	return row
+}
+
+// errorLines returns the text of a job's error, which may have several lines.
+func errorLines(s string) text {
+	c := clip([]byte(s), maxElement)
+	return text{Spans: spans(c.whole(), true), Omitted: int64(c.omitted())}
+}

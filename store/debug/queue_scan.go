@@ -1,0 +1,146 @@
+package debug
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+)
+
+// The limits on the search for the keys of queues.
+const (
+	scanBudget = 100_000          // keys per step
+	scanBatch  = 1000             // keys per SCAN
+	scanRest   = time.Millisecond // the pause after a complete scan, for each key beyond the first batch
+	scanRetry  = 10 * time.Second // the shortest pause after a failed scan
+)
+
+// A queueScan searches the keyspace for queues that this process does not use. A scan takes several steps in a large
+// store, and is followed by a pause in proportion to its work. It is not safe for concurrent use.
+type queueScan struct {
+	target *command.Target
+
+	running  bool
+	db       int              // of an in-process store: the database being scanned
+	shards   []command.Remote // of a remote store: the servers that remain to be scanned
+	cursor   uint64
+	examined int64 // an estimate for a remote store
+
+	ended, resume time.Time // of the last scan
+	err           error     // of the last step
+}
+
+// step examines up to budget keys, unless the scan is pausing, and calls found with the queue of each matching key.
+func (s *queueScan) step(ctx context.Context, budget int64, found func(engine.QueueName)) {
+	if !s.running {
+		if time.Now().Before(s.resume) {
+			return
+		}
+		*s = queueScan{target: s.target, running: true, ended: s.ended}
+	}
+	batch, done := s.localBatch, false
+	if s.target.Remote != nil {
+		batch = s.remoteBatch
+	}
+	s.err = nil
+	for limit := s.examined + budget; !done && s.err == nil && s.examined < limit && ctx.Err() == nil; {
+		done, s.err = batch(ctx, found)
+	}
+	rest := time.Duration(s.examined-scanBatch) * scanRest
+	switch now := time.Now(); {
+	case s.err != nil && ctx.Err() == nil: // after a timeout, the next step continues instead
+		s.running, s.resume = false, now.Add(max(rest, scanRetry))
+	case done:
+		s.running, s.ended, s.resume = false, now, now.Add(rest)
+	}
+}
+
+func (s *queueScan) localBatch(_ context.Context, found func(engine.QueueName)) (done bool, err error) {
+	e := s.target.Engine
+	var names []engine.QueueName
+	if e.Len(s.db) == 0 {
+		s.cursor = 0
+	} else if s.cursor, err = e.PeekScan(s.db, s.cursor, func(_ uint64, ent *engine.Entry) {
+		s.examined++
+		if name, ok := parseQueueKey(s.db, ent.Key()); ok {
+			names = append(names, name)
+		}
+	}); err != nil && err != engine.ErrLeased {
+		return false, err
+	}
+	for _, name := range names {
+		found(name)
+	}
+	if s.cursor == 0 {
+		s.db++
+	}
+	return s.db == e.Databases(), nil
+}
+
+// remoteBatch sends one SCAN. Unlike Store.Scan it does not restart on a new connection, because a queue that it misses
+// is found by the next scan.
+func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName)) (done bool, err error) {
+	if s.shards == nil {
+		_, client := s.target.Client()
+		for shard, err := range client.Shards(ctx) {
+			if err != nil {
+				s.shards = nil
+				return false, err
+			}
+			s.shards = append(s.shards, shard)
+		}
+		return len(s.shards) == 0, nil
+	}
+	db := s.target.DB
+	page, err := command.ValueKeys(ctx, &command.Target{DB: db, Remote: s.shards[0]}, command.Scan, nil, command.ScanArgs{
+		DB: db, Cursor: s.cursor, Count: scanBatch, HasCount: true, Match: []byte("*" + queueMark + "*}:*"), HasMatch: true,
+	})
+	if err != nil {
+		return false, err
+	}
+	for _, key := range page.Items {
+		if name, ok := parseQueueKey(db, key); ok {
+			found(name)
+		}
+	}
+	if s.examined, s.cursor = s.examined+scanBatch, page.Cursor; s.cursor == 0 {
+		s.shards = s.shards[1:]
+	}
+	return len(s.shards) == 0, nil
+}
+
+// The format of a queue's keys; see package queue.
+const queueMark = "queue:{"
+
+var (
+	tagEscaper   = strings.NewReplacer("%", "%25", "}", "%7D")
+	tagUnescaper = strings.NewReplacer("%25", "%", "%7D", "}")
+)
+
+// parseQueueKey returns the queue to which a key of database db belongs, if it holds jobs or marks a pause.
+func parseQueueKey(db int, key []byte) (name engine.QueueName, ok bool) {
+	if len(key) > maxSearchedKey {
+		return name, false
+	}
+	end := bytes.LastIndexByte(key, '}')
+	switch string(key[max(end, 0):]) {
+	case "}:ready", "}:scheduled", "}:running", "}:dead", "}:paused":
+	default:
+		return name, false
+	}
+	from := bytes.LastIndexByte(key[:end], '}') + 1 // a tag has no closing brace
+	i := bytes.Index(key[from:end], []byte(queueMark))
+	if i < 0 {
+		return name, false
+	}
+	tag := string(key[from+i+len(queueMark) : end])
+	name = engine.QueueName{DB: db, Prefix: string(key[:from+i])}
+	if tag == "%" {
+		return name, true
+	}
+	name.Name = tagUnescaper.Replace(tag)
+	return name, tag != "" && tagEscaper.Replace(name.Name) == tag
+}

@@ -1,0 +1,181 @@
+package debug
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types/queue"
+)
+
+// The thresholds from which the state of a queue is reported as a problem.
+const (
+	minBacklogGrowth = 10               // ready jobs, since the oldest sample
+	minBacklogAge    = 10 * time.Second // of the oldest job of a growing backlog
+	maxUnservedAge   = time.Minute      // of the oldest job, while none is running
+	maxNamedQueues   = 3                // problems of one kind that name their queue
+)
+
+type queuesView struct {
+	Rows       []queueRow
+	Overflow   bool
+	HasHidden  bool   // the name of a queue is hidden
+	ScanStatus string // "" if the search has failed
+	ScanErr    text
+}
+
+type queueRow struct {
+	queue.Stats
+	Name   text
+	Prefix text
+	DB     int
+	Link   string
+	Growth string // of the ready jobs, or ""
+	Err    *text  // why the statistics are missing, or nil
+}
+
+// id identifies the queue in addresses, which keeps its name out of access logs.
+func (q *queueState) id() uint64 {
+	return engine.HashString(fmt.Sprintf("%d %q %q", q.name.DB, q.name.Prefix, q.name.Name))
+}
+
+func (q *queueState) link() string { return "?page=queue&id=" + strconv.FormatUint(q.id(), 16) }
+
+// growth returns the change in the number of ready jobs since the oldest sample, and the age of that sample.
+func (q *queueState) growth() (jobs int64, period time.Duration) {
+	if len(q.samples) == 0 {
+		return 0, 0
+	}
+	return q.stats.Ready - q.samples[0].ready, q.read.Sub(q.samples[0].at).Round(time.Second)
+}
+
+// showsName reports whether the name of q may be shown. The program's logs and spans have the names of its own queues
+// too, whereas other names were read from keys.
+func (h *Handler) showsName(q *queueState) bool { return q.used || h.opts.ShowKeys }
+
+func (h *Handler) queueName(q *queueState) string {
+	if h.showsName(q) {
+		return q.name.Name
+	}
+	return fmt.Sprintf("#%04x", q.id()&0xffff)
+}
+
+func (h *Handler) queueRowOf(q *queueState) queueRow {
+	row := queueRow{Stats: q.stats, Name: lineOf(h.queueName(q)), DB: q.name.DB, Link: q.link()}
+	if h.opts.ShowKeys {
+		row.Prefix = lineOf(q.name.Prefix)
+	}
+	if jobs, period := q.growth(); jobs != 0 && period > 0 {
+		sign := "+"
+		if jobs < 0 {
+			sign, jobs = "−", -jobs
+		}
+		row.Growth = sign + formatCount(jobs) + " in " + formatDuration(period)
+	}
+	if q.err != nil {
+		why := h.storeErrorText(q.err)
+		row.Stats, row.Growth, row.Err = queue.Stats{}, "", &why
+	}
+	return row
+}
+
+// storeErrorText is like errorText for the error of a call to the store.
+func (h *Handler) storeErrorText(err error) text {
+	var reply arg.Error
+	switch {
+	case h.opts.ShowValues:
+	case errors.Is(err, store.ErrWrongType):
+		return lineOf("Cause: a key holds a value of another type.")
+	case errors.As(err, &reply) && slices.Contains([]string{"NOPERM", "NOAUTH", "WRONGPASS"}, reply.Code):
+		return lineOf("Cause: the server denies access.")
+	}
+	return h.errorText(err)
+}
+
+func (h *Handler) queuesView(r queueReport) *queuesView {
+	v := &queuesView{Overflow: r.overflow}
+	for i := range r.queues {
+		v.Rows = append(v.Rows, h.queueRowOf(&r.queues[i]))
+		v.HasHidden = v.HasHidden || !h.showsName(&r.queues[i])
+	}
+	switch s := r.scan; {
+	case s.err != nil:
+		v.ScanErr = h.storeErrorText(s.err)
+	case s.running || s.ended.IsZero():
+		v.ScanStatus = "has examined about " + formatCount(s.examined) + " keys, and continues when you reload the page"
+	case time.Until(s.resume) < time.Second:
+		v.ScanStatus = "is complete"
+	default:
+		v.ScanStatus = "ended " + formatDuration(time.Since(s.ended).Round(time.Second)) + " ago, and is not repeated for " +
+			formatDuration(time.Until(s.resume).Round(time.Second))
+	}
+	return v
+}
+
+// queueChecks lists the problems that a queue can have. detail returns "" if q does not have the problem.
+var queueChecks = []struct {
+	title, state string
+	detail       func(q *queueState) string
+}{
+	{"A queue has dead letters", "dead", func(q *queueState) string {
+		if q.stats.Dead == 0 {
+			return ""
+		}
+		return "Jobs that are no longer retried: " + formatCount(q.stats.Dead) + "."
+	}},
+	{"A queue's backlog is growing", "ready", func(q *queueState) string {
+		jobs, period := q.growth()
+		if jobs < minBacklogGrowth || period == 0 || q.stats.OldestAge < minBacklogAge {
+			return ""
+		}
+		return backlogOf(q) + " " + formatCount(jobs) + " more are ready than " + formatDuration(period) + " ago."
+	}},
+	{"No worker is running a queue's jobs", "ready", func(q *queueState) string {
+		if q.stats.Running > 0 || q.stats.OldestAge < maxUnservedAge {
+			return ""
+		}
+		return backlogOf(q)
+	}},
+}
+
+func backlogOf(q *queueState) string {
+	s := "Ready jobs: " + formatCount(q.stats.Ready) + ". The oldest has waited " + formatDuration(q.stats.OldestAge) + "."
+	if q.stats.Paused {
+		s += " The queue is paused."
+	}
+	return s
+}
+
+// queueProblems returns the problems of the queues as of the last update.
+func (h *Handler) queueProblems() (all []problem) {
+	queues := h.queues.report().queues
+	// Keys that only look like those of a queue must not cause a permanent warning.
+	if i := slices.IndexFunc(queues, func(q queueState) bool { return q.err != nil && (q.used || !q.read.IsZero()) }); i >= 0 {
+		all = append(all, problem{Title: "A queue cannot be read", Detail: h.storeErrorText(queues[i].err), Link: "?page=queues"})
+	}
+	for _, check := range queueChecks {
+		n := 0
+		for i := range queues {
+			q := &queues[i]
+			if detail := check.detail(q); detail != "" && q.err == nil {
+				if n++; n <= maxNamedQueues {
+					name := h.queueName(q)
+					p := warning(check.title, "Queue "+name[:min(len(name), maxListedKey)]+". "+detail)
+					p.Link = q.link() + "&state=" + check.state
+					all = append(all, p)
+				}
+			}
+		}
+		if n > maxNamedQueues {
+			p := warning(check.title, fmt.Sprintf("Other queues with this problem: %d.", n-maxNamedQueues))
+			p.Link = "?page=queues"
+			all = append(all, p)
+		}
+	}
+	return all
+}
