@@ -126,7 +126,7 @@ func (q *Queue[T]) checkSize(size int) error {
 
 // addJob adds a job through db, which is the queue's store or a transaction on it.
 func (q *Queue[T]) addJob(ctx context.Context, db store.DB, v T, o JobOptions) (id string, err error) {
-	j, err := q.prepare(v, o)
+	j, err := q.prepareTraced(ctx, v, o)
 	if err != nil {
 		return "", q.wrap("add", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
@@ -90,7 +91,7 @@ func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
 	q.register()
 	timer := alarm{clock: q.eng.Clock(), rang: make(chan struct{}, 1)}
 	defer timer.stop()
-	callCtx := command.WithRetryLimit(ctx, func(d time.Duration) bool { return d > retryLimit })
+	callCtx := command.WithRetryLimit(tracing.Background(ctx), func(d time.Duration) bool { return d > retryLimit })
 	for failures := 0; ; {
 		began := timer.clock.Now()
 		wait, err := q.addIfDue(callCtx, s.Name, next, job)

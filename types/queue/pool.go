@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -29,6 +30,7 @@ type lease struct {
 	cancel    context.CancelCauseFunc // cancels the handler
 	timer     store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
 	undecoded bool                    // the handler was not called, because the value cannot be decoded
+	span      tracing.Span            // of the attempt; nil unless the store has a tracer
 }
 
 // A pool is the state of one call of Run. One goroutine owns it and makes all calls to the store, so that the
@@ -104,7 +106,7 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 			l.stopTimer()
 		}
 	}()
-	p.callCtx = command.WithRetryLimit(p.callCtx, func(d time.Duration) bool { return d > retryLimit })
+	p.callCtx = command.WithRetryLimit(tracing.Background(p.callCtx), func(d time.Duration) bool { return d > retryLimit })
 	p.idleCtx, cancelIdle = context.WithCancelCause(p.callCtx)
 	p.cancelAfter(p.stopCtx, idleTimeout, cancelIdle)
 	p.cancelAfter(p.stopCtx, p.q.opts.ShutdownTimeout, cancelWork)

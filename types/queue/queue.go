@@ -71,13 +71,14 @@ func backoff(n int, first, limit time.Duration) time.Duration {
 
 // A Queue is a handle for a queue of jobs with values of type T. It is safe for concurrent use.
 type Queue[T any] struct {
-	store *store.Store
-	eng   *engine.Engine
-	db    int
-	name  string
-	keys  []string // the KEYS of the scripts
-	codec types.Codec[T]
-	opts  Options
+	store  *store.Store
+	eng    *engine.Engine
+	client *engine.Engine // has the tracer and the list of queues; both stores of a cluster node share it
+	db     int
+	name   string
+	keys   []string // the KEYS of the scripts
+	codec  types.Codec[T]
+	opts   Options
 
 	shared *atomic.Pointer[engine.QueueCounts] // holds nil until the queue is first used
 }
@@ -106,9 +107,10 @@ func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *
 	for i, suffix := range keySuffixes {
 		keys[i] = p + suffix
 	}
+	client, _ := bridge.Target(s).Client()
 	return &Queue[T]{
 		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, codec: c, opts: o,
-		shared: new(atomic.Pointer[engine.QueueCounts]),
+		client: client, shared: new(atomic.Pointer[engine.QueueCounts]),
 	}
 }
 

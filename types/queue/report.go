@@ -31,7 +31,7 @@ func (q *Queue[T]) Counts() Counts {
 func (q *Queue[T]) counts() *engine.QueueCounts {
 	c := q.shared.Load()
 	if c == nil {
-		c = q.eng.AddQueue(engine.QueueName{DB: q.db, Prefix: q.opts.Prefix, Name: q.name})
+		c = q.client.AddQueue(engine.QueueName{DB: q.db, Prefix: q.opts.Prefix, Name: q.name})
 		q.shared.Store(c)
 	}
 	return c

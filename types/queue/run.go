@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/tracing"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -45,7 +46,7 @@ func (q *Queue[T]) Run(ctx context.Context, workers int, handler func(context.Co
 	}
 	q.register()
 	p := newPool(q, workers, handler)
-	listenCtx, stopListening := context.WithCancel(ctx)
+	listenCtx, stopListening := context.WithCancel(tracing.Background(ctx))
 	var background sync.WaitGroup
 	background.Go(q.eng.Contained("queue subscription", func() { p.listen(listenCtx) }))
 	background.Go(q.eng.Contained("queue retention", func() { p.sweep(listenCtx) }))

@@ -45,6 +45,7 @@ func (p *pool[T]) dispatch(task func()) {
 
 // work runs one attempt of a job and passes its result to the pool.
 func (p *pool[T]) work(ctx context.Context, l *lease) {
+	ctx = p.q.startSpan(ctx, l)
 	err, returned := errGoexit, func() bool { return true }
 	defer func() {
 		if v := recover(); v != nil {
@@ -79,7 +80,8 @@ func (p *pool[T]) settle(l *lease, decide func() result) {
 		if v := recover(); v != nil {
 			res = p.q.failed(l, p.q.recovered(l.id, v), defaultBackoff)
 		}
-		p.finished <- res
+		defer func() { p.finished <- res }() // even if the tracer panics
+		l.endSpan(res.err)
 	}()
 	res = decide()
 }

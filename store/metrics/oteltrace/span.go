@@ -19,6 +19,8 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/types"
+	"github.com/residedb/reside/types/queue"
 )
 
 // span implements [tracing.Span].
@@ -57,6 +59,8 @@ var knownErrors = []struct {
 	name string
 }{
 	{tracing.ErrPanic, "panic"},
+	{queue.ErrTimeout, "queue.ErrTimeout"},
+	{types.ErrDecode, "types.ErrDecode"},
 	{command.ErrUnknown, "remote.ErrUnknown"},
 	{sharding.ErrUnavailable, "cluster.ErrUnavailable"},
 	{context.DeadlineExceeded, "context.DeadlineExceeded"},
