@@ -122,7 +122,7 @@ func (h *Handler) fill(ctx context.Context, p *page, q url.Values) (err error) {
 		return h.fillRemote(ctx, p, q, forQueues)
 	}
 	s := h.readStatus()
-	p.Problems = h.problems(s)
+	p.Problems = append(h.problems(s), h.queueProblems()...)
 	switch p.Name {
 	case "overview":
 		p.Overview, p.Refresh = h.overview(s), q.Has("refresh")

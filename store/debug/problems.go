@@ -33,8 +33,7 @@ type problem struct {
 
 // problems returns the problems in s, the severe ones first.
 func (h *Handler) problems(s *status) []problem {
-	all := slices.Concat(h.diskProblems(s), h.replicationProblems(s.link), memoryProblems(s), usageProblems(s),
-		h.queueProblems())
+	all := slices.Concat(h.diskProblems(s), h.replicationProblems(s.link), memoryProblems(s), usageProblems(s))
 	severe := slices.DeleteFunc(slices.Clone(all), func(p problem) bool { return !p.Severe })
 	return append(severe, slices.DeleteFunc(all, func(p problem) bool { return p.Severe })...)
 }

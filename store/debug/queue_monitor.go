@@ -105,7 +105,8 @@ func (m *queueMonitor) update(ctx context.Context, scan bool) {
 		}
 		return
 	}
-	for _, name := range bridge.Engine(m.store).Queues() {
+	client, _ := bridge.Target(m.store).Client()
+	for _, name := range client.Queues() {
 		m.add(name, true)
 	}
 	if scan {

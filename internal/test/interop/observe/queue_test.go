@@ -130,7 +130,8 @@ func TestOutageDoesNotBlockScrapeOrPage(t *testing.T) {
 				s := connect(t, fake, remote.Options{})
 				var sources []metrics.Source
 				for i := range 20 {
-					sources = append(sources, metrics.Queue(fmt.Sprint(i), queue.New[int](s, fmt.Sprint(i), queue.Options{})))
+					q := queue.New[int](s, fmt.Sprint(i), queue.Options{})
+					sources = append(sources, metrics.Queue(fmt.Sprint(i), q))
 				}
 				registry, reader := prometheus.NewRegistry(), sdkmetric.NewManualReader()
 				registry.MustRegister(prommetrics.NewCollector(sources...))
