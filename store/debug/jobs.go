@@ -60,6 +60,7 @@ type stateChoice struct {
 
 type jobRow struct {
 	ID, UniqueID, LastError text
+	ErrorRest               text // the lines of the last error after the first, such as a stack trace
 	Attempt                 int
 	Added, At               time.Time
 	Corrupt                 bool
@@ -215,9 +216,10 @@ func (j job) contains(s string) bool {
 }
 
 func (h *Handler) jobRowOf(j job) jobRow {
+	first, rest, _ := strings.Cut(j.lastError, "\n")
 	row := jobRow{
-		ID: lineOf(j.ID), UniqueID: lineOf(j.UniqueID), LastError: errorLines(j.lastError), Attempt: j.Attempt,
-		Added: j.Added, At: j.at, Corrupt: j.corrupt,
+		ID: lineOf(j.ID), UniqueID: lineOf(j.UniqueID), LastError: errorLines(first), ErrorRest: errorLines(rest),
+		Attempt: j.Attempt, Added: j.Added, At: j.at, Corrupt: j.corrupt,
 	}
 	if !h.opts.ShowValues || j.corrupt {
 		return row
@@ -232,6 +234,6 @@ func (h *Handler) jobRowOf(j job) jobRow {
 
 // errorLines returns the text of a job's error, which may have several lines.
 func errorLines(s string) text {
-	c := clip([]byte(s), maxElement)
+	c := clip([]byte(strings.ReplaceAll(strings.Trim(s, "\n"), "\t", "  ")), maxElement)
 	return text{Spans: spans(c.whole(), true), Omitted: int64(c.omitted())}
 }

@@ -74,7 +74,7 @@ func TestQueuePagesShowEachState(t *testing.T) {
 			case "retry":
 				return errors.New("try later")
 			}
-			return queue.Permanent(errors.New("no such mailbox"))
+			return queue.Permanent(errors.New("no such mailbox\n\tsend.go:7"))
 		})
 		time.Sleep(time.Second)
 		require.NoError(t, q.Pause(ctx))
@@ -83,7 +83,7 @@ func TestQueuePagesShowEachState(t *testing.T) {
 
 		require.Contains(t, plain(get(t, h, "?page=queues")), "emails paused 0 1 – 2 s 1 1 1")
 		for state, want := range map[string]string{
-			"": dead + ` unique: order-1 1 Jan 1 00:00:00 Jan 1 00:00:00 no such mailbox ` +
+			"": dead + ` unique: order-1 1 Jan 1 00:00:00 Jan 1 00:00:00 no such mailbox More send.go:7 ` +
 				`{ "To": "dead@example.com", "Order": 1 } request: r-17`,
 			"ready":   ready + ` 1 Jan 1 00:00:01 Jan 1 00:00:01 – { "To": "waits", "Order": 4 }`,
 			"delayed": retried + ` 2 Jan 1 00:00:00 Jan 1 01:00:00 try later { "To": "retry", "Order": 2 }`,
