@@ -63,7 +63,7 @@ func Relay(s *Store) *repl.Node { return s.repl }
 //
 // Deprecated: It is for Reside's own packages, not for programs.
 func Far(far command.Remote, copies *engine.Engine, db int) *Store {
-	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases(), Clock: copies.Clock()})
+	e := engine.New(engine.Options{Stripes: 1, Databases: copies.Databases(), Clock: copies.Clock(), Log: copies.Log()})
 	s := newStore(e, nil, replicate.Backlog{})
 	e.Disable(ErrRemote)
 	s.tgt = &command.Target{Engine: copies, DB: db, Remote: far}

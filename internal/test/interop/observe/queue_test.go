@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"html"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -88,6 +89,14 @@ func TestPageExplainsDeadLetterOfAnotherProcess(t *testing.T) {
 		require.Contains(t, newPage(t, c.Node(0).Local(), debug.Options{})(""), "Queue emails.",
 			"the two stores of a node share the names of their queues")
 	})
+}
+
+func TestDeadLetterReachesLoggerOfRemoteStore(t *testing.T) {
+	var log strings.Builder
+	s := connect(t, redistest.New(t, redistest.Options{}), remote.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	t.Run("worker", func(t *testing.T) { checkDeadLetter(t, s, s) })
+	require.NoError(t, s.Close())
+	require.Contains(t, log.String(), "queue=emails")
 }
 
 func TestPageScansServerOnlyDuringVisits(t *testing.T) {
