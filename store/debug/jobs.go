@@ -131,7 +131,7 @@ func (h *Handler) newJobsView(state *queueState, q url.Values) *jobsView {
 	}
 	v.State = cmp.Or(q.Get("state"), v.State)
 	v.All = link + v.State
-	v.TimeTitle = map[string]string{"ready": "Due", "delayed": "Due", "running": "Lease ends", "dead": "Failed"}[v.State]
+	v.TimeTitle = cmp.Or(map[string]string{"running": "Lease ends", "dead": "Failed"}[v.State], "Due")
 	return v
 }
 

@@ -58,6 +58,19 @@ func (s *queueScan) step(ctx context.Context, budget int64, found func(engine.Qu
 	}
 }
 
+// status describes the progress of the scan, as the predicate of a sentence.
+func (s *queueScan) status() string {
+	rest := time.Until(s.resume)
+	switch {
+	case s.running || s.ended.IsZero():
+		return "has examined about " + formatCount(s.examined) + " keys, and continues when you reload the page"
+	case rest < time.Second:
+		return "is complete"
+	}
+	return "ended " + formatDuration(time.Since(s.ended).Round(time.Second)) + " ago, and is not repeated for " +
+		formatDuration(rest.Round(time.Second))
+}
+
 func (s *queueScan) localBatch(_ context.Context, found func(engine.QueueName)) (done bool, err error) {
 	e := s.target.Engine
 	var names []engine.QueueName
@@ -94,9 +107,10 @@ func (s *queueScan) remoteBatch(ctx context.Context, found func(engine.QueueName
 		}
 		return len(s.shards) == 0, nil
 	}
-	db := s.target.DB
-	page, err := command.ValueKeys(ctx, &command.Target{DB: db, Remote: s.shards[0]}, command.Scan, nil, command.ScanArgs{
-		DB: db, Cursor: s.cursor, Count: scanBatch, HasCount: true, Match: []byte("*" + queueMark + "*}:*"), HasMatch: true,
+	db, pattern := s.target.DB, []byte("*"+queueMark+"*}:*")
+	at := &command.Target{DB: db, Remote: s.shards[0]}
+	page, err := command.ValueKeys(ctx, at, command.Scan, nil, command.ScanArgs{
+		DB: db, Cursor: s.cursor, Count: scanBatch, HasCount: true, Match: pattern, HasMatch: true,
 	})
 	if err != nil {
 		return false, err

@@ -103,16 +103,10 @@ func (h *Handler) queuesView(r queueReport) *queuesView {
 		v.Rows = append(v.Rows, h.queueRowOf(&r.queues[i]))
 		v.HasHidden = v.HasHidden || !h.showsName(&r.queues[i])
 	}
-	switch s := r.scan; {
-	case s.err != nil:
-		v.ScanErr = h.storeErrorText(s.err)
-	case s.running || s.ended.IsZero():
-		v.ScanStatus = "has examined about " + formatCount(s.examined) + " keys, and continues when you reload the page"
-	case time.Until(s.resume) < time.Second:
-		v.ScanStatus = "is complete"
-	default:
-		v.ScanStatus = "ended " + formatDuration(time.Since(s.ended).Round(time.Second)) + " ago, and is not repeated for " +
-			formatDuration(time.Until(s.resume).Round(time.Second))
+	if r.scan.err != nil {
+		v.ScanErr = h.storeErrorText(r.scan.err)
+	} else {
+		v.ScanStatus = r.scan.status()
 	}
 	return v
 }
@@ -144,7 +138,8 @@ var queueChecks = []struct {
 }
 
 func backlogOf(q *queueState) string {
-	s := "Ready jobs: " + formatCount(q.stats.Ready) + ". The oldest has waited " + formatDuration(q.stats.OldestAge) + "."
+	s := fmt.Sprintf("Ready jobs: %s. The oldest has waited %s.",
+		formatCount(q.stats.Ready), formatDuration(q.stats.OldestAge))
 	if q.stats.Paused {
 		s += " The queue is paused."
 	}
@@ -155,8 +150,10 @@ func backlogOf(q *queueState) string {
 func (h *Handler) queueProblems() (all []problem) {
 	queues := h.queues.report().queues
 	// Keys that only look like those of a queue must not cause a permanent warning.
-	if i := slices.IndexFunc(queues, func(q queueState) bool { return q.err != nil && (q.used || !q.read.IsZero()) }); i >= 0 {
-		all = append(all, problem{Title: "A queue cannot be read", Detail: h.storeErrorText(queues[i].err), Link: "?page=queues"})
+	failed := func(q queueState) bool { return q.err != nil && (q.used || !q.read.IsZero()) }
+	if i := slices.IndexFunc(queues, failed); i >= 0 {
+		why := h.storeErrorText(queues[i].err)
+		all = append(all, problem{Title: "A queue cannot be read", Detail: why, Link: "?page=queues"})
 	}
 	for _, check := range queueChecks {
 		n := 0

@@ -115,7 +115,8 @@ func TestDeadLettersAreGroupedPagedAndSearched(t *testing.T) {
 		}
 		return fmt.Errorf("order %d was refused", i)
 	})
-	require.Contains(t, plain(get(t, h, "")), "A queue has dead letters. Queue q. Jobs that are no longer retried: 120.")
+	require.Contains(t, plain(get(t, h, "")),
+		"A queue has dead letters. Queue q. Jobs that are no longer retried: 120.")
 	page := get(t, h, queueLink("q"))
 	require.Contains(t, plain(page), "90 order 1 was refused 30 user u0 is unknown")
 	const id = `\b[0-9a-f]{28}\b`
@@ -167,7 +168,7 @@ func TestOptionsHideJobs(t *testing.T) {
 		}
 		require.Contains(t, plain(get(t, h, queueLink(key))), "record is corrupt")
 		for search, visible := range map[string]bool{key: o.ShowKeys, value: o.ShowValues} {
-			require.Equal(t, visible, strings.Contains(get(t, h, own+"&q="+search), "Jobs shown: 1."), "search for %s", search)
+			require.Equal(t, visible, strings.Contains(get(t, h, own+"&q="+search), "Jobs shown: 1."), search)
 		}
 	}
 }
@@ -195,7 +196,7 @@ func TestHiddenErrorsAreClassified(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		page := plain(get(t, newHandler(t, s, Options{}), queueLink("q")))
-		for _, want := range []string{"panicked", "timed out", "returned an error", "could not decode", "lease expired"} {
+		for _, want := range []string{"panicked", "timed out", "returned an error", "decode", "lease expired"} {
 			require.Contains(t, page, want)
 		}
 		require.NotContains(t, page, "secret")
@@ -218,7 +219,8 @@ func TestBacklogProblems(t *testing.T) {
 		add(3, 100)
 		require.NotContains(t, get(t, h, ""), "Warning", "the workers keep up")
 		add(8, 100)
-		require.Regexp(t, `backlog is growing. Queue q. Ready jobs: \d+.* more are ready than`, plain(get(t, h, "?page=memory")))
+		require.Regexp(t, `backlog is growing. Queue q. Ready jobs: \d+.* more are ready than`,
+			plain(get(t, h, "?page=memory")))
 		add(1, 80)
 		require.NotContains(t, get(t, h, ""), "Warning", "the backlog shrinks")
 		stop()

@@ -19,7 +19,8 @@ func TestQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		s, _ := newStore(t, store.Options{})
-		q := queue.New[string](s, "q", queue.Options{Timeout: time.Second, Backoff: func(int) time.Duration { return time.Hour }})
+		backoff := func(int) time.Duration { return time.Hour }
+		q := queue.New[string](s, "q", queue.Options{Timeout: time.Second, Backoff: backoff})
 		add := func(values ...string) {
 			for _, v := range values {
 				_, err := q.Add(ctx, v)
@@ -41,9 +42,9 @@ func TestQueue(t *testing.T) {
 		add("ok", "ok", "ok", "ok")
 		time.Sleep(7 * time.Second)
 		require.Equal(t, values{
-			"queue.up": 1, "queue.ready_jobs": 4, "queue.delayed_jobs": 3, "queue.running_jobs": 0, "queue.dead_letters": 2,
-			"queue.oldest_age": 7, "queue.paused": 1, "queue.successes": 5, "queue.failures": 5, "queue.timeouts": 1,
-			"queue.dead_lettered": 2, "queue.store_errors": 0,
+			"queue.up": 1, "queue.ready_jobs": 4, "queue.delayed_jobs": 3, "queue.running_jobs": 0,
+			"queue.dead_letters": 2, "queue.oldest_age": 7, "queue.paused": 1, "queue.successes": 5,
+			"queue.failures": 5, "queue.timeouts": 1, "queue.dead_lettered": 2, "queue.store_errors": 0,
 		}, read(metrics.Queue("q", q)))
 	})
 	require.ErrorContains(t, metrics.Check(metrics.Queue("q", (*queue.Queue[int])(nil))), `the queue "q" is nil`)

@@ -25,6 +25,8 @@ func clockExceptions() map[string]string {
 		"internal/engine/engine.go":               "the default seed of a stripe's random source",
 		"internal/engine/observe.go":              "how long a call has taken, for diagnostics",
 		"store/debug/history.go":                  "the time axis of the plots",
+		"store/debug/queue_monitor.go":            "the times of the samples of a backlog",
+		"store/debug/queue_scan.go":               "the pause between scans, which limits real work",
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 

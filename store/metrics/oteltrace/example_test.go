@@ -17,7 +17,7 @@ func ExampleInstrument() {
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSyncer(spans))
 
 	s := store.New(store.Options{})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	oteltrace.Instrument(s, oteltrace.Options{TracerProvider: provider})
 
 	err := s.Update(context.Background(), func(ctx context.Context, tx *store.Tx) error {

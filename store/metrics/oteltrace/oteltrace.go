@@ -53,7 +53,8 @@ func Instrument(s *store.Store, o Options) {
 		o.TracerProvider = otel.GetTracerProvider()
 	}
 	if o.Propagator == nil {
-		o.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, otel.GetTextMapPropagator())
+		global := otel.GetTextMapPropagator()
+		o.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, global)
 	}
 	client, remote := bridge.Target(s).Client()
 	t := &tracer{spans: o.TracerProvider.Tracer(scopeName), propagator: o.Propagator}

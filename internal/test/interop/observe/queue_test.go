@@ -34,13 +34,13 @@ import (
 	"github.com/residedb/reside/types/queue"
 )
 
-// work runs handler on q until the test ends.
-func work[T any](ctx context.Context, t *testing.T, q *queue.Queue[T], handler func(context.Context, queue.Job[T]) error) {
+// work runs the handler f on q until the test ends.
+func work[T any](ctx context.Context, t *testing.T, q *queue.Queue[T], f func(context.Context, queue.Job[T]) error) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = q.Run(ctx, 1, handler)
+		_ = q.Run(ctx, 1, f)
 	}()
 	t.Cleanup(func() { cancel(); <-done })
 }
@@ -93,7 +93,8 @@ func TestPageExplainsDeadLetterOfAnotherProcess(t *testing.T) {
 
 func TestDeadLetterReachesLoggerOfRemoteStore(t *testing.T) {
 	var log strings.Builder
-	s := connect(t, redistest.New(t, redistest.Options{}), remote.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	logger := slog.New(slog.NewTextHandler(&log, nil))
+	s := connect(t, redistest.New(t, redistest.Options{}), remote.Options{Logger: logger})
 	t.Run("worker", func(t *testing.T) { checkDeadLetter(t, s, s) })
 	require.NoError(t, s.Close())
 	require.Contains(t, log.String(), "queue=emails")

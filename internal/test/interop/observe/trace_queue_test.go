@@ -45,7 +45,8 @@ func TestAttemptsAreLinkedToRequest(t *testing.T) {
 		eventually(t, func() bool { return len(r.named("process emails")) == 6 })
 
 		want := map[any]trace.SpanID{
-			direct: trace.SpanContextFromContext(ctx).SpanID(), inTx: r.named("reside.Update")[0].SpanContext().SpanID(),
+			direct: trace.SpanContextFromContext(ctx).SpanID(),
+			inTx:   r.named("reside.Update")[0].SpanContext().SpanID(),
 		}
 		for _, span := range r.named("process emails") {
 			a := attributes(span)

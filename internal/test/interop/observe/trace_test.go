@@ -35,12 +35,14 @@ func TestCallSpans(t *testing.T) {
 		_, err = script.New[int](`return redis.error_reply(ARGV[1] .. ' x')`).Run(ctx, s, []string{secret}, secret)
 		require.ErrorContains(t, err, secret)
 		require.Equal(t, []string{
-			"request > SET", "request > GET", "request > RENAME", "request > LLEN: WRONGTYPE", "request > EVAL: arg.Error",
+			"request > SET", "request > GET", "request > RENAME", "request > LLEN: WRONGTYPE",
+			"request > EVAL: arg.Error",
 		}, r.tree())
 
 		set := r.named("SET")[0]
 		require.Equal(t, trace.SpanKindClient, set.SpanKind())
-		require.Subset(t, attributes(set), attrs{"db.system.name": "redis", "db.operation.name": "SET", "db.namespace": "0"})
+		require.Subset(t, attributes(set),
+			attrs{"db.system.name": "redis", "db.operation.name": "SET", "db.namespace": "0"})
 		require.NotEmpty(t, attributes(set)["server.address"])
 		require.NotZero(t, attributes(set)["server.port"])
 		require.Equal(t, "WRONGTYPE", attributes(r.named("LLEN")[0])["db.response.status_code"])
@@ -73,7 +75,8 @@ func TestLocalStoreOfNodeTracesOnlyRemoteCalls(t *testing.T) {
 }
 
 func TestNearCacheTracesOnlyMisses(t *testing.T) {
-	s := connect(t, redistest.New(t, redistest.Options{}), remote.Options{Near: remote.Near{Patterns: []string{"*"}, MaxStale: time.Hour}})
+	near := remote.Near{Patterns: []string{"*"}, MaxStale: time.Hour}
+	s := connect(t, redistest.New(t, redistest.Options{}), remote.Options{Near: near})
 	ctx, r := record(t, s)
 	for range 3 {
 		_, _, err := types.NewString[int](s, secret).Get(ctx)
