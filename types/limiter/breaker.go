@@ -42,7 +42,8 @@ func (b *breaker) reset() {
 	}
 }
 
-// allowWithin is Allow with a timeout. It reports whether the call was a slow failure, and otherwise closes the breaker.
+// allowWithin is Allow with a timeout. It reports whether the call was a slow failure, and otherwise closes the
+// breaker.
 func (l *Limiter) allowWithin(ctx context.Context, key string, timeout time.Duration) (r Result, slow bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"context"
-	"time"
 
 	"github.com/residedb/reside/internal/cluster"
 	"github.com/residedb/reside/store/script"
@@ -116,15 +115,15 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) error {
 	return err
 }
 
-// claim reserves n tokens that canceled waiters have returned, if they are available earlier than those of r. If r was
-// denied, they must also be available within maxDelay. The result is not granted if there are no such tokens.
-func (l *Limiter) claim(ctx context.Context, key string, n int, r reservation, maxDelay time.Duration) (reservation, error) {
-	cost, slack, latest := l.interval.times(n), l.interval.times(l.burst-n), r.before.full()
+// claim reserves tokens that canceled waiters have returned, if they are available earlier than those of r. If r was
+// denied, they must also be available within w.maxDelay. The result is not granted if there are no such tokens.
+func (w waiter) claim(ctx context.Context, r reservation) (reservation, error) {
+	cost, slack, latest := w.interval.times(w.n), w.interval.times(w.burst-w.n), r.before.full()
 	if !r.granted {
-		latest = r.before.at + slack.micros + maxDelay.Microseconds()
+		latest = r.before.at + slack.micros + w.maxDelay.Microseconds()
 	}
-	args := pack(nil, cost.micros, cost.frac, int64(l.interval.denom), latest)
-	reply, err := claimScript.Run(ctx, l.store, l.gapKeys(key), args)
+	args := pack(nil, cost.micros, cost.frac, int64(w.interval.denom), latest)
+	reply, err := claimScript.Run(ctx, w.store, w.gapKeys(w.key), args)
 	if err != nil || reply == "" {
 		return reservation{}, err
 	}
@@ -132,6 +131,6 @@ func (l *Limiter) claim(ctx context.Context, key string, n int, r reservation, m
 	if !ok {
 		return reservation{}, types.ErrDecode
 	}
-	before := state{after.at, l.interval.subtract(after.debt, cost)}
+	before := state{after.at, w.interval.subtract(after.debt, cost)}
 	return reservation{true, before.debt.minus(slack), before, after}, nil
 }

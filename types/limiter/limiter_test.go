@@ -223,7 +223,8 @@ func TestWaitWithTestClockIgnoresDeadline(t *testing.T) {
 }
 
 func TestLimitInKeyStartsNewBucket(t *testing.T) {
-	daily, s := newLimiter(t, redistest.NewClock(time.Time{}), limiter.Limit{Rate: 1000, Per: 24 * time.Hour, InKey: true})
+	clock := redistest.NewClock(time.Time{})
+	daily, s := newLimiter(t, clock, limiter.Limit{Rate: 1000, Per: 24 * time.Hour, InKey: true})
 	allow(t, daily, 500)
 	raised, err := limiter.New(s, "rate:", limiter.Limit{Rate: 1000, Per: time.Minute, Burst: 50, InKey: true})
 	require.NoError(t, err)

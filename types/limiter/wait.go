@@ -149,7 +149,7 @@ func (w waiter) request(ctx context.Context, current *reservation) (reservation,
 // send is the part of request that calls the store.
 func (w waiter) send(ctx context.Context, current *reservation) (reservation, error) {
 	if current != nil {
-		return w.claim(ctx, w.key, w.n, *current, w.maxDelay)
+		return w.claim(ctx, *current)
 	}
 	r, err := w.reserve(ctx, w.key, w.n, w.maxDelay)
 	if err != nil && r.granted {

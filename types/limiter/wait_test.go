@@ -36,7 +36,9 @@ func requireKeys(t *testing.T, s *store.Store, want int) {
 }
 
 func TestCanceledWaitersFreeTheKeyInAnyOrder(t *testing.T) {
-	for _, limit := range []limiter.Limit{{Rate: 1}, {Rate: 7, Burst: 3}, {Rate: 3001, Per: time.Millisecond, Burst: 1}} {
+	for _, limit := range []limiter.Limit{
+		{Rate: 1}, {Rate: 7, Burst: 3}, {Rate: 3001, Per: time.Millisecond, Burst: 1},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, s := newLimiter(t, nil, limit)
 			before := allow(t, l, max(limit.Burst, 1))

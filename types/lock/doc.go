@@ -31,8 +31,8 @@
 // the key early:
 //
 //   - Eviction. The key has a TTL, so every policy except noeviction can evict it, including the volatile policies.
-//     The store's logger gets one warning if that is possible. In Reside, store.Options.NoEvict protects keys by name:
-//     list the lock's key and reside:lock:*.
+//     The store's logger gets one warning if that is possible. In Reside, store.Options.NoEvict protects a lock's key,
+//     and the counters are always protected.
 //   - Failover. Replication is asynchronous, so the promoted replica may lack the key or its last renewal. Setting
 //     remote.Options.Wait to the number of replicas prevents that, at the cost of a second round trip.
 //   - A restart that loses recent writes, FLUSHALL, and a client that deletes or overwrites the key.
@@ -48,7 +48,7 @@
 //	reside:lock:{<n>}:waiting:<key>    exists while the lock has waiters; it has a TTL, as have the next two
 //	reside:lock:{<n>}:queue:<key>      the waiting processes, in order
 //	reside:lock:{<n>}:turn:<key>       the time since which the first of them could have taken the lock
-//	reside:lock:floor:<0 to 15>        the last fencing token of 1,024 slots, only in a local store
+//	reside:lock:{floor<m>}:token       the last fencing token of every 16th slot, only in a local store
 //
 // The hash tag n is the smallest positive number in the same cluster slot as the key. The release of a lock that has
 // waiters is published on the channel reside:lock:released. [Options.Prefix] precedes all of these names. Waiters poll

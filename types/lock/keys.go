@@ -23,14 +23,14 @@ func newNames(prefix, key string) names {
 	slot := cluster.KeySlot([]byte(n.key))
 	var buf [10]byte
 	tag, floor := string(strconv.AppendInt(buf[:0], int64(cluster.Tag(slot)), 10)), strconv.Itoa(slot%floors)
-	all := prefix + "reside:lock:{" + tag + "}:token" + prefix + "reside:lock:floor:" + floor + // one allocation
+	all := prefix + "reside:lock:{" + tag + "}:token" + prefix + "reside:lock:{floor" + floor + "}:token" + // one allocation
 		prefix + "reside:lock:{" + tag + "}:waiting:" + key + prefix + "reside:lock:{" + tag + "}:queue:" + key
 	next := func(size int) (name string) {
 		name, all = all[:len(prefix)+size], all[len(prefix)+size:]
 		return name
 	}
 	n.counter = next(len("reside:lock:{}:token") + len(tag))
-	n.floor = next(len("reside:lock:floor:") + len(floor))
+	n.floor = next(len("reside:lock:{floor}:token") + len(floor))
 	n.waiting = next(len("reside:lock:{}:waiting:") + len(tag) + len(key))
 	n.queue = all
 	return n

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/cluster"
+	"github.com/residedb/reside/internal/engine"
 )
 
 func TestSlotKeysAreInTheKeysSlot(t *testing.T) {
@@ -42,9 +43,13 @@ func TestSlotKeyNames(t *testing.T) {
 	for _, p := range []string{"", "shop:"} {
 		n := newNames(p, "job:{7}")
 		require.Equal(t, names{
-			prefix: p, key: p + "job:{7}", counter: p + "reside:lock:{7}:token", floor: p + "reside:lock:floor:4",
+			prefix: p, key: p + "job:{7}", counter: p + "reside:lock:{7}:token",
+			floor:   p + "reside:lock:{floor4}:token",
 			waiting: p + "reside:lock:{7}:waiting:job:{7}", queue: p + "reside:lock:{7}:queue:job:{7}",
 		}, n)
 		require.Equal(t, p+"reside:lock:{7}:turn:job:{7}", n.turn())
+		for _, name := range []string{n.counter, n.floor} {
+			require.True(t, new(engine.Config).Protects([]byte(name)), "expected %s not to be evictable", name)
+		}
 	}
 }

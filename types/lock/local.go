@@ -23,7 +23,7 @@ var errUnusual = errors.New("lock: unusual case")
 func (l *Lock) takeLocally(ctx context.Context, value string, yield bool) (token int64, ok bool, err error) {
 	const needs = runner.Writes | runner.Grows
 	if l.remote || len(l.waiting) > engine.MaxString || runner.Admit(ctx, l.eng, needs) != nil {
-		return 0, false, nil
+		return 0, false, nil //nolint:nilerr // the script reports the error
 	}
 	db, call := bridge.Target(l.store).DB, l.eng.StartCall()
 	key := func(name string) engine.Key { return engine.StringKey(name).In(db) }
@@ -44,7 +44,7 @@ func (l *Lock) takeLocally(ctx context.Context, value string, yield bool) (token
 		return tx.PutString(keys[0], []byte(value), tx.Now()+l.ttl.Milliseconds())
 	})
 	if err != nil {
-		return 0, false, nil
+		return 0, false, nil //nolint:nilerr // as above
 	}
 	return token, true, l.eng.FinishFastWrite(ctx, call, &keys[0], m)
 }

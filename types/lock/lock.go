@@ -81,10 +81,10 @@ func (l *Lock) Try(ctx context.Context) (lease *Lease, ok bool, err error) {
 // Wait is like [Lock.Try], but if the lock is held, it waits until it acquires the lock, ctx is done or the store
 // returns an error.
 //
-// Waiters in all processes get the lock in order of arrival. If a process does not take its turn, because it has crashed
-// or is disconnected, the others proceed after half a second plus two of its poll intervals, and at most five seconds.
-// Of the waiters that use the same store value, only the first sends requests. They share one subscription with the
-// waiters for all other locks.
+// Waiters in all processes get the lock in order of arrival. If a process does not take its turn, because it has
+// crashed or is disconnected, the others proceed after half a second plus two of its poll intervals, and at most five
+// seconds. Of the waiters that use the same store value, only the first sends requests. They share one subscription
+// with the waiters for all other locks.
 func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 	if err = l.check(ctx); err == nil && !hasWaiters(l) {
 		lease, err = l.acquireIfFree(ctx, true)
@@ -99,8 +99,8 @@ func (l *Lock) Wait(ctx context.Context) (lease *Lease, err error) {
 // f's context is done when ctx is done or the lease ends, and [context.Cause] tells which. The lease is renewed until f
 // returns.
 //
-// Do returns f's error. If the lease ended early, the error also matches [ErrLost] or store.ErrClosed. Any other failure
-// to release the lock is only logged, because the work was exclusive and the lock expires.
+// Do returns f's error. If the lease ended early, the error also matches [ErrLost] or store.ErrClosed. Any other
+// failure to release the lock is only logged, because the work was exclusive and the lock expires.
 func (l *Lock) Do(ctx context.Context, f func(ctx context.Context, token int64) error) (err error) {
 	if f == nil {
 		return fmt.Errorf("%w: the function is nil", store.ErrOptions)
@@ -146,8 +146,8 @@ func (l *Lock) acquireIfFree(ctx context.Context, yield bool) (*Lease, error) {
 }
 
 // acquire makes one attempt by calling take, which returns the result of an acquireScript. If the lock is not acquired,
-// acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own value,
-// so that a delayed request cannot affect a later lease.
+// acquire returns the delay that the script has requested before the next attempt, or 0. Each attempt has its own
+// value, so that a delayed request cannot affect a later lease.
 func (l *Lock) acquire(ctx context.Context, take func(value string) (int64, error)) (*Lease, time.Duration, error) {
 	value, sent := rand.Text(), l.eng.Clock().Now()
 	token, err := take(value)

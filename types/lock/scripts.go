@@ -10,8 +10,8 @@ import (
 // An acquireScript takes a lock and returns its fencing token. If it cannot, it returns 0, or the negated number of
 // milliseconds after which the caller should try again.
 //
-// KEYS begin with the lock and the counter, and ARGV with the random value and the TTL in milliseconds. In a local store
-// KEYS end with the floor. If the lock has a prefix, ARGV ends with the names of these counters without it.
+// KEYS begin with the lock and the counter, and ARGV with the random value and the TTL in milliseconds. In a local
+// store KEYS end with the floor. If the lock has a prefix, ARGV ends with the names of these counters without it.
 type acquireScript struct{ remote, local *script.Script[int64] }
 
 // newAcquireScript returns the script that runs body and then issues a token. body must return unless it has acquired

@@ -9,12 +9,13 @@ import (
 	"github.com/residedb/reside/store/script"
 )
 
-// A lock's queue in the store is a sorted set with one entry for each process that waits. The score is the time at which
-// the process's first waiter arrived, by the store's clock. A waiter takes the lock only if its entry is the first.
+// A lock's queue in the store is a sorted set with one entry for each process that waits. The score is the time at
+// which the process's first waiter arrived, by the store's clock. A waiter takes the lock only if its entry is the
+// first.
 //
-// Waiters send no heartbeats. A waiter that finds the lock free but another entry first records the time in the turn key,
-// and each request by the first entry deletes that key. If it becomes older than the first entry's grace period, that
-// entry is removed. A process that was only slow then adds its entry again, with its original time.
+// Waiters send no heartbeats. A waiter that finds the lock free but another entry first records the time in the turn
+// key, and each request by the first entry deletes that key. If it becomes older than the first entry's grace period,
+// that entry is removed. A process that was only slow then adds its entry again, with its original time.
 //
 // Mutual exclusion depends only on the lock's key. Losing the queue, or ignoring it as Try and earlier versions do,
 // affects only the order.
@@ -23,8 +24,8 @@ import (
 //
 // KEYS[3] to KEYS[5] are the queue, the turn and the waiting flag. ARGV[3] to ARGV[8] are the caller's entry, whether
 // this is the waiter's first attempt, the microseconds for which it and the next waiter of its process have waited (or
-// -1), the poll interval in milliseconds, and the channel. Keys are rewritten only when they are about to expire, so most
-// polls write nothing.
+// -1), the poll interval in milliseconds, and the channel. Keys are rewritten only when they are about to expire, so
+// most polls write nothing.
 var turnScript = newAcquireScript(8, `
 local queue, turn, flag = KEYS[3], KEYS[4], KEYS[5]
 local entry, isNew, age, nextAge = ARGV[3], ARGV[4] == '1', tonumber(ARGV[5]), tonumber(ARGV[6])

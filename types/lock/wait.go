@@ -172,11 +172,12 @@ func (ln *listener) run(ctx context.Context, l *Lock) {
 		releases := types.NewTopic[string](l.store, l.channel()).Subscribe(ctx)
 		ln.notifyAll() // a lock may have been released before the subscription began
 		for key, err := range releases {
-			if err == nil {
+			switch {
+			case err == nil:
 				ln.notify(key)
-			} else if errors.Is(err, store.ErrGap) {
+			case errors.Is(err, store.ErrGap):
 				ln.notifyAll()
-			} else if ctx.Err() == nil {
+			case ctx.Err() == nil:
 				l.log("lock: cannot subscribe to releases, waiters poll", err)
 			}
 		}

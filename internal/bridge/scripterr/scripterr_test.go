@@ -25,7 +25,8 @@ func TestOnlyTheScriptPositionIsRemoved(t *testing.T) {
 		"plain":                              "plain",
 	} {
 		for _, suffix := range []string{"", position, " script: on @user_script:2."} {
-			require.EqualError(t, scripterr.Reword(&script.Error{Code: "ERR", Text: text + suffix}, ""), "reside: "+want)
+			raised := &script.Error{Code: "ERR", Text: text + suffix}
+			require.EqualError(t, scripterr.Reword(raised, ""), "reside: "+want)
 			require.EqualError(t, command.ParseError("ERR "+text+suffix), text)
 		}
 	}

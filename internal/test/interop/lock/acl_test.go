@@ -55,7 +55,8 @@ func TestUserWithKeyPattern(t *testing.T) {
 	eachServer(t, shopRules, func(t *testing.T, s *store.Store, admin *redis.Client) {
 		ctx, cancel := context.WithCancel(t.Context()) // a deadline would make the limiter give up at once
 		awaitKey := func(pattern string) {
-			require.Eventually(t, func() bool { return len(admin.Keys(ctx, pattern).Val()) > 0 }, hangGuard, time.Millisecond)
+			exists := func() bool { return len(admin.Keys(ctx, pattern).Val()) > 0 }
+			require.Eventually(t, exists, hangGuard, time.Millisecond)
 		}
 		o := noTimers
 		o.Prefix = "shop:"
