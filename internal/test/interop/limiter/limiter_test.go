@@ -122,10 +122,10 @@ func canceledWaiters(t *testing.T, b backend.Backend) {
 	limiters := []*limiter.Limiter{newLimiter(t, b.Open(t), limit), newLimiter(t, b.Open(t), limit)}
 	for _, key := range []string{"k", "{"} {
 		interval := allow(t, limiters[0], key, 1).ResetAfter
-		awaitTurns := func(n time.Duration) {
+		awaitTurns := func(n int) {
 			require.Eventually(t, func() bool {
 				r, err := limiters[0].AllowN(t.Context(), key, 0)
-				return err == nil && r.ResetAfter.Round(interval) == n*interval
+				return err == nil && r.ResetAfter.Round(interval) == time.Duration(n)*interval
 			}, testenv.HangTimeout, time.Millisecond)
 		}
 		var wg sync.WaitGroup
