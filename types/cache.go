@@ -16,14 +16,15 @@ import (
 // concurrent use.
 //
 // A Cache uses the clock of its store and is closed with the store, but is separate from the store's keys. It is
-// not persisted or replicated, Redis clients cannot see it, and transactions, FLUSHALL and MaxMemory do not affect
-// it.
+// not persisted (see [Cache.Save]) or replicated, Redis clients cannot see it, and transactions, FLUSHALL and MaxMemory
+// do not affect it.
 //
 // A read fails if its context is done. Set, Delete and Clear take effect even then, so that a canceled request cannot
 // leave an outdated value in the cache. So do Compute and SetIfAbsent, unless they have to wait for each other.
 type Cache[K comparable, V any] struct {
 	c        *cache.Cache[K, V]
 	weighted bool
+	codec    Codec[V]       // nil for the built-in one
 	peers    *cachePeers[K] // nil without CacheOptions.InvalidationTopic
 }
 
@@ -34,7 +35,7 @@ func NewCache[K comparable, V any](s *store.Store, o CacheOptions[K, V]) (*Cache
 	if fault := o.invalid(); fault != "" {
 		return nil, fmt.Errorf("%w: CacheOptions: %s", store.ErrOptions, fault)
 	}
-	c := &Cache[K, V]{c: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil}
+	c := &Cache[K, V]{c: cache.New(bridge.Target(s).Engine, o.internal()), weighted: o.Weigh != nil, codec: o.Codec}
 	if o.InvalidationTopic != "" {
 		var err error
 		if c.peers, err = joinPeers[K](s, o.InvalidationTopic, c.c); err != nil {

@@ -24,9 +24,9 @@ var ErrLoadCycle = cache.ErrLoadCycle
 // CacheOptions configure the size, expiration and loader of a [Cache]. The zero value retains all entries
 // indefinitely. TTLs have a resolution of one millisecond.
 type CacheOptions[K comparable, V any] struct {
-	// MaxEntries limits the number of entries. When the cache is full, it evicts the entry that was used least
-	// frequently in the recent past (TinyLFU). The limits are exceeded only by the entries of calls in progress.
-	// The default is no limit.
+	// MaxEntries limits the number of entries. When the cache is full, it removes expired entries, or else evicts the
+	// entry that was used least frequently in the recent past (TinyLFU). The limits are exceeded only by the entries of
+	// calls in progress. The default is no limit.
 	MaxEntries int
 	// MaxWeight limits the total weight of the entries, as computed by Weigh. A new entry that is far heavier than
 	// average is evicted at once, unless its key is requested as often as the keys that it would displace. The default
@@ -91,6 +91,10 @@ type CacheOptions[K comparable, V any] struct {
 	// of strings, numbers, booleans, arrays and structs, or have MarshalBinary and UnmarshalBinary methods.
 	// The default is no invalidation between caches.
 	InvalidationTopic string
+	// Name identifies the cache in the store's log and on the debug page. The default is the cache's type.
+	Name string
+	// Codec encodes values for [Cache.Save] and [Cache.Restore]. The default is the encoding of a [String].
+	Codec Codec[V]
 }
 
 // invalid describes the first invalid option, or returns "" if there is none.
@@ -121,7 +125,7 @@ func invalidLimits(maxEntries int, maxWeight int64, weighted bool) string {
 // internal converts o to the options of package cache.
 func (o *CacheOptions[K, V]) internal() cache.Options[K, V] {
 	in := cache.Options[K, V]{
-		MaxEntries: o.MaxEntries, MaxWeight: o.MaxWeight, Weigh: o.Weigh,
+		Name: o.Name, MaxEntries: o.MaxEntries, MaxWeight: o.MaxWeight, Weigh: o.Weigh,
 		TTL: o.TTL, Jitter: o.Jitter, IdleTTL: o.IdleTTL, Stale: o.Stale, NegativeTTL: o.NegativeTTL,
 		Load: o.LoadWithTTL, LoadTimeout: o.LoadTimeout, MaxRefreshes: o.MaxRefreshes, RefreshBackoff: o.RefreshBackoff,
 	}

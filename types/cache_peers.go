@@ -39,9 +39,13 @@ type localCache[K comparable] interface {
 	Delete(K) bool
 	Clear()
 	Context() context.Context
+	Err() error
+	Warn(message string, args ...any)
+	Contain(task string, f func()) (returned bool)
 }
 
 const (
+	peersTask         = "cache invalidation"
 	keyTag            = 'k'
 	maxUnsent         = 1024 // more messages are replaced by one that invalidates all keys
 	invalidationRetry = time.Second
@@ -54,33 +58,68 @@ func joinPeers[K comparable](s *store.Store, topic string, local localCache[K]) 
 	if err != nil {
 		return nil, fmt.Errorf("%w: CacheOptions: InvalidationTopic: %w", store.ErrOptions, err)
 	}
-	p := &cachePeers[K]{local: local, eng: bridge.Engine(s), topic: NewTopic[[]byte](s, topic), keys: keys}
+	eng, _ := bridge.Target(s).Client()
+	p := &cachePeers[K]{local: local, eng: eng, topic: NewTopic[[]byte](s, topic), keys: keys}
 	_, _ = rand.Read(p.id[:]) // never fails
 	messages := subscribe(local.Context(), &p.topic.h, pubsub.Channel)
 	if messages.err != nil {
 		return nil, fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", messages.err)
 	}
-	go p.eng.Contained("cache invalidation", func() {
-		for m, err := range messages.each {
-			p.receive(m.payload, err)
-		}
-	})()
+	go local.Contain(peersTask, func() { p.listen(messages) })
 	return p, nil
+}
+
+// listen applies messages until the cache is closed. If the subscription ends earlier, it subscribes again.
+func (p *cachePeers[K]) listen(messages *subscriber) {
+	for {
+		for m, err := range messages.each {
+			if !p.local.Contain(peersTask, func() { p.receive(m.payload, err) }) { // UnmarshalBinary is user code
+				p.local.Clear()
+			}
+		}
+		if !p.pause() {
+			return
+		}
+		if messages = subscribe(p.local.Context(), &p.topic.h, pubsub.Channel); messages.err == nil {
+			p.local.Clear()
+		}
+	}
 }
 
 // receive applies a message. An error, such as a gap, invalidates all keys.
 func (p *cachePeers[K]) receive(message []byte, err error) {
-	if err == nil && bytes.HasPrefix(message, p.id[:]) {
+	var gap *store.GapError
+	switch {
+	case p.local.Err() != nil: // Close removes the entries
 		return
-	}
-	if err == nil && len(message) > len(p.id) && message[len(p.id)] == keyTag {
+	case errors.As(err, &gap):
+		p.local.Warn("cleared, because invalidations may have been missed", "dropped", gap.Lost)
+	case err != nil:
+		p.local.Warn("cleared, because invalidations cannot be received", "error", err)
+	case bytes.HasPrefix(message, p.id[:]):
+		return
+	case len(message) > len(p.id) && message[len(p.id)] == keyTag:
 		if key, ok := p.keys.Decode(message[len(p.id)+1:]); ok {
 			p.local.Delete(key)
 			return
 		}
+		p.local.Warn("cleared, because an invalidation has a key of another type")
 	}
-	if p.local.Context().Err() == nil { // otherwise Close removes the entries
-		p.local.Clear()
+	p.local.Clear()
+}
+
+// pause waits before a retry, in real time as an outage does. It reports whether the cache is still open.
+func (p *cachePeers[K]) pause() bool {
+	ctx, cancel := context.WithTimeout(p.local.Context(), invalidationRetry)
+	defer cancel()
+	<-ctx.Done()
+	return p.local.Context().Err() == nil
+}
+
+// warnUnpublished logs that a message could not be published.
+func (p *cachePeers[K]) warnUnpublished(err error) {
+	if p.local.Err() == nil {
+		p.local.Warn("cannot publish an invalidation; retrying", "error", err)
 	}
 }
 
@@ -109,15 +148,17 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 		if _, err = p.topic.Publish(ctx, message); err == nil {
 			return nil
 		}
+		p.warnUnpublished(err)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.unsent = append(p.unsent, message); len(p.unsent) > maxUnsent {
 		p.unsent = [][]byte{p.id[:]}
+		p.local.Warn("too many invalidations are unpublished; the other caches will be cleared")
 	}
 	if p.retried == nil {
 		p.retried = make(chan struct{})
-		go p.eng.Contained("cache invalidation", p.retry)()
+		go p.local.Contain(peersTask, p.retry)
 	}
 	return fmt.Errorf("%w: %w", ErrInvalidation, err)
 }
@@ -154,11 +195,8 @@ func (p *cachePeers[K]) retry() {
 		for len(batch) > 0 {
 			if _, err := p.topic.Publish(ctx, batch[0]); err == nil {
 				batch = batch[1:]
-				continue
-			}
-			pause, cancel := context.WithTimeout(ctx, invalidationRetry) // an outage lasts in real time
-			<-pause.Done()
-			if cancel(); ctx.Err() != nil {
+			} else if p.warnUnpublished(err); !p.pause() {
+				p.local.Warn("closed with unpublished invalidations; other caches may serve outdated values")
 				return
 			}
 		}

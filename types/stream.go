@@ -201,16 +201,22 @@ func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], er
 	return s.each(ctx, command.XRange, func() (EntryID, EntryID, bool) { return following(id) }, following)
 }
 
-// Follow is like After, but at the end of the stream it waits for new entries. If id is LastID, it yields only new
-// entries. The iteration ends by yielding an error when ctx is done or the store is closed.
+// Follow is like After, but at the end of the stream it waits for new entries. If id is LastID, it yields the entries
+// that are added after Follow returns, even before the loop begins; Follow then reads the store, and waits for a remote
+// one. The iteration ends by yielding an error when ctx is done or the store is closed.
 //
 // Redis: XREAD
 func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
+	var failure error
+	if id == LastID {
+		id, failure = s.newestID(ctx)
+	}
 	return func(yield func(Entry[T], error) bool) {
-		after := []byte(id.String())
-		if id == LastID {
-			after = []byte("$")
+		if failure != nil {
+			yield(Entry[T]{}, failure)
+			return
 		}
+		after := []byte(id.String())
 		for {
 			a := command.XReadArgs{Keys: []engine.Key{s.key()}, IDs: [][]byte{after}, Count: batch, HasBlock: true}
 			var r entries
@@ -228,6 +234,19 @@ func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], e
 			after = []byte(r.ids[len(r.ids)-1].String())
 		}
 	}
+}
+
+// newestID returns the ID of the newest entry, or the zero ID if there is none.
+func (s Stream[T]) newestID(ctx context.Context) (EntryID, error) {
+	if s.tgt.Remote != nil && s.tgt.Tx == nil {
+		id, err := command.NewestRemoteID(ctx, s.tgt, s.key())
+		return EntryID(id), err
+	}
+	r, err := s.read(ctx, command.XRevRange, EntryID{}, LastID, 1)
+	if len(r.ids) == 0 {
+		return EntryID{}, err
+	}
+	return r.ids[0], err
 }
 
 // Backward is like After, but iterates over all entries from newest to oldest. O(n).

@@ -29,6 +29,7 @@ import (
 
 // Options configures a Cache. The fields are documented on types.CacheOptions.
 type Options[K comparable, V any] struct {
+	Name           string
 	MaxEntries     int
 	MaxWeight      int64
 	Weigh          func(K, V) int64
@@ -62,6 +63,7 @@ type Cache[K comparable, V any] struct {
 	cancel     context.CancelFunc
 	closeOnce  sync.Once
 	sweeper    sweeper
+	restores   atomic.Int32 // running calls of Restore
 
 	_ [64]byte // separates the frequently written fields below
 	totals
@@ -70,10 +72,11 @@ type Cache[K comparable, V any] struct {
 
 // shard holds a subset of the keys. Its mutex serializes writers.
 type shard[K comparable, V any] struct {
-	table  atomic.Pointer[table[K, V]]
-	policy *policy
-	moment atomic.Uint32 // the current tinylfu.Moment of policy.freq, readable without the lock
-	_      [44]byte      // readers do not share a cache line with the lock
+	table      atomic.Pointer[table[K, V]]
+	policy     *policy
+	moment     atomic.Uint32 // the current tinylfu.Moment of policy.freq, readable without the lock
+	allRemoved bool          // removed is incomplete; guarded by the lock, and set only once
+	_          [43]byte      // readers do not share a cache line with the lock
 
 	sync.Mutex
 	n                      int
@@ -81,7 +84,7 @@ type shard[K comparable, V any] struct {
 	loads                  map[K]loadRef[K, V]
 	computes               map[K]*compute
 	retryAt                map[*Entry[K, V]]int64 // end of the back-off after a failed refresh, in Unix milliseconds
-	_                      [8]byte
+	removed                map[uint64]struct{}    // see rememberRemoval
 }
 
 const (
@@ -111,9 +114,10 @@ func New[K comparable, V any](e *engine.Engine, o Options[K, V]) *Cache[K, V] {
 	}
 	c.setLimits(o.MaxEntries, o.MaxWeight)
 	c.sweeper.soonest.Store(never)
+	c.sweeper.due.Store(never)
 	c.life, c.cancel = context.WithCancel(e.Context())
 	e.AddCache(c)
-	context.AfterFunc(c.life, e.Contained("closing a cache", c.Close))
+	context.AfterFunc(c.life, func() { c.Contain("closing a cache", c.Close) })
 	return c
 }
 

@@ -47,7 +47,7 @@ func (c *Cache[K, V]) Compute(
 	case Store:
 		old := e
 		if e, action = c.newEntry(hash, key, v, ttl), Store; old != nil && ttl == 0 {
-			e.freshUntil = old.freshUntil
+			e.freshUntil, e.staleCut = old.freshUntil, old.staleCut
 		}
 	case Remove:
 		e, action = nil, Remove

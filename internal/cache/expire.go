@@ -1,7 +1,9 @@
 package cache
 
 import (
+	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,14 +29,28 @@ func millis(d time.Duration) int64 { return (d - 1).Milliseconds() + 1 }
 // expiresAt returns the time from which e can no longer be served, in Unix milliseconds. That is the end of its
 // stale period or, if earlier, of its idle time. An access can only make the result later.
 func (c *Cache[K, V]) expiresAt(e *Entry[K, V]) int64 {
-	at := e.freshUntil
-	if at != never && !e.Absent {
-		at += c.o.Stale.Milliseconds()
-	}
+	at := c.staleUntil(e)
 	if c.o.IdleTTL > 0 {
 		at = min(at, e.idleUntil.Load())
 	}
 	return at
+}
+
+// staleUntil returns the end of the stale period of e, or of its TTL if it has no such period.
+func (c *Cache[K, V]) staleUntil(e *Entry[K, V]) int64 {
+	if e.freshUntil == never || e.Absent || c.o.Stale == 0 {
+		return e.freshUntil
+	}
+	return e.freshUntil + c.o.Stale.Milliseconds()*int64(^e.staleCut)/math.MaxUint8
+}
+
+// limitExpiry makes the new entry e fresh until freshUntil, but serves it no longer than limit. It rounds the stale
+// period down to 255ths of Options.Stale, which fit the padding of an Entry.
+func (c *Cache[K, V]) limitExpiry(e *Entry[K, V], freshUntil, limit int64) {
+	e.freshUntil = min(freshUntil, limit)
+	if stale := c.o.Stale.Milliseconds(); c.staleUntil(e) > limit {
+		e.staleCut = ^uint8((limit - e.freshUntil) * math.MaxUint8 / stale)
+	}
 }
 
 // freshness returns Fresh within e's TTL, Stale during the stale period that follows, and Miss once e has expired.
@@ -71,10 +87,11 @@ func (c *Cache[K, V]) TTL(e *Entry[K, V]) (d time.Duration, ok bool) {
 }
 
 // sweeper implements active expiration: it removes expired entries that are never accessed again. A sweep reads one
-// word per group, and the entries of only those groups that may have expired ones. Writes therefore need not
-// maintain an index by expiration time.
+// word per span of groups, and examines only the spans and groups that may have expired entries. Writes therefore need
+// not maintain an index by expiration time.
 type sweeper struct {
-	soonest atomic.Int64 // no entry expires before this time
+	soonest atomic.Int64 // no entry expires before this time, except while a sweep runs
+	due     atomic.Int64 // likewise, but always valid; see removeExpired
 
 	sync.Mutex
 	timer engine.Timer
@@ -87,7 +104,7 @@ const sweepGap = 1000
 // sweepAt schedules a sweep for time at, in Unix milliseconds, unless an earlier sweep is already scheduled.
 func (c *Cache[K, V]) sweepAt(at int64) {
 	s := &c.sweeper
-	if at >= s.soonest.Load() {
+	if lower(&s.due, at); at >= s.soonest.Load() {
 		return
 	}
 	s.Lock()
@@ -99,7 +116,7 @@ func (c *Cache[K, V]) sweepAt(at int64) {
 		s.timer.Stop()
 	}
 	s.soonest.Store(at)
-	s.timer = c.eng.At(max(at, min(s.last, c.eng.Now())+sweepGap), c.eng.Contained("cache expiration", c.onTimer))
+	s.timer = c.eng.At(max(at, min(s.last, c.eng.Now())+sweepGap), func() { c.Contain("cache expiration", c.onTimer) })
 }
 
 func (s *sweeper) stop() {
@@ -120,32 +137,65 @@ func (c *Cache[K, V]) onTimer() {
 	}
 	s.Unlock()
 	if next <= now {
-		next = never
 		for i := range c.shards {
-			next = min(next, c.sweep(&c.shards[i], now))
+			var w write[K, V]
+			c.sweep(&w, &c.shards[i], now, true)
+			c.finish(&w)
 		}
+		next = c.soonestExpiry()
 	}
 	c.sweepAt(next)
 }
 
-// sweep removes the expired entries of shard p and returns the earliest time at which another entry of p may
-// expire.
-func (c *Cache[K, V]) sweep(p *shard[K, V], now int64) (next int64) {
-	var w write[K, V]
-	defer c.finish(&w)
+// removeExpired removes expired entries until the cache is within its limits, so that no live entry is evicted in
+// their place. The caller must not hold a lock.
+func (c *Cache[K, V]) removeExpired(w *write[K, V]) {
+	due := &c.sweeper.due
+	if at := due.Load(); at == never || !c.overLimit(w) || !c.eng.Reached(at) {
+		return
+	}
+	now, first := c.eng.Now(), rand.IntN(len(c.shards)) // concurrent writers start at different shards
+	for i := range c.shards {
+		if p := &c.shards[(first+i)%len(c.shards)]; p.table.Load().soonest.Load() <= now {
+			if c.sweep(w, p, now, false); !c.overLimit(w) {
+				return
+			}
+		}
+	}
+	due.Store(c.soonestExpiry())
+	lower(due, c.soonestExpiry()) // the store may have overwritten the time of a concurrent write
+}
+
+// soonestExpiry returns a time before which no entry expires.
+func (c *Cache[K, V]) soonestExpiry() int64 {
+	at := int64(never)
+	for i := range c.shards {
+		at = min(at, c.shards[i].table.Load().soonest.Load())
+	}
+	return at
+}
+
+// sweep removes the expired entries of shard p. Unless all is set, it stops once the cache is within its limits.
+func (c *Cache[K, V]) sweep(w *write[K, V], p *shard[K, V], now int64, all bool) {
 	p.policy.Lock()
 	defer p.policy.Unlock()
 	p.Lock()
 	defer p.Unlock()
-	t, next := p.table.Load(), never
-	for i, due := range t.minExpiry {
-		if due <= now {
-			c.sweepGroup(&w, p, i, now)
+	t, next := p.table.Load(), int64(never)
+	for i, due := range t.minOfSpan {
+		if due <= now && (all || c.overLimit(w)) {
+			span := t.minExpiry[i*spanGroups : min((i+1)*spanGroups, len(t.groups))]
+			for j, due := range span {
+				if due <= now {
+					c.sweepGroup(w, p, i*spanGroups+j, now)
+				}
+			}
+			t.minOfSpan[i] = slices.Min(span)
 		}
-		next = min(next, t.minExpiry[i])
+		next = min(next, t.minOfSpan[i])
 	}
+	t.soonest.Store(next)
 	c.rehash(p)
-	return next
 }
 
 func (c *Cache[K, V]) sweepGroup(w *write[K, V], p *shard[K, V], group int, now int64) {
@@ -159,6 +209,7 @@ func (c *Cache[K, V]) sweepGroup(w *write[K, V], p *shard[K, V], group int, now 
 		default:
 			t.remove(e.hash, at)
 			p.n--
+			c.rememberRemoval(p, e.hash)
 			c.recordRemoval(w, p, Expired, e)
 			p.policy.addGhost(e.hash, e.access.Load())
 		}

@@ -18,7 +18,7 @@ type KeyCodec[K comparable] struct{}
 // NewKeyCodec returns a codec for K, or an error if a part of K has no meaning in another process.
 func NewKeyCodec[K comparable]() (KeyCodec[K], error) {
 	if part := unencodablePart(reflect.TypeFor[K]()); part != nil {
-		return KeyCodec[K]{}, fmt.Errorf("keys of type %v cannot be sent, because %v has no encoding",
+		return KeyCodec[K]{}, fmt.Errorf("keys of type %v cannot leave the process, because %v has no encoding",
 			reflect.TypeFor[K](), part)
 	}
 	return KeyCodec[K]{}, nil

@@ -23,6 +23,7 @@ func (c *Cache[K, V]) overLimit(w *write[K, V]) bool {
 // shrink evicts entries from all policies in turn until the cache is within its limits. It spares the entry that w
 // has stored.
 func (c *Cache[K, V]) shrink(w *write[K, V]) {
+	c.removeExpired(w)
 	var spared uint64
 	if w.stored != nil {
 		spared = w.stored.hash

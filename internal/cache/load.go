@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/base/ctxcall"
@@ -27,8 +28,9 @@ type load[K comparable, V any] struct {
 	inTx   bool // the first caller is in a transaction of the store
 	done   chan struct{}
 
-	refresh bool         // it replaces stale entries in the background
-	span    tracing.Span // nil unless the store has a tracer
+	abandoned atomic.Bool  // a caller has stopped waiting
+	refresh   bool         // it replaces stale entries in the background
+	span      tracing.Span // nil unless the store has a tracer
 
 	// The running call of the loader.
 	ctx    context.Context
@@ -87,12 +89,13 @@ func (c *Cache[K, V]) loadKey(ctx context.Context, key K, loader Loader[K, V], f
 	defer end()
 	c.begin(ctx, l)
 	if !c.supervise(l, ctx.Done()) {
+		l.abandoned.Store(true)
 		c.superviseInBackground(l)
 		return nil, ctx.Err()
 	}
 	if w := c.complete(l); len(w.removed) > 0 { // the caller may hold a lock that Options.OnRemove needs
 		removals := w
-		go c.eng.Contained("loading into a cache", func() { c.commit(&removals) })()
+		go c.Contain("loading into a cache", func() { c.commit(&removals) })
 	}
 	return ref.result()
 }
@@ -137,6 +140,7 @@ func (r loadRef[K, V]) await(ctx context.Context) (*Entry[K, V], error) {
 	defer end()
 	select {
 	case <-ctx.Done():
+		r.abandoned.Store(true)
 		return nil, ctx.Err()
 	case <-r.done:
 		return r.result()
@@ -161,7 +165,7 @@ func (c *Cache[K, V]) start(ctx context.Context, l *load[K, V]) {
 }
 
 func (c *Cache[K, V]) superviseInBackground(l *load[K, V]) {
-	go c.eng.Contained("loading into a cache", func() { c.superviseToEnd(l) })()
+	go c.Contain("loading into a cache", func() { c.superviseToEnd(l) })
 }
 
 // superviseToEnd waits for the loader of l, which has begun, and stores the results.
@@ -213,6 +217,7 @@ func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
 	c.loadTime.Add(int64(max(c.eng.Clock().Now().Sub(l.began), 0)))
 	if c.loads.Add(1); l.err != nil {
 		c.loadErrors.Add(1)
+		c.logFailure(l)
 	}
 	if l.err != nil && c.o.OnRemove != nil {
 		go func() { // an abandoned loader may still return values
@@ -235,7 +240,7 @@ func (c *Cache[K, V]) complete(l *load[K, V]) write[K, V] {
 func (c *Cache[K, V]) logPanic() {
 	if v := recover(); v != nil {
 		thrown := ctxcall.Recovered(v)
-		c.eng.Log().EmitPanic("cache loader", thrown)
+		c.eng.Log().EmitPanic(c.taskName("cache loader"), thrown)
 		panic(thrown)
 	}
 }
@@ -306,7 +311,9 @@ func (c *Cache[K, V]) storeLoaded(w *write[K, V], ref loadRef[K, V]) {
 		c.drop(w, p, hash, &key, Deleted) // the old value is known to be outdated
 		c.release(w, e, Expired)
 	case c.put(w, p, e) != nil:
-		c.release(w, e, Evicted)
+		if c.release(w, e, Evicted); c.Err() == nil {
+			c.Warn("a loaded value is not cached, because its weight exceeds MaxWeight", "weight", e.weight)
+		}
 	}
 	p.Unlock()
 	c.finish(w)

@@ -42,6 +42,7 @@ func (c *Cache[K, V]) queueRefresh(ctx context.Context, stale []*Entry[K, V], lo
 	}
 	if len(due) > 0 && !c.enqueue(refresh[K, V]{c.eng.WithoutTx(ctx), loader, slices.Clip(due)}) {
 		c.dequeued(due, nil)
+		c.Warn("background refresh skipped: too many are waiting; raise MaxRefreshes")
 	}
 }
 
@@ -65,7 +66,7 @@ func (c *Cache[K, V]) enqueue(job refresh[K, V]) bool {
 	r.queue, r.queued = append(r.queue, job), r.queued+len(job.entries)
 	if r.workers < cmp.Or(c.o.MaxRefreshes, defaultMaxRefreshes) {
 		r.workers++
-		go c.eng.Contained("refreshing a cache", c.runRefreshes)()
+		go c.Contain("refreshing a cache", c.runRefreshes)
 	}
 	return true
 }

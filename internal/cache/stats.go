@@ -65,7 +65,9 @@ func (c *Cache[K, V]) Stats() Stats {
 
 // Summary implements engine.Cache.
 func (c *Cache[K, V]) Summary() engine.CacheSummary {
-	return summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
+	s := summarize(c.Stats(), reflect.TypeFor[K](), reflect.TypeFor[V](), c.maxEntries.Load(), c.maxWeight.Load())
+	s.Name = c.o.Name
+	return s
 }
 
 func summarize(s Stats, key, value reflect.Type, maxEntries, maxWeight int64) engine.CacheSummary {

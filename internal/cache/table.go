@@ -2,6 +2,7 @@ package cache
 
 import (
 	"math/bits"
+	"slices"
 	"sync/atomic"
 )
 
@@ -13,6 +14,7 @@ type Entry[K comparable, V any] struct {
 
 	queued     bool          // a refresh is waiting for its turn; guarded by the shard lock
 	failures   uint8         // consecutive failed refreshes; guarded by the shard lock
+	staleCut   uint8         // shortens the stale period by this many 255ths; see limitExpiry
 	access     atomic.Uint32 // see package tinylfu
 	hash       uint64
 	freshUntil int64        // end of the TTL, in Unix milliseconds
@@ -25,6 +27,8 @@ type Entry[K comparable, V any] struct {
 type table[K comparable, V any] struct {
 	groups    []group[K, V] // the length is a power of two
 	minExpiry []int64       // per group, a lower bound of its expiration times; nil while no entry has a TTL
+	minOfSpan []int64       // per span, a lower bound of minExpiry
+	soonest   atomic.Int64  // a lower bound of minOfSpan
 }
 
 // group is one cache line of a table. An entry is stored in the first group that had a free slot, probing linearly
@@ -38,7 +42,8 @@ type group[K comparable, V any] struct {
 
 const (
 	slots       = 7
-	maxLoad     = 5 // maximum average number of entries per group
+	maxLoad     = 5  // maximum average number of entries per group
+	spanGroups  = 32 // number of groups in a span, the unit of a sweep
 	lows        = 0x01010101010101
 	highs       = lows << 7
 	overflowOne = 1 << (8 * slots)
@@ -47,7 +52,9 @@ const (
 )
 
 func newTable[K comparable, V any](groups int) *table[K, V] {
-	return &table[K, V]{groups: make([]group[K, V], groups)}
+	t := &table[K, V]{groups: make([]group[K, V], groups)}
+	t.soonest.Store(never)
+	return t
 }
 
 func tagOf(hash uint64) uint64 { return hash>>48&0x7f | 0x80 }
@@ -119,12 +126,21 @@ func (t *table[K, V]) noteExpiry(p slotPos, at int64) {
 		return
 	}
 	if t.minExpiry == nil {
-		t.minExpiry = make([]int64, len(t.groups))
-		for i := range t.minExpiry {
-			t.minExpiry[i] = never
-		}
+		t.minExpiry = slices.Repeat([]int64{never}, len(t.groups))
+		t.minOfSpan = slices.Repeat([]int64{never}, (len(t.groups)-1)/spanGroups+1)
 	}
-	t.minExpiry[p.group] = min(t.minExpiry[p.group], at)
+	if at < t.minExpiry[p.group] {
+		span := &t.minOfSpan[p.group/spanGroups]
+		t.minExpiry[p.group], *span = at, min(*span, at)
+		lower(&t.soonest, at)
+	}
+}
+
+// lower sets n to the minimum of itself and to.
+func lower(n *atomic.Int64, to int64) {
+	for was := n.Load(); to < was && !n.CompareAndSwap(was, to); {
+		was = n.Load()
+	}
 }
 
 // all yields every entry of the table.

@@ -68,11 +68,14 @@ func (p *shard[K, V]) supersede(key K) {
 // newEntry returns an entry for key and v. It calls Options.Weigh, which is user code, so the caller must not hold
 // a lock.
 func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entry[K, V] {
-	e := &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: c.expiryFor(cmp.Or(ttl, c.o.TTL)), weight: 1}
-	if c.o.Weigh != nil {
-		e.weight = max(c.o.Weigh(key, v), 1)
+	return &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: c.expiryFor(cmp.Or(ttl, c.o.TTL)), weight: c.weigh(key, v)}
+}
+
+func (c *Cache[K, V]) weigh(key K, v V) int64 {
+	if c.o.Weigh == nil {
+		return 1
 	}
-	return e
+	return max(c.o.Weigh(key, v), 1)
 }
 
 // put stores e in shard p, whose lock the caller must hold. If e is too heavy, put removes the key's old entry, which
@@ -85,7 +88,7 @@ func (c *Cache[K, V]) put(w *write[K, V], p *shard[K, V], e *Entry[K, V]) error 
 		c.drop(w, p, e.hash, &e.Key, Deleted)
 		return &weightError{e.weight, limit}
 	}
-	if c.o.IdleTTL > 0 {
+	if c.o.IdleTTL > 0 && e.idleUntil.Load() == 0 { // a restored entry has its own time
 		e.idleUntil.Store(c.eng.Now() + millis(c.o.IdleTTL))
 	}
 	t := p.table.Load()
@@ -116,6 +119,7 @@ func (c *Cache[K, V]) finish(w *write[K, V]) {
 	if e := w.stored; e != nil {
 		c.sweepAt(c.expiresAt(e))
 		if w.added && c.filled.Load() || w.grows() && c.overLimit(w) {
+			c.removeExpired(w)
 			c.admit(w)
 		}
 	}
@@ -148,10 +152,7 @@ func (c *Cache[K, V]) commit(w *write[K, V]) (changed bool) {
 
 // callOnRemove calls Options.OnRemove. A panic is logged, so that it prevents no other call.
 func (c *Cache[K, V]) callOnRemove(r removal[K, V]) {
-	_ = c.eng.Contain("CacheOptions.OnRemove", func() error {
-		c.o.OnRemove(r.entry.Key, r.entry.V, r.reason)
-		return nil
-	})
+	c.Contain("CacheOptions.OnRemove", func() { c.o.OnRemove(r.entry.Key, r.entry.V, r.reason) })
 }
 
 // release schedules the call of Options.OnRemove for e, which may be nil.
@@ -177,6 +178,9 @@ func (c *Cache[K, V]) Delete(key K) bool {
 // drop removes the entry for key from shard p. It returns the removed entry, or nil, and the reason that subscribers
 // received, which is Expired if the entry had already expired. The caller must hold the shard lock.
 func (c *Cache[K, V]) drop(w *write[K, V], p *shard[K, V], hash uint64, key *K, reason Change) (*Entry[K, V], Change) {
+	if !p.allRemoved {
+		c.rememberRemoval(p, hash)
+	}
 	t := p.table.Load()
 	e, at := t.find(hash, key)
 	if e == nil {
@@ -195,6 +199,7 @@ func (c *Cache[K, V]) Clear() {
 		p := &c.shards[i]
 		p.Lock()
 		p.loads, p.n = nil, 0
+		p.removed, p.allRemoved = nil, true
 		for _, running := range p.computes {
 			running.superseded = true
 		}

@@ -2,9 +2,11 @@ package command
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/residedb/reside/internal/command/reply"
 	"github.com/residedb/reside/internal/ds/stream"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // This file implements the remote forms of the stream commands. Options that Redis does not have are implemented as
@@ -42,17 +44,24 @@ func (a *XPendingArgs) remote(c *remoteCall) (i PendingInfo, err error) {
 	return i, err
 }
 
-// remote runs XREAD on a remote server. It first resolves "$" to a concrete ID, so that a retry on a new connection
-// does not skip entries added in between.
-func (a *XReadArgs) remote(c *remoteCall) ([]StreamRead, error) {
-	if a.HasCount = a.Count > 0; string(a.IDs[0]) == "$" {
-		c.Blocking = false
-		v, err := c.add("xrevrange", a.Keys[0].B, bytesOf("+"), bytesOf("-"), bytesOf("COUNT"), formatInt(1)).do()
-		if err != nil {
-			return nil, err
-		}
-		a.IDs, c.Commands, c.Blocking = [][]byte{getID(v.At(0).At(0)).Append(nil)}, nil, true
+// NewestRemoteID returns the ID of the newest entry of a stream on t's server, or the zero ID if it has none. The
+// request is sent as a part of XREAD, so that it reads no outdated copy and outlasts an outage.
+func NewestRemoteID(ctx context.Context, t *Target, k engine.Key) (EntryID, error) {
+	if client, _ := t.Client(); client.InTx(ctx) {
+		return EntryID{}, engine.ErrInTx
 	}
+	info, keys := &XRead.Base().Info, []engine.Key{k}
+	c := newRemoteCall(ctx, t, info, keys)
+	v, err := c.add("xrevrange", k.B, bytesOf("+"), bytesOf("-"), bytesOf("COUNT"), formatInt(1)).do()
+	if err != nil {
+		return EntryID{}, remoteError(err, info, keys)
+	}
+	return getID(v.At(0).At(0)), nil
+}
+
+// remote runs XREAD on a remote server. The ID must not be "$", with which a retry would skip entries.
+func (a *XReadArgs) remote(c *remoteCall) ([]StreamRead, error) {
+	a.HasCount = a.Count > 0
 	return singleStreamReply(c.addSelf(a).do())
 }
 

@@ -15,6 +15,7 @@ type Cache interface {
 
 // CacheSummary holds the limits and counters of a Cache. See types.CacheOptions and types.CacheStats.
 type CacheSummary struct {
+	Name                   string // may be empty
 	KeyType, ValueType     string
 	Entries, MaxEntries    int64 // a limit of 0 means none
 	Weight, MaxWeight      int64

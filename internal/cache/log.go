@@ -1,0 +1,47 @@
+package cache
+
+import (
+	"log/slog"
+	"reflect"
+)
+
+// Name returns Options.Name, or else the type of the cache.
+func (c *Cache[K, V]) Name() string {
+	if c.o.Name != "" {
+		return c.o.Name
+	}
+	return "Cache[" + reflect.TypeFor[K]().String() + ", " + reflect.TypeFor[V]().String() + "]"
+}
+
+// Warn logs a failure that no caller may learn of. Each message of each cache has its own rate limit.
+func (c *Cache[K, V]) Warn(message string, args ...any) {
+	if log := c.eng.Log(); log != nil {
+		name := c.Name()
+		log.Emit("cache "+name+": "+message, slog.LevelWarn, "cache: "+message, append([]any{"cache", name}, args...)...)
+	}
+}
+
+// Contain calls f, and reports whether it returned. It logs a panic with the name of the cache; see
+// engine.Engine.Contain.
+func (c *Cache[K, V]) Contain(task string, f func()) (returned bool) {
+	defer func() {
+		if v := recover(); v != nil {
+			_ = c.eng.Recovered(c.taskName(task), v)
+		}
+	}()
+	f()
+	return true
+}
+
+func (c *Cache[K, V]) taskName(task string) string { return task + " (" + c.Name() + ")" }
+
+// logFailure logs the error of a load that ran in the background or that a caller has stopped waiting for.
+func (c *Cache[K, V]) logFailure(l *load[K, V]) {
+	switch {
+	case c.Err() != nil:
+	case l.refresh:
+		c.Warn("background refresh failed", "keys", len(l.keys), "error", l.err)
+	case l.abandoned.Load():
+		c.Warn("load failed after its caller had returned", "keys", len(l.keys), "error", l.err)
+	}
+}

@@ -1,0 +1,157 @@
+package cache
+
+import (
+	"context"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"reflect"
+	"time"
+)
+
+// A shard remembers this many removed keys, so that Restore does not bring back an older value. After that, Restore
+// stores nothing in the shard. The second limit applies while Restore runs.
+const (
+	maxRemoved          = 512
+	maxRemovedInRestore = 16 << 10
+)
+
+// rememberRemoval records that the key with the given hash must not be restored. The caller must hold the shard lock.
+func (c *Cache[K, V]) rememberRemoval(p *shard[K, V], hash uint64) {
+	switch n := len(p.removed); {
+	case p.allRemoved:
+	case n >= maxRemovedInRestore || n >= maxRemoved && c.restores.Load() == 0:
+		p.removed, p.allRemoved = nil, true
+	case n == 0:
+		p.removed = map[uint64]struct{}{hash: {}}
+	default:
+		p.removed[hash] = struct{}{}
+	}
+}
+
+// A restore collects the entries of a saved cache until the whole input has been verified.
+type restore[K comparable, V any] struct {
+	cache   *Cache[K, V]
+	enc     Encoding[K, V]
+	savedAt int64
+	ahead   int64 // by which the clock of the saved cache was ahead
+	limit   int64 // no entry is served from this time on
+	entries []*Entry[K, V]
+	weight  int64
+}
+
+// Restore adds the entries that Save wrote to r, as far as they fit, and returns their number. If maxStale is not 0,
+// they expire at most that long after they were saved. If r is invalid, Restore adds nothing.
+func (c *Cache[K, V]) Restore(ctx context.Context, r io.Reader, enc Encoding[K, V], maxStale time.Duration) (int, error) {
+	c.restores.Add(1)
+	defer c.restores.Add(-1)
+	in, staged := &blockReader{r: r}, &restore[K, V]{cache: c, enc: enc, limit: never}
+	if err := staged.readHeader(in, maxStale); err != nil {
+		return 0, err
+	}
+	for more := true; more; {
+		block, err := in.next()
+		if more = len(block) > 0; err == nil {
+			err = c.Check(ctx)
+		}
+		for p := (parser{rest: block}); err == nil && len(p.rest) > 0; {
+			if rec := p.record(); p.failed {
+				err = errCorrupt
+			} else {
+				err = staged.add(&rec)
+			}
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	restored := 0
+	for _, e := range staged.entries {
+		if c.putRestored(e) {
+			restored++
+		}
+	}
+	return restored, c.Err()
+}
+
+func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) error {
+	if err := in.readMagic(); err != nil {
+		return err
+	}
+	block, err := in.next()
+	if err != nil {
+		return err
+	}
+	p := parser{rest: block}
+	savedAt, saved := p.number(), string(p.field())
+	if p.failed {
+		return errCorrupt
+	}
+	if want := describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]()); saved != want {
+		return FormatError(fmt.Sprintf("the key or value type has changed: the input is a %.200q, not a %q", saved, want))
+	}
+	s.savedAt = min(savedAt, s.cache.eng.Now()) // a clock that is behind must not extend TTLs
+	if s.ahead = savedAt - s.savedAt; maxStale > 0 {
+		s.limit = s.savedAt + maxStale.Milliseconds()
+	}
+	return nil
+}
+
+// local converts a saved time to the clock of this cache.
+func (s *restore[K, V]) local(at int64) int64 {
+	if at == never {
+		return never
+	}
+	return at - s.ahead
+}
+
+// add decodes and retains rec, unless it has expired or would exceed a limit of the cache.
+func (s *restore[K, V]) add(rec *record) error {
+	c := s.cache
+	room := c.maxWeight.Load() - s.weight
+	if room <= 0 || int64(len(s.entries)) >= c.maxEntries.Load() {
+		return nil
+	}
+	e, ok := new(Entry[K, V]), false
+	c.limitExpiry(e, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
+	if c.o.IdleTTL > 0 {
+		e.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.o.IdleTTL)))
+	}
+	if c.freshness(e) == Miss {
+		return nil
+	}
+	if e.Key, ok = s.enc.Keys.Decode(rec.key); !ok || isNaN(e.Key) {
+		return FormatError("the input has a key that cannot be decoded")
+	}
+	var err error
+	if e.V, err = s.enc.Decode(rec.value); err != nil {
+		return err
+	}
+	e.hash, e.weight = maphash.Comparable(c.seed, e.Key), c.weigh(e.Key, e.V)
+	e.access.Store(min(uint32(rec.count), maxFrequency))
+	if e.weight <= room {
+		s.entries, s.weight = append(s.entries, e), s.weight+e.weight
+	}
+	return nil
+}
+
+// putRestored stores e, whose access field holds only a count, and reports whether it did. It does not if e has expired
+// or does not fit, or if the cache knows or is about to know something newer about its key.
+func (c *Cache[K, V]) putRestored(e *Entry[K, V]) (stored bool) {
+	if c.overLimit(&write[K, V]{entries: 1, extra: e.weight - 1}) || c.freshness(e) == Miss {
+		return false
+	}
+	var w write[K, V]
+	p, count := c.shardFor(e.hash), e.access.Load()
+	p.Lock()
+	old, _ := p.table.Load().find(e.hash, &e.Key)
+	_, removed := p.removed[e.hash]
+	_, loading := p.loads[e.Key]
+	if old == nil && !removed && !p.allRemoved && !loading && p.computes[e.Key] == nil && c.put(&w, p, e) == nil {
+		e.access.Store(p.moment.Load()<<8 | count)
+		stored = true
+	}
+	p.Unlock()
+	c.finish(&w)
+	return stored
+}

@@ -1,0 +1,79 @@
+package cache
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"io"
+	"reflect"
+	"slices"
+)
+
+// An Encoding converts the entries of a saved cache.
+type Encoding[K comparable, V any] struct {
+	Keys   KeyCodec[K]
+	Append func([]byte, V) ([]byte, error) // the result may instead alias the value
+	Decode func([]byte) (V, error)
+}
+
+// ranked is an entry with its standing in the eviction policy.
+type ranked[K comparable, V any] struct {
+	entry *Entry[K, V]
+	score int64
+	count uint32
+}
+
+// Save writes the unexpired values to w, and returns their number. It skips keys that do not survive their encoding.
+func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V]) (saved int, err error) {
+	header := binary.AppendUvarint(nil, uint64(c.eng.Now())) // no entry was read earlier
+	header = appendField(header, []byte(describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]())))
+	entries, out := c.rank(), newBlockWriter(w)
+	if err := c.Check(ctx); err != nil { // a concurrent Close may have removed entries
+		return 0, err
+	}
+	err = out.write(header)
+	var block, key []byte
+	value := make([]byte, 0, 4<<10)
+	for i := 0; err == nil && i < len(entries); i++ {
+		e, ok := entries[i].entry, false
+		if key, ok = enc.Keys.Append(key[:0], e.Key); !ok {
+			continue
+		}
+		r := record{int64(entries[i].count), e.freshUntil, c.staleUntil(e), cmp.Or(e.idleUntil.Load(), never), key, nil}
+		if r.value, err = enc.Append(value, e.V); err != nil {
+			break
+		}
+		if block, saved = r.append(block), saved+1; len(block) >= blockSize {
+			err, block = cmp.Or(out.write(block), ctx.Err()), block[:0]
+		}
+	}
+	if err == nil && len(block) > 0 {
+		err = out.write(block)
+	}
+	if err == nil {
+		err = out.write(nil)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return saved, nil
+}
+
+// rank returns the unexpired values, with the one that would be evicted last at the front.
+func (c *Cache[K, V]) rank() []ranked[K, V] {
+	all := make([]ranked[K, V], 0, max(c.entries.Load(), 0))
+	for i := range c.shards {
+		p := &c.shards[i]
+		p.policy.Lock()
+		p.Lock()
+		for e := range p.table.Load().all {
+			access := e.access.Load()
+			all = append(all, ranked[K, V]{e, p.policy.freq.Score(access), p.policy.freq.Count(access)})
+		}
+		p.Unlock()
+		p.policy.Unlock()
+	}
+	all = slices.DeleteFunc(all, func(x ranked[K, V]) bool { return x.entry.Absent || c.freshness(x.entry) == Miss })
+	slices.SortFunc(all, func(a, b ranked[K, V]) int { return cmp.Compare(a.score, b.score) })
+	return all
+}
