@@ -9,8 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/cache"
+	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/pubsub"
 	"github.com/residedb/reside/store"
@@ -28,6 +30,8 @@ type cachePeers[K comparable] struct {
 	topic Topic[[]byte]
 	keys  cache.KeyCodec[K]
 	id    [16]byte
+
+	dropped sync.Once // see warnDropped
 
 	mu      sync.Mutex
 	unsent  [][]byte      // messages to retry
@@ -118,9 +122,17 @@ func (p *cachePeers[K]) pause() bool {
 
 // warnUnpublished logs that a message could not be published.
 func (p *cachePeers[K]) warnUnpublished(err error) {
+	if reply := (arg.Error{}); errors.As(err, &reply) {
+		err = asynclog.Errorf("%s", reply.Code) // its text may name the topic or the user
+	}
 	if p.local.Err() == nil {
 		p.local.Warn("cannot publish an invalidation; retrying", "error", err)
 	}
+}
+
+// warnDropped logs, once, that the unsent messages will never be published.
+func (p *cachePeers[K]) warnDropped() {
+	p.dropped.Do(func() { p.local.Warn("closed with unpublished invalidations; other caches may serve outdated values") })
 }
 
 // invalidate removes key from the other caches.
@@ -184,6 +196,7 @@ func (p *cachePeers[K]) flush() error {
 	case <-retried:
 		return nil
 	case <-ctx.Done():
+		p.warnDropped() // the store's log may be closed before retry notices
 		return fmt.Errorf("%w: the cache was closed before its messages could be published", ErrInvalidation)
 	}
 }
@@ -196,7 +209,7 @@ func (p *cachePeers[K]) retry() {
 			if _, err := p.topic.Publish(ctx, batch[0]); err == nil {
 				batch = batch[1:]
 			} else if p.warnUnpublished(err); !p.pause() {
-				p.local.Warn("closed with unpublished invalidations; other caches may serve outdated values")
+				p.warnDropped()
 				return
 			}
 		}

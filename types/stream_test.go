@@ -3,6 +3,7 @@ package types_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -153,4 +154,20 @@ func TestStreamIterators(t *testing.T) {
 	n, err := y.Len(ctx)
 	require.NoError(t, err)
 	require.True(t, 100 <= n && n < 200, n)
+}
+
+func TestFollowStartsAtTheCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := types.NewStream[int](newStore(t), "replies")
+		for i := range 2 { // a missing key, and then a stream with an entry
+			entries := x.Follow(t.Context(), types.LastID)
+			_, err := x.Add(t.Context(), i)
+			require.NoError(t, err)
+			for e, err := range entries {
+				require.NoError(t, err)
+				require.Equal(t, i, e.V)
+				break
+			}
+		}
+	})
 }

@@ -48,7 +48,8 @@ func partsOf(t reflect.Type) (parts []reflect.StructField) {
 // encodesItself reports whether the built-in encoding of values calls a method of t.
 func encodesItself(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
-	return hasMethod[interface{ MarshalBinary() ([]byte, error) }](p) ||
+	_, streams := p.MethodByName("EncodeMsgpack")
+	return streams || hasMethod[interface{ MarshalBinary() ([]byte, error) }](p) ||
 		hasMethod[interface{ MarshalText() ([]byte, error) }](p) ||
 		hasMethod[interface{ MarshalMsgpack() ([]byte, error) }](p)
 }

@@ -181,7 +181,7 @@ func (c *Cache[K, V]) loadTimeout() time.Duration { return cmp.Or(c.o.LoadTimeou
 // waiting for it.
 func (c *Cache[K, V]) begin(ctx context.Context, l *load[K, V]) {
 	if t := c.eng.Tracer(); t != nil {
-		ctx, l.span = t.StartLoad(ctx, tracing.Load{Keys: len(l.keys), Refresh: l.refresh})
+		ctx, l.span = t.StartLoad(ctx, tracing.Load{Cache: c.o.Name, Keys: len(l.keys), Refresh: l.refresh})
 	}
 	l.ctx, l.cancel = context.WithTimeout(l.context(context.WithoutCancel(ctx)), c.loadTimeout())
 	l.began, l.entries = c.eng.Clock().Now(), slices.Grow(l.oneEntry[:0], len(l.keys))[:len(l.keys)]

@@ -113,6 +113,17 @@ func (idleRemote) Shards(context.Context) iter.Seq2[command.Remote, error] {
 }
 func (idleRemote) Close() {}
 
+func TestCachesAreListedByName(t *testing.T) {
+	remote := bridge.NewRemote(idleRemote{}, engine.New(engine.Options{}), 0)
+	for _, s := range []*store.Store{store.New(store.Options{}), remote} {
+		c, err := types.NewCache(s, types.CacheOptions[int, string]{Name: "users<b>"})
+		require.NoError(t, err)
+		require.Contains(t, get(t, newHandler(t, s, Options{}), ""), "users&lt;b&gt;</strong> Cache[int, string]")
+		require.NoError(t, c.Close())
+		require.NoError(t, s.Close())
+	}
+}
+
 func TestRemoteStore(t *testing.T) {
 	s := bridge.NewRemote(idleRemote{}, engine.New(engine.Options{}), 0)
 	h := newHandler(t, s, showAll)

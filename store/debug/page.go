@@ -59,6 +59,7 @@ type page struct {
 	Message  *messageError
 	Cluster  *clusterView
 	Overview *overview
+	Caches   *cacheTable // of a remote store, which has no overview
 	Memory   *memoryView
 	Slow     *slowView
 	Clients  *clientsView
@@ -103,6 +104,9 @@ func (h *Handler) render(ctx context.Context, q url.Values) (status int, body []
 			canceled := message(http.StatusServiceUnavailable, "The request was canceled", "Reload the page.")
 			p.Message = cmp.Or(h.unavailable(), canceled)
 		}
+	}
+	if h.remote && p.Name == "overview" && !h.eng.Closed() {
+		p.Caches = h.caches()
 	}
 	if status = http.StatusOK; p.Message != nil {
 		status = p.Message.status

@@ -1,6 +1,7 @@
 package debug
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,11 +120,11 @@ func usageProblems(s *status) (all []problem) {
 				"Connected: %d of %d. Rejected so far: %d.", srv.Clients, srv.MaxClients, srv.Rejected)))
 		}
 	}
-	for _, c := range s.caches {
+	for _, c := range s.caches.Rows {
 		if float64(c.LoadErrors) > maxLoadErrors*float64(c.Loads) {
 			all = append(all, warning("A cache's loader is failing",
-				fmt.Sprintf("Cache[%s, %s]: %s of %s loads failed.",
-					c.KeyType, c.ValueType, formatCount(c.LoadErrors), formatCount(c.Loads))))
+				fmt.Sprintf("%s: %s of %s loads failed.", cmp.Or(c.Name, "Cache["+c.KeyType+", "+c.ValueType+"]"),
+					formatCount(c.LoadErrors), formatCount(c.Loads))))
 		}
 	}
 	return all

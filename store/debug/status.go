@@ -26,26 +26,22 @@ type status struct {
 	feed        store.ReplicationStatus
 	link        psync.Status
 	servers     []server.Summary
-	caches      []engine.CacheSummary // at most maxRows
-	allCaches   int
+	caches      cacheTable
 }
 
 func (h *Handler) readStatus() *status {
-	config, caches := h.eng.Config(), h.eng.Caches()
+	config := h.eng.Config()
 	s := &status{
 		stats: h.store.Stats(), limit: config.MaxMemory, policy: config.Policy,
 		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
 		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
-		allCaches: len(caches),
+		caches: *h.caches(),
 	}
 	for db := range h.eng.Databases() {
 		s.keys += h.eng.Len(db)
 	}
 	for _, srv := range h.servers() {
 		s.servers = append(s.servers, srv.Summary())
-	}
-	for _, c := range caches[:min(len(caches), maxRows)] {
-		s.caches = append(s.caches, c.Summary())
 	}
 	return s
 }
@@ -57,8 +53,7 @@ type overview struct {
 	Primary                  *text // the address of the primary, or nil
 	Dropped                  *text // why a replica was last disconnected, or nil
 	Replicas                 []replicaRow
-	Caches                   []cacheRow
-	MoreCaches               int
+	Caches                   *cacheTable
 }
 
 type replicaRow struct {
@@ -66,6 +61,22 @@ type replicaRow struct {
 	Online bool
 	Behind int64 // bytes
 	Silent time.Duration
+}
+
+type cacheTable struct {
+	Rows []cacheRow // at most maxRows
+	More int
+}
+
+// caches lists the store's caches. Those of a remote store belong to the engine of its client.
+func (h *Handler) caches() *cacheTable {
+	all := bridge.Target(h.store).Engine.Caches()
+	t := &cacheTable{More: max(len(all)-maxRows, 0)}
+	for _, c := range all[:len(all)-t.More] {
+		s := c.Summary()
+		t.Rows = append(t.Rows, cacheRow{s, s.LoadTime / time.Duration(max(s.Loads, 1))})
+	}
+	return t
 }
 
 type cacheRow struct {
@@ -91,7 +102,7 @@ func (h *Handler) overview(s *status) *overview {
 		Plots:       plots(h.history.all(), s.limit),
 		Persistence: persistenceFacts(s, h.eng.Now()),
 		Replication: replicationFacts(s),
-		MoreCaches:  s.allCaches - len(s.caches),
+		Caches:      &s.caches,
 	}
 	if s.link.Address != "" {
 		primary := lineOf(s.link.Address)
@@ -103,9 +114,6 @@ func (h *Handler) overview(s *status) *overview {
 	}
 	for _, r := range s.link.Replicas[:min(len(s.link.Replicas), maxRows)] {
 		v.Replicas = append(v.Replicas, replicaRow{lineOf(r.Address), r.Online, max(s.link.Offset-r.Offset, 0), r.Lag})
-	}
-	for _, c := range s.caches {
-		v.Caches = append(v.Caches, cacheRow{c, c.LoadTime / time.Duration(max(c.Loads, 1))})
 	}
 	return v
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
 )
@@ -41,4 +42,28 @@ func TestCacheInvalidation(t *testing.T) {
 	server.Must("ACL SETUSER default -publish")
 	require.ErrorIs(t, sender.Clear(ctx), types.ErrInvalidation)
 	require.ErrorIs(t, sender.Close(), types.ErrInvalidation)
+}
+
+func TestCacheLogsUnpublishedInvalidation(t *testing.T) {
+	t.Parallel()
+	var log oracle.LogBuffer
+	addr := served(t)
+	s := open(t, remote.Options{Logger: log.Logger()}, addr)
+	c := must(types.NewCache(s, types.CacheOptions[int, int]{Name: "users", InvalidationTopic: "topic"}))
+	require.NoError(t, s.Update(t.Context(), func(ctx context.Context, _ *store.Tx) error { return c.Set(ctx, 1, 1, 0) }))
+	oracle.NodeAt(t, addr).Must("ACL SETUSER default -publish")
+	require.ErrorIs(t, c.Set(t.Context(), 1, 1, 0), types.ErrInvalidation)
+	until(t, func() bool { return log.Count(`retrying" cache=users error=NOPERM`) > 1 })
+	require.ErrorIs(t, c.Close(), types.ErrInvalidation)
+	require.NoError(t, s.Close())
+	require.Equal(t, 1, log.Count(`closed with unpublished invalidations`), log.String())
+}
+
+func TestFollowStartsAtTheCall(t *testing.T) {
+	x := types.NewStream[int](open(t, remote.Options{}, served(t)), "replies")
+	for i := range 2 {
+		entries := x.Follow(t.Context(), types.LastID)
+		must(x.Add(t.Context(), i))
+		require.Equal(t, i, must(firstOf(entries)).V)
+	}
 }

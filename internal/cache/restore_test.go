@@ -1,0 +1,47 @@
+package cache
+
+import (
+	"bytes"
+	"encoding/binary"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/engine"
+)
+
+// FuzzRestore restores its input as a whole file, and as a block of entries with valid checksums.
+func FuzzRestore(f *testing.F) {
+	entry := record{3, never, never, never, []byte("\x01k"), []byte("value")}
+	f.Add(entry.append(nil))
+	f.Add(framed(entry.append(nil)))
+	f.Add((&record{-1, never - 1, -never, 0, []byte{0}, nil}).append(nil))
+	enc := Encoding[string, string]{Decode: func(b []byte) (string, error) { return string(b), nil }}
+	f.Fuzz(func(t *testing.T, input []byte) {
+		e := engine.New(engine.Options{Stripes: 1})
+		defer e.Close()
+		for _, file := range [][]byte{input, framed(input)} {
+			c := New(e, Options[string, string]{MaxEntries: 3, Stale: time.Hour})
+			n, err := c.Restore(t.Context(), bytes.NewReader(file), enc, 0)
+			require.LessOrEqual(t, n, 3)
+			if err != nil {
+				require.ErrorAs(t, err, new(FormatError))
+				require.Zero(t, c.Stats().Entries)
+			}
+			_ = c.Peek("k")
+			c.Close()
+		}
+	})
+}
+
+// framed returns a saved cache of strings with the given block of entries.
+func framed(block []byte) []byte {
+	var file bytes.Buffer
+	w, text := newBlockWriter(&file), reflect.TypeFor[string]()
+	for _, payload := range [][]byte{appendField(binary.AppendUvarint(nil, 1), []byte(describeTypes(text, text))), block, nil} {
+		_ = w.write(payload)
+	}
+	return file.Bytes()
+}
