@@ -29,7 +29,6 @@ import (
 
 // Options configures a Cache. The fields are documented on types.CacheOptions.
 type Options[K comparable, V any] struct {
-	Name           string
 	MaxEntries     int
 	MaxWeight      int64
 	Weigh          func(K, V) int64
@@ -44,6 +43,7 @@ type Options[K comparable, V any] struct {
 	MaxRefreshes   int
 	RefreshBackoff time.Duration
 	OnRemove       func(K, V, Change)
+	Name           string
 }
 
 // Cache is a concurrent cache with size limits, TTLs and read-through loading.

@@ -3,7 +3,9 @@ package cache
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,4 +46,34 @@ func framed(block []byte) []byte {
 		_ = w.write(payload)
 	}
 	return file.Bytes()
+}
+
+func TestRestoreRacesWithDeletesAndSaves(t *testing.T) {
+	const n = 2000
+	e := engine.New(engine.Options{Stripes: 1})
+	defer e.Close()
+	enc := Encoding[int, string]{
+		Append: func(b []byte, v string) ([]byte, error) { return append(b, v...), nil },
+		Decode: func(b []byte) (string, error) { return string(b), nil },
+	}
+	old, c := New(e, Options[int, string]{TTL: time.Hour}), New(e, Options[int, string]{MaxEntries: n})
+	for i := range n {
+		require.NoError(t, old.Set(i, "old", 0))
+	}
+	var file bytes.Buffer
+	_, err := old.Save(t.Context(), &file, enc)
+	require.NoError(t, err)
+	var others sync.WaitGroup
+	others.Go(func() { _, _ = c.Save(t.Context(), io.Discard, enc) })
+	others.Go(func() {
+		for i := range n / 2 {
+			c.Delete(2 * i)
+		}
+	})
+	_, err = c.Restore(t.Context(), &file, enc, 0)
+	others.Wait()
+	require.NoError(t, err)
+	for i := range n {
+		require.Equal(t, i%2 == 1, c.Peek(i) != nil, "key %d", i)
+	}
 }
