@@ -33,6 +33,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // A FormatError describes input that is not a saved cache of the right types.
 type FormatError string
 
+// Error returns the description.
 func (e FormatError) Error() string { return string(e) }
 
 const (
