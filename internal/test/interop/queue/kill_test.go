@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -32,7 +33,7 @@ import (
 	"github.com/residedb/reside/types/queue"
 )
 
-var killJobs = flag.Int("jobs", testenv.Long(100_000, 3000), "the number of jobs in TestKilled")
+var killJobs = flag.Int("jobs", testenv.Long(100_000, 3000), "the number of jobs in TestKilled and TestDeployment")
 
 // Environment variables that make the test binary run as a child of TestKilled.
 const (
@@ -43,6 +44,17 @@ const (
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(addrEnv); addr != "" {
 		log.Fatal(runChild(addr, os.Getenv(dirEnv)))
+	}
+	if text := os.Getenv(serviceEnv); text != "" {
+		var c serviceConfig
+		err := json.Unmarshal([]byte(text), &c)
+		if err == nil {
+			err = runService(c)
+		}
+		if err != nil {
+			log.Fatal(err)
+		}
+		return
 	}
 	os.Exit(m.Run())
 }
