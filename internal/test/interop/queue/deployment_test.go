@@ -32,7 +32,9 @@ var pause = flag.Duration("pause", 0, "how long TestDeployment keeps its debug p
 // TestDeployment runs jobs on three processes, through a rolling deployment that changes the jobs' type. Some jobs
 // hang, some crash their process and some always fail. Only those may become dead letters.
 func TestDeployment(t *testing.T) {
-	testenv.SkipShort(t, "runs processes for a minute")
+	if !testenv.Long(true, false) {
+		t.Skip("waits minutes for leases and retries; set RESIDE_LONG=1")
+	}
 	t.Parallel()
 	// The subtests mostly wait for leases and retries, so they do not use t.Parallel, which is limited by GOMAXPROCS.
 	var subtests sync.WaitGroup
