@@ -18,9 +18,9 @@ type State int
 
 // The states of a job that is not a dead letter.
 const (
-	Ready State = iota + 1
-	Delayed
-	Running
+	Ready   State = iota + 1 // waiting for a worker
+	Delayed                  // not due yet
+	Running                  // claimed by a worker
 )
 
 // An Entry is a waiting or running job. Its Attempt is the number of the next or the current attempt.

@@ -47,6 +47,9 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
+// busy blocks a handler for d in the bubble.
+func busy(d time.Duration) { time.Sleep(d) }
+
 // A recorder collects values from several goroutines.
 type recorder[T any] struct {
 	mu  sync.Mutex

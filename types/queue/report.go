@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/residedb/reside/internal/bridge/evictable"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -53,7 +54,7 @@ func (q *Queue[T]) log(level slog.Level, message string, args ...any) {
 // report passes an error from which the queue recovers to Options.OnError, or logs it.
 func (q *Queue[T]) report(op string, err error) {
 	if q.opts.OnError == nil {
-		q.log(slog.LevelWarn, "cannot "+op, "error", err)
+		q.log(slog.LevelWarn, "cannot "+op, "error", scripterr.ForLog(err))
 		return
 	}
 	q.eng.Contained("queue OnError", func() { q.opts.OnError(q.annotate(op, err)) })()

@@ -65,7 +65,7 @@ func TestErrorsDoNotOverfillStore(t *testing.T) {
 			}
 			var peak atomic.Int64
 			start(t, q, 1, func(context.Context, Job[int]) error {
-				time.Sleep(time.Millisecond)
+				busy(time.Millisecond)
 				peak.Store(max(peak.Load(), s.Stats().Memory))
 				return failure
 			})

@@ -107,10 +107,10 @@ func TestCrashingJobDiesAlone(t *testing.T) {
 				require.LessOrEqual(t, crashes, attempts)
 				q, crashed := New[int](s, "q", o), make(chan struct{})
 				start(t, q, 8, func(_ context.Context, job Job[int]) error {
-					if time.Sleep(time.Second); job.Value == 0 {
+					if busy(time.Second); job.Value == 0 {
 						close(crashed)
 					}
-					time.Sleep(time.Second)
+					busy(time.Second)
 					return nil
 				})
 				select {

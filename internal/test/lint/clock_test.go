@@ -30,6 +30,8 @@ func clockExceptions() map[string]string {
 		"internal/engine/evict.go":                "random start of the eviction search; evictions are logged",
 		"internal/engine/evict_access.go":         "the LFU counter is probabilistic by design and is not replicated",
 
+		"internal/test/interop/queue/deployment_test.go":      "retries requests to real processes",
+		"internal/test/interop/queue/service_test.go":         "a child process exits if its parent has died",
 		"internal/test/interop/cluster/bench_test.go":         "measures idle processes",
 		"internal/test/interop/cluster/chaos_test.go":         "faults of processes last for a real time",
 		"internal/test/interop/cluster/child_network_test.go": "delays real connections",
