@@ -132,7 +132,7 @@ func (p *cachePeers[K]) warnUnpublished(err error) {
 
 // warnDropped logs, once, that the unsent messages will never be published.
 func (p *cachePeers[K]) warnDropped() {
-	p.dropped.Do(func() { p.local.Warn("closed with unpublished invalidations; other caches may serve outdated values") })
+	p.dropped.Do(func() { p.local.Warn("closed with unpublished invalidations; other caches may be outdated") })
 }
 
 // invalidate removes key from the other caches.

@@ -44,7 +44,7 @@ func (c *Cache[K, V]) Restore(ctx context.Context, r io.Reader, maxStale time.Du
 	case maxStale < 0:
 		err = fmt.Errorf("%w: maxStale must not be negative", store.ErrOptions)
 	case maxStale == 0 && c.peers != nil:
-		err = fmt.Errorf("%w: with an InvalidationTopic, maxStale must state how stale an entry may be", store.ErrOptions)
+		err = fmt.Errorf("%w: InvalidationTopic requires a maxStale greater than 0", store.ErrOptions)
 	default:
 		restored, err = c.c.Restore(ctx, r, enc, maxStale)
 	}

@@ -17,7 +17,8 @@ func (c *Cache[K, V]) Name() string {
 func (c *Cache[K, V]) Warn(message string, args ...any) {
 	if log := c.eng.Log(); log != nil {
 		name := c.Name()
-		log.Emit("cache "+name+": "+message, slog.LevelWarn, "cache: "+message, append([]any{"cache", name}, args...)...)
+		args = append([]any{"cache", name}, args...)
+		log.Emit("cache "+name+": "+message, slog.LevelWarn, "cache: "+message, args...)
 	}
 }
 

@@ -42,7 +42,9 @@ type restore[K comparable, V any] struct {
 
 // Restore adds the entries that Save wrote to r, as far as they fit, and returns their number. If maxStale is not 0,
 // they expire at most that long after they were saved. If r is invalid, Restore adds nothing.
-func (c *Cache[K, V]) Restore(ctx context.Context, r io.Reader, enc Encoding[K, V], maxStale time.Duration) (int, error) {
+func (c *Cache[K, V]) Restore(
+	ctx context.Context, r io.Reader, enc Encoding[K, V], maxStale time.Duration,
+) (int, error) {
 	c.restores.Add(1)
 	defer c.restores.Add(-1)
 	in, staged := &blockReader{r: r}, &restore[K, V]{cache: c, enc: enc, limit: never}
@@ -88,7 +90,7 @@ func (s *restore[K, V]) readHeader(in *blockReader, maxStale time.Duration) erro
 		return errCorrupt
 	}
 	if want := describeTypes(reflect.TypeFor[K](), reflect.TypeFor[V]()); saved != want {
-		return FormatError(fmt.Sprintf("the key or value type has changed: the input is a %.200q, not a %q", saved, want))
+		return FormatError(fmt.Sprintf("a key or value type has changed: saved as %.200q, now %q", saved, want))
 	}
 	s.savedAt = min(savedAt, s.cache.eng.Now()) // a clock that is behind must not extend TTLs
 	if s.ahead = savedAt - s.savedAt; maxStale > 0 {

@@ -68,7 +68,8 @@ func (p *shard[K, V]) supersede(key K) {
 // newEntry returns an entry for key and v. It calls Options.Weigh, which is user code, so the caller must not hold
 // a lock.
 func (c *Cache[K, V]) newEntry(hash uint64, key K, v V, ttl time.Duration) *Entry[K, V] {
-	return &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: c.expiryFor(cmp.Or(ttl, c.o.TTL)), weight: c.weigh(key, v)}
+	until := c.expiryFor(cmp.Or(ttl, c.o.TTL))
+	return &Entry[K, V]{Key: key, V: v, hash: hash, freshUntil: until, weight: c.weigh(key, v)}
 }
 
 func (c *Cache[K, V]) weigh(key K, v V) int64 {

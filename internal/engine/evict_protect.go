@@ -74,8 +74,8 @@ type evictableSet struct {
 const (
 	// maxProtectedSamples is the number of consecutive protected samples after which a space gets an evictableSet.
 	maxProtectedSamples = 64
-	// The set is dropped when it has more than minEvictableSet members plus a quarter of the keys that the policy applies
-	// to. That many protected samples are then very unlikely, so the cost of building sets is amortized.
+	// The set is dropped when it has more than minEvictableSet members plus a quarter of the keys that the policy
+	// applies to. That many protected samples are then very unlikely, so the cost of building sets is amortized.
 	minEvictableSet     = 16
 	evictableSetDivisor = 4
 )
