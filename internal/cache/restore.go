@@ -114,7 +114,7 @@ func (s *restore[K, V]) add(rec *record) error {
 	if room <= 0 || int64(len(s.entries)) >= c.maxEntries.Load() {
 		return nil
 	}
-	e, ok := new(Entry[K, V]), false
+	e := new(Entry[K, V])
 	c.limitExpiry(e, s.local(rec.freshUntil), min(s.local(rec.staleUntil), s.limit))
 	if c.o.IdleTTL > 0 {
 		e.idleUntil.Store(min(s.local(rec.idleUntil), s.savedAt+millis(c.o.IdleTTL)))
@@ -122,6 +122,7 @@ func (s *restore[K, V]) add(rec *record) error {
 	if c.freshness(e) == Miss {
 		return nil
 	}
+	var ok bool
 	if e.Key, ok = s.enc.Keys.Decode(rec.key); !ok || isNaN(e.Key) {
 		return FormatError("the input has a key that cannot be decoded")
 	}

@@ -35,7 +35,8 @@ func (c *Cache[K, V]) Save(ctx context.Context, w io.Writer, enc Encoding[K, V])
 	var block, key []byte
 	value := make([]byte, 0, 4<<10)
 	for i := 0; err == nil && i < len(entries); i++ {
-		e, ok := entries[i].entry, false
+		var ok bool
+		e := entries[i].entry
 		if key, ok = enc.Keys.Append(key[:0], e.Key); !ok {
 			continue
 		}

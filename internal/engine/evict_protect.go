@@ -39,16 +39,10 @@ func (c *Config) Protects(key []byte) bool {
 	return false
 }
 
-// alwaysProtected reports whether key belongs to a queue, <prefix>queue:{<tag>}:<suffix>, or holds the last fencing
-// token of locks: <prefix>lock:{<tag>}:token or <prefix>reside:lock:floor:<0 to 15>. The last three bytes decide for
-// most other keys.
+// alwaysProtected reports whether key belongs to a queue, <prefix>queue:{<tag>}:<suffix>, or is the fencing token
+// counter of locks, <prefix>lock:{<tag>}:token. The last byte decides for most other keys.
 func alwaysProtected(key []byte) bool {
-	const floor = "reside:lock:floor:"
 	i := len(key) - 1
-	if i >= len(floor) && '0' <= key[i] && key[i] <= '9' {
-		i -= oneIf(key[i-1] != ':')
-		return key[i-1] == ':' && bytes.HasSuffix(key[:i], []byte(floor))
-	}
 	for i > 0 && 'a' <= key[i] && key[i] <= 'z' && len(key)-i <= len("scheduled") {
 		i--
 	}

@@ -41,13 +41,11 @@ func TestProtectedNames(t *testing.T) {
 		require.True(t, c.Protects([]byte("queue:{%}:"+suffix)), suffix)
 		require.True(t, c.Protects([]byte("{shop}:queue:{a{b}:"+suffix)), suffix)
 	}
-	for _, name := range []string{"reside:lock:{12}:token", "shop:lock:{1}:token", "reside:lock:floor:0",
-		"shop:reside:lock:floor:15", "lock:", "lock:a", "id:7"} {
+	for _, name := range []string{"reside:lock:{12}:token", "shop:reside:lock:{floor4}:token", "lock:", "lock:a", "id:7"} {
 		require.True(t, c.Protects([]byte(name)), name)
 	}
 	for _, name := range []string{"", "}:ready", "ready", "user:{1}:meta", "user:{1}:token", "queue:{a}:", "queue:{a}:token",
-		"queue:{a}:readyx", "queue:{a}:xscheduled", "queue:{a}ready", "queue:a:ready", "reside:lock:{1}:waiting:k", "id:77",
-		"reside:lock:floor:123", "a:long:name:of:floor:1"} {
+		"queue:{a}:readyx", "queue:{a}:xscheduled", "queue:{a}ready", "queue:a:ready", "reside:lock:{1}:waiting:k", "id:77"} {
 		require.False(t, c.Protects([]byte(name)), name)
 	}
 	require.True(t, (&Config{NoEvict: []string{"*"}}).Protects(nil))
