@@ -37,17 +37,19 @@ type queueMonitor struct {
 // queueState is the known state of one queue.
 type queueState struct {
 	name    engine.QueueName
-	used    bool        // by this process
-	stats   queue.Stats // the last that could be read
-	read    time.Time   // when stats were read; zero if never
-	err     error       // of the last read
-	samples []depth     // oldest first; a change replaces the slice
+	used    bool         // by this process
+	stats   queue.Stats  // the last that could be read
+	counts  queue.Counts // of this process
+	read    time.Time    // when stats were read; zero if never
+	err     error        // of the last read
+	samples []depth      // oldest first; a change replaces the slice
 }
 
-// A depth is the number of ready jobs at one time.
+// A depth is the number of ready jobs at one time, with the counters at that time.
 type depth struct {
-	at    time.Time
-	ready int64
+	at     time.Time
+	ready  int64
+	counts queue.Counts
 }
 
 // A queueReport is the result of an update. It is immutable.
@@ -158,7 +160,11 @@ func (m *queueMonitor) readAll(ctx context.Context) []*queueState {
 		slots <- struct{}{}
 		readers.Go(bridge.Engine(m.store).Contained("debug page statistics", func() {
 			defer func() { <-slots }()
-			q.record(m.open(q.name).Stats(ctx))
+			handle := m.open(q.name)
+			if q.used {
+				q.counts = handle.Counts()
+			}
+			q.record(handle.Stats(ctx))
 		}))
 	}
 	readers.Wait()
@@ -172,7 +178,7 @@ func (q *queueState) record(stats queue.Stats, err error) {
 	q.stats, q.read = stats, time.Now()
 	// Frequent visits must not shorten the history, and a late tick must not skip a sample.
 	if n := len(q.samples); n == 0 || q.read.Sub(q.samples[n-1].at) >= queueInterval-queueTimeout {
-		q.samples = append(slices.Clone(q.samples[max(n+1-trendSamples, 0):]), depth{q.read, stats.Ready})
+		q.samples = append(slices.Clone(q.samples[max(n+1-trendSamples, 0):]), depth{q.read, stats.Ready, q.counts})
 	}
 }
 

@@ -111,6 +111,9 @@ func (h *Handler) queuesView(r queueReport) *queuesView {
 	return v
 }
 
+// minFailures is the number of recent failed attempts below which they are not a problem.
+const minFailures = 10
+
 // queueChecks lists the problems that a queue can have. detail returns "" if q does not have the problem.
 var queueChecks = []struct {
 	title, state string
@@ -128,6 +131,18 @@ var queueChecks = []struct {
 			return ""
 		}
 		return backlogOf(q) + " " + formatCount(jobs) + " more are ready than " + formatDuration(period) + " ago."
+	}},
+	{"Most attempts in a queue fail", "delayed", func(q *queueState) string {
+		if len(q.samples) == 0 || q.stats.Delayed == 0 {
+			return ""
+		}
+		before := q.samples[0].counts
+		failed, succeeded := q.counts.Failed-before.Failed, q.counts.Succeeded-before.Succeeded
+		if failed < minFailures || failed <= succeeded {
+			return ""
+		}
+		return fmt.Sprintf("Recent attempts in this process: %s failed, %s succeeded.",
+			formatCount(failed), formatCount(succeeded))
 	}},
 	{"No worker is running a queue's jobs", "ready", func(q *queueState) string {
 		if q.stats.Running > 0 || q.stats.OldestAge < maxUnservedAge {

@@ -314,3 +314,18 @@ func TestScanIsIncrementalAndRests(t *testing.T) {
 		require.True(t, scan.running)
 	})
 }
+
+func TestFailingJobsAreAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t, store.Options{})
+		h := newHandler(t, s, Options{})
+		q := queue.New[int](s, "q", queue.Options{Backoff: func(int) time.Duration { return time.Second }, MaxAttempts: 1e6})
+		must(q.Add(t.Context(), 0))
+		stop := work(t, q, func(context.Context, queue.Job[int]) error { return context.DeadlineExceeded })
+		time.Sleep(time.Minute + time.Second/2)
+		require.Regexp(t, `Most attempts in a queue fail. Queue q. .* \d+ failed, 0 succeeded`, plain(get(t, h, "")))
+		stop()
+		time.Sleep(time.Hour)
+		require.NotContains(t, get(t, h, ""), "Most attempts")
+	})
+}

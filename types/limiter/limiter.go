@@ -28,7 +28,7 @@ type Limit struct {
 	// default is Rate.
 	Burst int
 	// InKey puts the limit into the name of each key, as in "rate:1000/1m0s/50:ada" for Rate, Per and Burst. A key
-	// whose limit changes, as when a customer changes plans, then starts with a full bucket. Otherwise its bucket stays
+	// whose limit changes, as when a customer changes plans, then has a bucket for each limit. Otherwise its bucket stays
 	// empty for as long as under the old limit. Setting InKey also starts new buckets. The default is false.
 	InKey bool
 }

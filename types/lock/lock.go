@@ -212,7 +212,11 @@ func (l *Lock) release(callerCtx context.Context, value string) error {
 
 // abandon releases, in the background, a lock that a failed attempt may have acquired.
 func (l *Lock) abandon(value string) {
-	go l.eng.Contained("lock release", func() { l.releaseIfHeld(context.Background(), value) })()
+	go l.eng.Contained("lock release", func() {
+		if err := l.release(context.Background(), value); !errors.Is(err, ErrLost) {
+			l.log("lock: cannot undo a failed attempt", err)
+		}
+	})()
 }
 
 // releaseIfHeld releases a lock whose key may not have the given value, and logs a failure.

@@ -98,7 +98,7 @@ func TestUndecodableJobs(t *testing.T) {
 			require.Contains(t, e.LastError, "cannot decode")
 			require.Equal(t, 1, e.Attempt)
 		}
-		pass(2 * time.Minute)
+		pass(3 * time.Minute)
 		attempts := map[string]int{}
 		for d, err := range q.Dead(t.Context()) {
 			require.ErrorIs(t, err, types.ErrDecode)

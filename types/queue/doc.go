@@ -37,12 +37,14 @@
 //	inspect, cancel or hold jobs             Queue.Jobs, Queue.Cancel, Queue.Pause
 //
 // Each failed attempt is logged to the store's logger, with the names of the queue and the job and the handler's
-// error, up to 10 times a minute for each queue. Words of the error that occur in the job's value are masked. The
-// debug page (store/debug) shows the jobs and their errors, and store/metrics has metrics and traces.
+// error. Similar errors are logged up to 10 times a minute. Strings of the job that the error quotes are masked, but
+// other data in it, such as numbers, is not. The debug page (store/debug) shows the jobs and their errors, and
+// store/metrics has metrics and traces.
 //
 // A deployment may change the type of the jobs, provided that the new type can also decode the old jobs. A worker
-// that cannot decode a job leaves it for other workers, and tries again within a minute. This counts as a failed
-// attempt only once the job is an hour old.
+// that cannot decode a job leaves it for other workers, with a delay of 5 to 60 seconds. This counts as a failed
+// attempt only once the job is an hour old. A field that the worker's type lacks is dropped, with a warning in the log,
+// so give a renamed field its old name in a msgpack tag.
 //
 // A job that crashes its process costs the jobs that were running with it an attempt. To separate them, jobs whose
 // leases expire together are retried at random times within [Options.Lease]. That period doubles with each attempt, up
@@ -51,9 +53,9 @@
 // # Guarantees
 //
 // Delivery is at least once. A job runs again if its worker dies before the result is stored. It can even run twice
-// at the same time, if a worker stalls for longer than its lease or if [Queue.Add] loses a reply. Make handlers
-// idempotent, for example by using [Job.ID] as an idempotency key. The result of an attempt is ignored once the job
-// has been taken from its worker.
+// at the same time, if a worker stalls for longer than its lease, a handler ignores its timeout or [Queue.Add] loses a
+// reply. Make handlers idempotent, for example by using [Job.ID] as an idempotency key. The result of an attempt is
+// ignored once the job has been taken from its worker.
 //
 // A job is as durable as any other write to the store:
 //
@@ -63,9 +65,9 @@
 //   - Redis replicates asynchronously, so a failover can undo the latest writes: an added job is lost, and a running
 //     or finished job runs again. Set remote.Options.Wait to the number of replicas, so that Add succeeds only after
 //     all of them have the job.
-//   - Reside's stores and servers never evict a queue. Redis does so under an allkeys policy, and the queue then logs a
-//     warning. When the store is full, Add fails with [store.ErrNoMemory] or [store.ErrDisk], and workers continue to
-//     drain the queue.
+//   - Reside's stores and servers never evict a queue. Under an allkeys policy Redis can evict all jobs unnoticed, so
+//     the queue warns of such a policy when it is first used. When the store is full, Add fails with
+//     [store.ErrNoMemory] or [store.ErrDisk], and workers continue to drain the queue.
 //
 // # Time
 //
@@ -87,15 +89,15 @@
 //	leases     sorted set  lease names, scored by expiration time
 //	dead       sorted set  "<ID> <attempts> <time added> <time failed> <quoted error>\n<encoded value>", with score 0
 //
-// The other keys are optional. Version e38dd3c ignores them, so it can share a queue until you use job options or
-// Pause. Metadata is a URL's query with the parameters unique, timeout, crashed and h.<header>.
+// The other keys are optional. Version e38dd3c ignores them, so it can share a queue until you use job options,
+// tracing or Pause. Metadata is a URL's query with the parameters unique, timeout, crashed and h.<header>.
 //
 //	meta       hash        ID -> metadata of a waiting or running job
 //	deadmeta   hash        ID -> metadata of a dead letter
 //	unique     hash        unique ID -> "<ID> <first due time>"
 //	errors     sorted set  "<ID> <last error>", scored by the job's due time
 //	paused     string      the time of Pause
-//	state      hash        "repeat:<schedule>" -> the time of its last job
+//	state      hash        "repeat:<schedule>" -> "<time of its last job> <specification>"
 //
 // Workers subscribe to the channel that has the name of the ready key. A message is empty, or the name of a canceled
 // lease.

@@ -245,6 +245,7 @@ func (p *pool[T]) startTimer(l *lease, requested time.Time) {
 
 // lose cancels the handler of a lost lease. It may be called from any goroutine.
 func (p *pool[T]) lose(l *lease) {
+	l.lost.Store(true)
 	l.cancel(ErrLeaseLost)
 	p.q.reportStore("renew a lease", leaseLostError{l.id})
 }

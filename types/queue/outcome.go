@@ -95,7 +95,9 @@ func (q *Queue[T]) failed(l *lease, err error, backoff func(attempt int) time.Du
 	if attempt := l.failures + 1; attempt < q.opts.MaxAttempts && !errors.As(err, new(permanentError)) {
 		r.action, r.delay = actionRetry, backoff(attempt)
 	}
-	q.reportFailure(r)
+	if !l.lost.Load() { // otherwise the store ignores the result, unless no pool has noticed the expired lease yet
+		q.reportFailure(r)
+	}
 	return r
 }
 
@@ -109,7 +111,7 @@ func (q *Queue[T]) undecodable(l *lease, err error) result {
 	case age >= decodeGrace:
 		return q.failed(l, err, q.opts.Backoff)
 	}
-	delay := backoff(1, max(age/4, time.Second), time.Minute)
+	delay := backoff(1, max(age, 10*time.Second), time.Minute)
 	r := result{lease: l, action: actionRetry, delay: delay, err: err, text: err.Error()}
 	q.reportFailure(r)
 	return r

@@ -57,25 +57,28 @@ func (s Schedule) next() (func(time.Time) time.Time, error) {
 	return func(t time.Time) time.Time { return time.UnixMilli((t.UnixMilli()/every + 1) * every) }, nil
 }
 
-// repeatScript takes a schedule's name, and optionally a time and the arguments of luaAdd's function. It adds the job
-// if the schedule's last time is still the given one. It returns the current time, the last time, and 1 if the job was
-// a duplicate. The last time of a new schedule is the current time.
+// repeatScript takes a schedule's name and specification, and optionally a time and the arguments of luaAdd's function.
+// It adds the job if the schedule's last time is still the given one. It returns the current time, the last time,
+// whether that time is of the same specification, and whether the job was a duplicate. The last time of a new schedule
+// is the current time.
 var repeatScript = script.New[[]int64](luaStart + luaAdd + `
-local field = 'repeat:' .. ARGV[1]
-local last, duplicate = tonumber(call('HGET', state, field) or ''), 0
-if last and last == tonumber(ARGV[2] or '') then
-	duplicate, last = add(unpack(ARGV, 3)) == '' and 0 or 1, nil
+local field, duplicate = 'repeat:' .. ARGV[1], 0
+local last, spec = string.match(call('HGET', state, field) or '', '^(%d+) (.*)')
+if last and last == ARGV[3] then
+	duplicate, last = add(unpack(ARGV, 4)) == '' and 0 or 1, nil
 end
 if not last then
-	call('HSET', state, field, now)
+	last, spec = now, ARGV[2]
+	call('HSET', state, field, now .. ' ' .. spec)
 end
-return {now, last or now, duplicate}`)
+return {now, last + 0, spec == ARGV[2] and 1 or 0, duplicate}`)
 
 // Repeat adds a job with the value v at each time of the schedule s, until ctx is done. It then returns nil. Call it in
 // a goroutine of every instance of your service: for each time, only one of them adds the job.
 //
 // If times have passed while no process called Repeat, or while the store was down, one job is added for all of them.
-// The store's errors are handled as in [Queue.Run]. If s is invalid, the error matches [store.ErrOptions].
+// A changed schedule starts at its next time. The store's errors are handled as in [Queue.Run]. If s is invalid, the
+// error matches [store.ErrOptions].
 func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
 	next, err := s.next()
 	if err != nil {
@@ -89,12 +92,13 @@ func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
 		return q.wrap("repeat", err)
 	}
 	q.register()
+	r := &repeater{name: s.Name, spec: fmt.Sprint(s.Every, " ", s.Location, " ", s.Cron), next: next, job: job}
 	timer := alarm{clock: q.eng.Clock(), rang: make(chan struct{}, 1)}
 	defer timer.stop()
 	callCtx := command.WithRetryLimit(tracing.Background(ctx), func(d time.Duration) bool { return d > retryLimit })
 	for failures := 0; ; {
 		began := timer.clock.Now()
-		wait, err := q.addIfDue(callCtx, s.Name, next, job)
+		wait, err := q.addIfDue(callCtx, r)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -116,22 +120,32 @@ func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
 	}
 }
 
-// addIfDue adds a copy of j if the schedule is due, and returns the time until it is due next.
-func (q *Queue[T]) addIfDue(
-	ctx context.Context, name string, next func(time.Time) time.Time, j newJob,
-) (time.Duration, error) {
-	for args := []any{name}; ; {
+// A repeater is the state of one call of Repeat.
+type repeater struct {
+	name, spec string
+	next       func(time.Time) time.Time
+	job        newJob
+	began      int64 // the store's time at the first call, in Unix milliseconds
+}
+
+// addIfDue adds a copy of r.job if the schedule is due, and returns the time until it is due next.
+func (q *Queue[T]) addIfDue(ctx context.Context, r *repeater) (time.Duration, error) {
+	for args := []any{r.name, r.spec}; ; {
 		reply, err := repeatScript.Run(ctx, q.store, q.keys, args...)
 		if err != nil {
 			return 0, err
 		}
-		if reply[2] == 1 {
-			q.log(slog.LevelWarn, "periodic job skipped: the previous one has not finished", "schedule", name)
+		now, last, sameSpec, duplicate := time.UnixMilli(reply[0]), reply[1], reply[2] == 1, reply[3] == 1
+		if duplicate {
+			q.log(slog.LevelWarn, "periodic job skipped: the previous one has not finished", "schedule", r.name)
 		}
-		now, due := time.UnixMilli(reply[0]), next(time.UnixMilli(reply[1]))
-		if due.After(now) {
+		from := last
+		if r.began = cmp.Or(r.began, reply[0]); !sameSpec { // the new schedule has not missed any time
+			from = max(last, r.began)
+		}
+		if due := r.next(time.UnixMilli(from)); due.After(now) {
 			return due.Sub(now), nil
 		}
-		args = []any{name, reply[1], newID(now), j.payload, j.delay, j.metadata, j.uniqueID}
+		args = append(args[:2], last, newID(now), r.job.payload, r.job.delay, r.job.metadata, r.job.uniqueID)
 	}
 }

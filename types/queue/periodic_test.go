@@ -107,3 +107,15 @@ func TestRepeatRejectsInvalidSchedule(t *testing.T) {
 		requireNoKeys(t, s)
 	})
 }
+
+func TestChangedScheduleStartsAtItsNextTime(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		stop := repeat(t, q, Schedule{Name: "a", Cron: "0 9 * * *"})
+		pass(12 * time.Hour)
+		stop()
+		repeat(t, q, Schedule{Name: "a", Cron: "0 10 * * *"})
+		pass(24 * time.Hour)
+		require.Equal(t, []string{"Sat 09:00:00", "Sun 10:00:00"}, addedAt(t, q))
+	})
+}

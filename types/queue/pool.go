@@ -29,6 +29,7 @@ type lease struct {
 	name      string
 	cancel    context.CancelCauseFunc // cancels the handler
 	timer     store.Timer             // cancels the handler when the lease expires; nil if the lease is lost
+	lost      atomic.Bool             // the lease could not be renewed
 	undecoded bool                    // the handler was not called, because the value cannot be decoded
 	span      tracing.Span            // of the attempt; nil unless the store has a tracer
 }

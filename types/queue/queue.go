@@ -26,15 +26,16 @@ type Options struct {
 	Prefix string
 
 	// Timeout limits each attempt; see also [JobOptions.Timeout]. When it has elapsed, the handler's context is canceled
-	// with [ErrTimeout]. If the handler has not returned a second later, the attempt fails and a new goroutine replaces
-	// the worker. Go cannot stop the old one, so at most 1,000 are replaced until they return. The default is no limit.
+	// with [ErrTimeout], and the handler has another second to return its result. Otherwise the attempt fails, and a new
+	// goroutine replaces the worker. Go cannot stop the old one, so at most 1,000 are replaced until they return. The
+	// default is no limit.
 	Timeout time.Duration
 
 	// MaxAttempts is the number of failed attempts after which a job becomes a dead letter. The default is 20.
 	MaxAttempts int
 
 	// MaxDead and MaxDeadAge limit the number of dead letters and the time since they failed. Run deletes those beyond
-	// MaxDead, beginning with the job that was added first, and checks MaxDeadAge every minute. The default is no limit.
+	// MaxDead in about the order in which they failed, and checks MaxDeadAge every minute. The default is no limit.
 	MaxDead    int
 	MaxDeadAge time.Duration
 

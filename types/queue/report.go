@@ -1,10 +1,11 @@
 package queue
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/residedb/reside/internal/bridge/evictable"
@@ -46,8 +47,21 @@ func (q *Queue[T]) register() {
 
 // log logs a message with the queue's name. Each message of each queue has its own rate limit.
 func (q *Queue[T]) log(level slog.Level, message string, args ...any) {
+	q.logKind("", level, message, args...)
+}
+
+// logKind is like log, but each kind of the message has its own rate limit.
+func (q *Queue[T]) logKind(kind string, level slog.Level, message string, args ...any) {
 	if log := q.eng.Log(); log != nil {
-		log.Emit(q.keys[readyKey]+message, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
+		log.Emit(q.keys[readyKey]+message+kind, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
+	}
+}
+
+// logAttempt logs a message about a failed attempt. A frequent error does not use up the rate limit of a rare one.
+func (q *Queue[T]) logAttempt(r result, level slog.Level, message string, args ...any) {
+	if q.eng.Log() != nil {
+		text := r.logText()
+		q.logKind(kindOf(text), level, message, append(args, "error", text)...)
 	}
 }
 
@@ -69,8 +83,8 @@ func (q *Queue[T]) reportStore(op string, err error) {
 // reportFailure counts a failed attempt, and logs it if the job will be retried.
 func (q *Queue[T]) reportFailure(r result) {
 	q.counts().Failed.Add(1)
-	if r.action == actionRetry && q.eng.Log() != nil {
-		q.log(slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay, "error", r.logText())
+	if r.action == actionRetry {
+		q.logAttempt(r, slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
 	}
 }
 
@@ -79,28 +93,34 @@ func (q *Queue[T]) reportDead(r result) {
 	q.counts().Dead.Add(1)
 	if q.opts.OnError != nil {
 		q.report("finish a job", fmt.Errorf("%w: ID %s: %w", ErrDead, r.id, r.err))
-	} else if q.eng.Log() != nil {
-		q.log(slog.LevelError, "job is now a dead letter", "dead_letter", r.id, "attempt", r.failures+1, "error", r.logText())
+	} else {
+		q.logAttempt(r, slog.LevelError, "job is now a dead letter", "dead_letter", r.id, "attempt", r.failures+1)
 	}
 }
 
-// word matches the parts of an error message that logText compares with the job.
-var word = regexp.MustCompile(`[^\s"'<>()\[\]{}:;,=&?/\\]{3,}`)
-
-// logText returns the message of the attempt's error for the log. A handler's error often quotes its job, so words
-// that occur in the job's value or unique ID are masked.
-func (r result) logText() string {
-	switch {
-	case errors.As(r.err, new(panicError)):
-		return "panic"
-	case r.err == expiredError{} || r.undecoded:
-		return r.text
+// warnUnknownFields logs the fields of a job that decoding it into the struct v has dropped, as after a field was
+// renamed. The job still runs, because a field may have been removed on purpose.
+func (q *Queue[T]) warnUnknownFields(l *lease, v T) {
+	t := reflect.TypeFor[T]()
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
 	}
-	return word.ReplaceAllStringFunc(r.text, func(w string) string {
-		if trimmed := strings.TrimRight(w, ".!"); len(trimmed) >= 3 &&
-			(strings.Contains(r.payload, trimmed) || strings.Contains(r.uniqueID, trimmed)) {
-			return "***"
-		}
-		return w
+	if _, ok := q.codec.(defaultCodec[T]); !ok || t.Kind() != reflect.Struct || q.eng.Log() == nil {
+		return
+	}
+	again, err := q.codec.Append(nil, v)
+	if err != nil || string(again) == l.payload {
+		return
+	}
+	var fields defaultCodec[map[string]any]
+	had, err1 := fields.Decode([]byte(l.payload))
+	has, err2 := fields.Decode(again)
+	maps.DeleteFunc(had, func(name string, value any) bool {
+		_, known := has[name]
+		return known || value == nil || reflect.ValueOf(value).IsZero()
 	})
+	if len(had) > 0 && err1 == nil && err2 == nil {
+		names := truncate(strings.Join(slices.Sorted(maps.Keys(had)), ","), maxWaitingText)
+		q.log(slog.LevelWarn, "job has fields that its type lacks", "job", l.id, "fields", names)
+	}
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -24,21 +25,36 @@ const (
 	fullPeriod       = 10 * time.Minute // how long new errors are short after the store was last full
 )
 
-// trimDeadScript takes the start of a lexicographical range, MaxDead and MaxDeadAge. It deletes a batch of dead letters
-// that exceed them, and returns their number and the start of the next batch, if any. The letters are sorted by the
-// time added, which precedes the time failed.
-var trimDeadScript = script.New[[]string](luaStart + `
-local from, excess, cutoff = ARGV[1], ARGV[2] ~= '0' and call('ZCARD', dead) - ARGV[2] or 0, now - ARGV[3]
-local deleted, size = 0, 0
+// limitDeadScript takes the start of a lexicographical range and MaxDead, and deletes a batch of the dead letters beyond
+// that limit. It returns their number, and the start of the next batch if there is one. The letters are sorted by the
+// time added, so it chooses among the first 256 those that failed first.
+var limitDeadScript = script.New[[]string](luaStart + `
+local excess, ids, failed, from, size = call('ZCARD', dead) - ARGV[2], {}, {}, ARGV[1], 0
+while excess > 0 and #ids < 256 and size < maxBytes do
+	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
+	if not letter then break end
+	local id, at = string.match(letter, '^([^ ]*) ?%d* ?%d* ?(%d*)')
+	ids[#ids + 1], failed[id], from, size = id, tonumber(at) or 0, '[' .. id .. '!', size + #letter
+end
+table.sort(ids, function(a, b) return failed[a] < failed[b] or failed[a] == failed[b] and a < b end)
+local deleted = 0
+for i = 1, math.min(excess, math.ceil(#ids / 2)) do
+	deleted = deleted + call('ZREMRANGEBYLEX', dead, '[' .. ids[i], '(' .. ids[i] .. '!')
+	call('HDEL', deadmeta, ids[i])
+end
+return {deleted, deleted > 0 and deleted < excess and '-' or nil}`)
+
+// expireDeadScript is like limitDeadScript, but takes MaxDeadAge. A letter's time added precedes its time failed, so
+// the search ends at the first that was added later.
+var expireDeadScript = script.New[[]string](luaStart + `
+local from, cutoff, deleted, size = ARGV[1], now - ARGV[2], 0, 0
 for _ = 1, 256 do
-	if excess > 0 then from = '-' elseif ARGV[3] == '0' then return {deleted} end
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
 	if not letter then return {deleted} end
 	local id, added, failed = string.match(letter, '^([^ ]*) ?%d* ?(%d*) ?(%d*)')
-	if excess > 0 or (tonumber(failed) or now) <= cutoff then
-		call('ZREM', dead, letter)
+	if (tonumber(failed) or now) <= cutoff then
+		deleted = deleted + call('ZREM', dead, letter)
 		call('HDEL', deadmeta, id)
-		deleted, excess = deleted + 1, excess - 1
 	elseif (tonumber(added) or 0) > cutoff then
 		return {deleted}
 	end
@@ -81,7 +97,8 @@ func (p *pool[T]) sweep(ctx context.Context) {
 		if now := p.clock.Now(); o.MaxDeadAge > 0 && !now.Before(sweepAt) {
 			age, sweepAt = o.MaxDeadAge, now.Add(max(min(o.MaxDeadAge, sweepInterval), time.Second))
 		}
-		err := p.q.trimDead(ctx, age)
+		err := cmp.Or(p.q.trimDead(ctx, expireDeadScript, "MaxDeadAge", millis(age)),
+			p.q.trimDead(ctx, limitDeadScript, "MaxDead", int64(o.MaxDead)))
 		if n := p.janitor.debt.Swap(0); n > 0 && err == nil {
 			var next string
 			if next, err = shortenDeadScript.Run(ctx, p.q.store, p.q.keys, shortenFrom, n); err == nil {
@@ -103,22 +120,20 @@ func (p *pool[T]) sweep(ctx context.Context) {
 	}
 }
 
-// trimDead deletes the dead letters beyond Options.MaxDead and, unless age is zero, those that are that old.
-func (q *Queue[T]) trimDead(ctx context.Context, age time.Duration) error {
-	if q.opts.MaxDead == 0 && age == 0 {
-		return nil
-	}
-	for from := "-"; ; {
-		reply, err := runRepeatable(ctx, q.store, trimDeadScript, q.keys, from, q.opts.MaxDead, millis(age))
+// trimDead runs limitDeadScript or expireDeadScript to the end, unless limit is zero.
+func (q *Queue[T]) trimDead(ctx context.Context, code *script.Script[[]string], option string, limit int64) error {
+	for from := "-"; limit > 0; {
+		reply, err := runRepeatable(ctx, q.store, code, q.keys, from, limit)
 		if err != nil {
 			return err
 		}
 		if n, _ := strconv.Atoi(reply[0]); n > 0 {
-			q.log(slog.LevelInfo, "dead letters deleted by MaxDead or MaxDeadAge", "count", n)
+			q.log(slog.LevelInfo, "dead letters deleted", "option", option, "count", n)
 		}
 		if len(reply) == 1 {
-			return nil
+			break
 		}
 		from = reply[1]
 	}
+	return nil
 }

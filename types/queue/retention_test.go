@@ -29,10 +29,13 @@ func TestMaxDeadKeepsNewest(t *testing.T) {
 		q := New[int](s, "q", Options{MaxDead: 2})
 		start(t, q, 1, bury)
 		requireStats(t, q, Stats{Dead: 2})
-		add(t, q, 600)
+		addWith(t, q, 600, JobOptions{Delay: time.Hour}) // it is added first, and fails last
+		add(t, q, 601)
+		add(t, q, 602)
+		pass(time.Hour)
 		dead := deadLetters(t, q)
 		require.Len(t, dead, 2)
-		require.Equal(t, []int{599, 600}, []int{dead[0].Value, dead[1].Value})
+		require.Equal(t, []int{600, 602}, []int{dead[0].Value, dead[1].Value})
 	})
 }
 

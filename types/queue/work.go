@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -25,7 +26,10 @@ const (
 var errGoexit = errors.New("the handler called runtime.Goexit")
 
 // A panicError is the panic of a handler.
-type panicError struct{ text string }
+type panicError struct {
+	text   string
+	public string // for the log, without the panic's value
+}
 
 func (e panicError) Error() string { return e.text }
 
@@ -66,6 +70,7 @@ func (p *pool[T]) work(ctx context.Context, l *lease) {
 		err, l.undecoded = decodeErr, true
 		return
 	}
+	p.q.warnUnknownFields(l, job.Value)
 	if timeout := p.q.timeout(l); timeout > 0 {
 		ctx, returned = p.limit(ctx, l, timeout)
 	}
@@ -88,7 +93,7 @@ func (p *pool[T]) settle(l *lease, decide func() result) {
 
 // recovered reports a panic, and returns it as an error. It must be called by the deferred function that recovered v.
 func (q *Queue[T]) recovered(id string, v any) error {
-	err := panicError{fmt.Sprintf("panic: %v\n\n%s", v, debug.Stack())}
+	err := panicError{fmt.Sprintf("panic: %v\n\n%s", v, debug.Stack()), "panic: " + asynclog.DescribePanic(v)}
 	if q.opts.OnError == nil {
 		q.eng.Log().EmitPanic(fmt.Sprintf("handler of queue %.100q", q.name), v)
 	} else {

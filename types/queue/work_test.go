@@ -167,6 +167,9 @@ func TestFailuresAreLoggedWithoutValues(t *testing.T) {
 		q := New[mail](s, "invoices", Options{MaxAttempts: 2, Backoff: func(int) time.Duration { return time.Hour }})
 		id := addWith(t, q, mail{"ada@example.com"}, JobOptions{UniqueID: "order-77"})
 		start(t, q, 1, func(_ context.Context, job Job[mail]) error {
+			if job.Value.To == "rare" {
+				return errors.New("the warehouse does not answer")
+			}
 			return fmt.Errorf("%s: no mailbox <%s>", job.UniqueID, job.Value.To)
 		})
 		require.Contains(t, strings.Join(log.take(), ""),
@@ -178,5 +181,37 @@ func TestFailuresAreLoggedWithoutValues(t *testing.T) {
 			add(t, q, mail{})
 		}
 		require.Len(t, log.take(), 10, "the log has a rate limit")
+		add(t, q, mail{"rare"})
+		require.Contains(t, strings.Join(log.take(), ""), "warehouse", "another error has its own rate limit")
+	})
+}
+
+func TestMask(t *testing.T) {
+	type order struct{ User, Mail, Note string }
+	payload, err := defaultCodec[order]{}.Append(nil, order{"ada", "ada@example.com", "my card was declined, Zoë"})
+	require.NoError(t, err)
+	for text, want := range map[string]string{
+		"card declined":                   "card declined",
+		"no user ada.":                    "no user ***",
+		"GET /?to=ada@example.com&n=Zoë":  "GET /?to=***&n=***",
+		`bad note "my card was declined"`: "bad note ***",
+		`Get "http://x/ada": can't dial`:  `Get "http://x/***": can't dial`,
+	} {
+		require.Equal(t, want, (&stored{payload: string(payload)}).mask(text))
+	}
+}
+
+func TestDroppedFieldsAreLogged(t *testing.T) {
+	var log logWriter
+	bubble(t, store.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, s *store.Store) {
+		type before struct{ Order, Count int }
+		type after struct{ Count, OrderID int }
+		var got recorder[*after]
+		start(t, New[*after](s, "q", Options{}), 1, recordValues(&got))
+		add(t, New[before](s, "q", Options{}), before{Count: 1})
+		require.Empty(t, log.take())
+		id := add(t, New[before](s, "q", Options{}), before{Order: 41})
+		require.Contains(t, strings.Join(log.take(), ""), `fields that its type lacks" queue=q job=`+id+" fields=Order\n")
+		require.Len(t, got.take(), 2)
 	})
 }

@@ -57,7 +57,7 @@ func (l *Log) EmitPanic(task string, value any) {
 	if p, ok := value.(forwardedPanic); ok {
 		cause, stack = p.Origin()
 	}
-	args := []any{"task", task, "panic", describePanic(cause), "stack", withoutArguments(stack)}
+	args := []any{"task", task, "panic", DescribePanic(cause), "stack", withoutArguments(stack)}
 	if l == nil {
 		slog.Error("reside: panic contained", args...)
 	} else {
@@ -65,8 +65,8 @@ func (l *Log) EmitPanic(task string, value any) {
 	}
 }
 
-// describePanic returns the text of a runtime error, and only the type of any other value.
-func describePanic(value any) string {
+// DescribePanic returns the text of a runtime error, and only the type of any other value.
+func DescribePanic(value any) string {
 	if err, ok := value.(runtime.Error); ok {
 		return err.Error()
 	}

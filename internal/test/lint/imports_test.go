@@ -101,7 +101,7 @@ func layers() []row {
 		{"types/lock", []string{"internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
 		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},
 		{"types/queue/internal/cron", nil},
-		{"types/queue", []string{"internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
+		{"types/queue", []string{xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
 		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",
