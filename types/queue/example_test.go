@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"os"
+	"os/signal"
 	"time"
 
 	"github.com/residedb/reside/store"
@@ -86,4 +88,40 @@ func ExampleQueue_In() {
 	stats, _ := receipts.Stats(ctx)
 	fmt.Println(stats.Ready, err)
 	// Output: 1 <nil>
+}
+
+// A reminder is added once for each order, and canceled when the order is paid.
+func ExampleQueue_AddWith() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx := context.Background()
+
+	reminders := queue.New[int](s, "reminders", queue.Options{})
+	for range 2 {
+		_, err := reminders.AddWith(ctx, 7, queue.JobOptions{UniqueID: "order:7", Delay: 24 * time.Hour})
+		fmt.Println("duplicate:", errors.Is(err, queue.ErrDuplicate))
+	}
+	fmt.Println(reminders.Cancel(ctx, "order:7"))
+	// Output:
+	// duplicate: false
+	// duplicate: true
+	// true <nil>
+}
+
+// Every instance of a service runs this code, and one of them adds the job on each working day.
+func ExampleQueue_Repeat() {
+	s := store.New(store.Options{})
+	defer func() { _ = s.Close() }()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		log.Panic(err)
+	}
+	reports := queue.New[string](s, "reports", queue.Options{})
+	schedule := queue.Schedule{Name: "sales", Cron: "30 9 * * mon-fri", Location: berlin}
+	if err := reports.Repeat(ctx, schedule, "sales"); err != nil {
+		log.Panic(err)
+	}
 }
