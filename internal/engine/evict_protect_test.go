@@ -37,7 +37,7 @@ func checkEvictable(t testing.TB, sp *space) {
 
 func TestProtectedNames(t *testing.T) {
 	c := &Config{NoEvict: []string{"lock:*", "id:[0-9]"}}
-	for _, suffix := range strings.Fields("ready scheduled running leases dead errors meta unique deadmeta state paused") {
+	for suffix := range strings.FieldsSeq("ready scheduled running leases dead errors meta unique deadmeta state paused") {
 		require.True(t, c.Protects([]byte("queue:{%}:"+suffix)), suffix)
 		require.True(t, c.Protects([]byte("{shop}:queue:{a{b}:"+suffix)), suffix)
 	}

@@ -2,7 +2,6 @@ package queue
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -136,7 +135,7 @@ func TestTransactionIsAllOrNothing(t *testing.T) {
 			require.EqualValues(t, 1, depth(t, q).Ready+depth(t, q).Delayed)
 		} else {
 			require.ErrorContains(t, err, c.want, "case %d", i)
-			require.False(t, errors.Is(err, remote.ErrUnknown), "case %d: %v", i, err)
+			require.NotErrorIs(t, err, remote.ErrUnknown, "case %d", i)
 			require.Equal(t, before, node.Must("DBSIZE"), "case %d", i)
 		}
 		require.NoError(t, s.Close())
