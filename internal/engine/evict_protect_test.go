@@ -117,10 +117,11 @@ func TestBatchEvictionSamplesEvictableSet(t *testing.T) {
 func TestChangedPatternsApplyAtOnce(t *testing.T) {
 	e, _ := full(t, AllKeysLRU, 100)
 	evicted(t, e, 100, 10) // fills the pool
+	before := e.Len(0)
 	protect(e, "key*")
 	setLimit(e, 100)
 	require.ErrorIs(t, e.Evict(), ErrNoMemory)
-	require.EqualValues(t, 90, e.Len(0))
+	require.Equal(t, before, e.Len(0))
 	protect(e, "other*")
 	require.NoError(t, e.Evict())
 }

@@ -29,13 +29,13 @@ type Lease struct {
 	values context.Context // the context of Try or Wait
 
 	mu       sync.Mutex
-	deadline time.Time               // the end of the lease, unless it is renewed
-	renewal  store.Timer             // starts the next renewal
-	expiry   store.Timer             // fires at the deadline; nil unless a renewal is in progress or has failed
-	renewErr error                   // the error of the last renewal
-	cause    error                   // the reason why the lease has ended, or nil
-	ctx      *leaseContext           // nil until it is needed
-	bound    context.CancelCauseFunc // cancels the context that bind has returned, if any
+	deadline time.Time                // the end of the lease, unless it is renewed
+	renewal  store.Timer              // starts the next renewal
+	expiry   store.Timer              // fires at the deadline; nil unless a renewal is in progress or has failed
+	renewErr error                    // the error of the last renewal
+	cause    error                    // the reason why the lease has ended, or nil
+	ctx      *leaseContext            // nil until it is needed
+	bound    *context.CancelCauseFunc // of the context that bind has returned; a pointer keeps Lease comparable
 	released bool
 }
 
@@ -77,7 +77,7 @@ func (l *Lease) bind(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.bound = cancel; l.cause != nil {
+	if l.bound = &cancel; l.cause != nil {
 		cancel(l.cause)
 	}
 	return &leaseContext{Context: ctx, lease: l}
@@ -211,7 +211,7 @@ func (l *Lease) end(cause error) {
 		l.ctx.unhook()
 	}
 	if l.bound != nil {
-		l.bound(cause)
+		(*l.bound)(cause)
 	}
 	l.renewal.Stop()
 	if l.expiry != nil {
