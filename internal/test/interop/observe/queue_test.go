@@ -107,7 +107,7 @@ func TestPageScansServerOnlyDuringVisits(t *testing.T) {
 			require.NoError(t, types.NewString[int](fake.Store(), strconv.Itoa(i)).Set(t.Context(), i))
 		}
 		get := newPage(t, connect(t, fake, remote.Options{}), debug.Options{})
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour + time.Second) // a visit during a background update would share that update
 		require.Empty(t, fake.Commands())
 		get("")
 		scans := fake.Count("scan")
