@@ -140,7 +140,7 @@ func (s Spec) Next(t time.Time) time.Time {
 			next = t.Add(time.Duration(60-t.Minute()) * time.Minute)
 		}
 		if _, end := t.ZoneBounds(); end.After(t) && end.Before(next) {
-			next = end
+			next = end.Add(time.Minute - 1).Truncate(time.Minute) // a zone may end within a minute
 		}
 		t = next
 	}
@@ -156,7 +156,7 @@ func (s Spec) fires(t time.Time) bool {
 	_, offset := t.Zone()
 	_, previous := start.Add(-time.Second).Zone()
 	shift := time.Duration(offset-previous) * time.Second
-	if t.Equal(start) {
+	if t.Sub(start) < time.Minute {
 		for skipped := time.Duration(0); skipped < shift; skipped += time.Minute {
 			if s.has(start.Add(skipped).In(time.FixedZone("", previous))) {
 				return true
