@@ -110,7 +110,7 @@ func TestCrashingJobDiesAlone(t *testing.T) {
 					if busy(time.Second); job.Value == 0 {
 						close(crashed)
 					}
-					busy(time.Second)
+					busy(time.Minute) // longer than the period over which the first retries are spread
 					return nil
 				})
 				select {
