@@ -25,7 +25,7 @@ const (
 	fullPeriod       = 10 * time.Minute // how long new errors are short after the store was last full
 )
 
-// limitDeadScript takes the start of a lexicographical range and MaxDead, and deletes a batch of the dead letters beyond
+// limitDeadScript takes the start of a lexicographical range and MaxDead, and deletes a batch of the dead letters over
 // that limit. It returns their number, and the start of the next batch if there is one. The letters are sorted by the
 // time added, so it chooses among the first 256 those that failed first.
 var limitDeadScript = script.New[[]string](luaStart + `
