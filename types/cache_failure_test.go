@@ -16,7 +16,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// loggedBy returns what f makes a store log.
+// loggedBy returns the text that a store logs while f runs.
 func loggedBy(t *testing.T, f func(*testing.T, *store.Store)) string {
 	var log oracle.LogBuffer
 	synctest.Test(t, func(t *testing.T) {

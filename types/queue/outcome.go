@@ -10,7 +10,7 @@ import (
 	"github.com/residedb/reside/internal/base/asynclog"
 )
 
-// This file decides what becomes of a job after an attempt.
+// This file chooses the action on a job after an attempt.
 
 // Permanent marks a handler's error as one that a retry cannot fix, so that the job becomes a dead letter at once.
 // The result wraps err, and may itself be wrapped. Permanent returns nil if err is nil.

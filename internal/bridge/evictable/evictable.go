@@ -58,9 +58,9 @@ func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
 	if e.Log() == nil {
 		return
 	}
-	who := subject{kind: kind}
+	subj := subject{kind: kind}
 	if kind == "queue" {
-		who.name = name
+		subj.name = name
 	}
 	r := rules{e.Config(), true}
 	if remote == nil && !r.config.Evicts(hasTTL) {
@@ -70,17 +70,17 @@ func Warn(s *store.Store, kind, name, key string, hasTTL bool) {
 	if remote != nil {
 		known := w.server.Load()
 		if known == nil {
-			if !covers(&w.pending, who) {
-				w.await(remote, t.DB, who, use{name, key, hasTTL})
+			if !covers(&w.pending, subj) {
+				w.await(remote, t.DB, subj, use{name, key, hasTTL})
 			}
 			return
 		}
 		r = *known
 	}
-	if r.evicts(key, hasTTL) && !covers(&w.warned, who) {
+	if r.evicts(key, hasTTL) && !covers(&w.warned, subj) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.warn(r, who, name)
+		w.warn(r, subj, name)
 	}
 }
 
@@ -92,22 +92,22 @@ func warningsOf(e *engine.Engine) *warnings {
 	return v.Load().(*warnings)
 }
 
-// covers reports whether the map contains who, or is full.
-func covers(p *atomic.Pointer[map[subject]use], who subject) bool {
+// covers reports whether the map contains subj, or is full.
+func covers(p *atomic.Pointer[map[subject]use], subj subject) bool {
 	m := p.Load()
 	if m == nil {
 		return false
 	}
-	_, ok := (*m)[who]
-	return ok || who.name != "" && len(*m) >= maxSubjects
+	_, ok := (*m)[subj]
+	return ok || subj.name != "" && len(*m) >= maxSubjects
 }
 
-// add adds who to a copy of the map, and reports whether it did. The caller must hold warnings.mu.
-func add(p *atomic.Pointer[map[subject]use], who subject, u use) bool {
-	if covers(p, who) {
+// add adds subj to a copy of the map, and reports whether it did. The caller must hold warnings.mu.
+func add(p *atomic.Pointer[map[subject]use], subj subject, u use) bool {
+	if covers(p, subj) {
 		return false
 	}
-	m := map[subject]use{who: u}
+	m := map[subject]use{subj: u}
 	if old := p.Load(); old != nil {
 		maps.Copy(m, *old)
 	}
@@ -115,23 +115,23 @@ func add(p *atomic.Pointer[map[subject]use], who subject, u use) bool {
 	return true
 }
 
-// warn logs the warning about who, unless it has been logged. The caller must hold w.mu.
-func (w *warnings) warn(r rules, who subject, name string) {
-	if !add(&w.warned, who, use{}) {
+// warn logs the warning about subj, unless it has been logged. The caller must hold w.mu.
+func (w *warnings) warn(r rules, subj subject, name string) {
+	if !add(&w.warned, subj, use{}) {
 		return
 	}
 	remedy := "set maxmemory-policy to noeviction"
 	switch {
 	case r.protects:
 		remedy = "add a pattern for its keys to the option NoEvict (CONFIG: no-evict-keys)"
-	case who.kind == "queue" && r.config.Evicts(false):
+	case subj.kind == "queue" && r.config.Evicts(false):
 		remedy += " or a volatile policy"
 	}
 	var args []any
 	if name != "" {
-		args = append(args, who.kind, name)
+		args = append(args, subj.kind, name)
 	}
 	args = append(args, "policy", r.config.Policy.String(), "remedy", remedy)
-	message := who.kind + ": the store can evict the " + who.kind + "'s keys when its memory is full"
-	w.eng.Log().Emit(message+who.name, slog.LevelWarn, message, args...)
+	message := subj.kind + ": the store can evict the " + subj.kind + "'s keys when its memory is full"
+	w.eng.Log().Emit(message+subj.name, slog.LevelWarn, message, args...)
 }
