@@ -136,6 +136,12 @@ func (e *Engine) Full() bool {
 	return c.MaxMemory != 0 && c.Policy == NoEviction && e.Memory() > c.ceiling
 }
 
+// NothingToEvict reports whether the entries exceed MaxMemory and the last attempt to evict found no key that may be
+// evicted. O(1).
+func (e *Engine) NothingToEvict() bool {
+	return e.evictor.failed.Load() && e.overLimit(e.config.Load())
+}
+
 // evictor chooses the keys to evict. A large store evicts them in batches (evict_batch.go), and a small one singly
 // (evict_pool.go).
 type evictor struct {
@@ -143,6 +149,7 @@ type evictor struct {
 	turn       atomic.Uint32 // selects the stripe of the next batch
 	running    atomic.Int32  // calls of run
 	recentKeys atomic.Int64  // see updateMean
+	failed     atomic.Bool   // the last call of run returned ErrNoMemory
 
 	mu        sync.Mutex  // guards the fields below
 	policy    Policy      // the policy that scored the pool
@@ -173,6 +180,9 @@ func (v *evictor) run(e *Engine, c *Config) (leased *hold, err error) {
 		if v.overdraft.exhausted(c) || !v.evictBatch(e, c) {
 			leased, err = v.evictOne(e, c)
 		}
+	}
+	if failed := err != nil; v.failed.Load() != failed {
+		v.failed.Store(failed)
 	}
 	return leased, err
 }

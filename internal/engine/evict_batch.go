@@ -101,7 +101,8 @@ func (e *Engine) batchSize(mean float64) float64 {
 
 // batchSamples returns the number of keys to sample for a batch of n. A sweep needs fewer samples than random choices
 // do, because it always visits the positions that it saw longest ago. The factors give the hit ratios of the candidate
-// pool, and so of Redis, for the same Samples. More samples would make LRU more exact, and thus more vulnerable to scans.
+// pool, and so of Redis, for the same Samples. More samples would make LRU more exact, and thus more vulnerable to
+// scans.
 func (c *Config) batchSamples(n int) int {
 	sixteenths := 7
 	if c.Policy.lfu() || c.Policy.tinyLFU() {

@@ -102,6 +102,9 @@ func memoryProblems(s *status) []problem {
 	}
 	used := fmt.Sprintf("%s of %s are used. ", formatBytes(s.stats.Memory), formatBytes(s.limit))
 	switch {
+	case s.policy != store.NoEviction && s.noVictim:
+		return []problem{failure("Memory is full", lineOf(used+"Writes that add data fail, because the policy "+
+			s.policy.String()+" may evict none of the remaining keys."))}
 	case s.policy != store.NoEviction:
 		return []problem{warning("Memory is near its limit", used+"The eviction policy is "+s.policy.String()+".")}
 	case s.stats.Memory < s.limit:

@@ -20,6 +20,7 @@ type status struct {
 	keys        int64
 	limit       int64
 	policy      store.Policy
+	noVictim    bool // the store is full, and the policy may evict none of its keys
 	persistent  bool
 	persistence store.PersistenceStatus
 	diskErr     error
@@ -32,7 +33,7 @@ type status struct {
 func (h *Handler) readStatus() *status {
 	config := h.eng.Config()
 	s := &status{
-		stats: h.store.Stats(), limit: config.MaxMemory, policy: config.Policy,
+		stats: h.store.Stats(), limit: config.MaxMemory, policy: config.Policy, noVictim: h.eng.NothingToEvict(),
 		persistent: bridge.Persistence(h.store) != nil, persistence: h.store.PersistenceStatus(),
 		diskErr: h.eng.DiskError(), feed: h.store.ReplicationStatus(), link: psync.StatusOf(h.store),
 		caches: *h.caches(),

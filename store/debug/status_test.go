@@ -73,6 +73,31 @@ func TestBrokenLinkIsAProblem(t *testing.T) {
 	})
 }
 
+func TestMemoryIsFullIfNoKeyCanBeEvicted(t *testing.T) {
+	for name, o := range map[string]store.Options{
+		"protected keys":   {MaxMemory: 1 << 20, Eviction: store.AllKeysLRU, NoEvict: []string{"a:*"}},
+		"keys without TTL": {MaxMemory: 1 << 20, Eviction: store.VolatileLRU},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStore(t, o)
+			h := newHandler(t, s, Options{})
+			value := strings.Repeat("v", 1000)
+			var err error
+			for i := 0; i < 2000 && err == nil; i++ {
+				err = types.NewString[string](s, "a:"+strconv.Itoa(i)).Set(t.Context(), value)
+			}
+			require.ErrorIs(t, err, store.ErrNoMemory)
+			require.Contains(t, plain(get(t, h, "")), "Error: Memory is full")
+
+			s.SetMaxMemory(2<<20, o.Eviction)
+			for i := range 2000 {
+				require.NoError(t, types.NewString[string](s, "b:"+strconv.Itoa(i)).SetFor(t.Context(), value, time.Hour))
+			}
+			require.Contains(t, plain(get(t, h, "")), "Warning: Memory is near its limit")
+		})
+	}
+}
+
 func TestProblems(t *testing.T) {
 	failure := errors.New("failure")
 	following := func(lag time.Duration) psync.Status {

@@ -127,7 +127,8 @@ func (s *server) run(ctx context.Context, _ string) (err error) {
 	return errors.Join(err, node.Shutdown(handover))
 }
 
-// untilSecondSignal returns a context that is canceled by the second of stopSignals. It does not handle further signals.
+// untilSecondSignal returns a context that is canceled by the second of stopSignals. It does not handle further
+// signals.
 func untilSecondSignal() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
