@@ -47,9 +47,9 @@ func requireLogged(t *testing.T, h *oracle.LogBuffer, times int, text string) {
 
 func TestLogsRecovery(t *testing.T) {
 	for want, harm := range map[string]func([]byte) []byte{
-		"snapshot_keys=2 log_records=5 position=7": func(b []byte) []byte { return b },
-		"torn end of log cut off":                  func(b []byte) []byte { return b[:len(b)-len(b)/4] },
-		"damaged log repaired":                     func(b []byte) []byte { return flipped(b, len(b)/2) },
+		"snapshot_keys=2 log_records=5 position=7":          func(b []byte) []byte { return b },
+		"incomplete write removed from the append-only log": func(b []byte) []byte { return b[:len(b)-len(b)/4] },
+		"corrupt append-only log truncated":                 func(b []byte) []byte { return flipped(b, len(b)/2) },
 	} {
 		withLogger(t, func(t *testing.T, h *oracle.LogBuffer) {
 			dir := t.TempDir()
@@ -68,7 +68,7 @@ func TestLogsRecovery(t *testing.T) {
 			s, err = store.Open(dir, store.Options{Logger: h.Logger(), Durability: store.Durability{Repair: true}})
 			require.NoError(t, err)
 			require.Contains(t, h.String(), want, "when Open returns")
-			requireLogged(t, h, 1, "unfinished snapshot passed over")
+			requireLogged(t, h, 1, "incomplete snapshot file ignored")
 			require.NoError(t, s.Close())
 		})
 	}
@@ -94,7 +94,7 @@ func TestLogsDiskFailureOnce(t *testing.T) {
 			disk.Inject(nil)
 			time.Sleep(time.Minute)
 			requireLogged(t, h, 2*(round+1), syscall.ENOSPC.Error())
-			for _, part := range []string{"log", "snapshot"} {
+			for _, part := range []string{"append-only log", "snapshot"} {
 				requireLogged(t, h, round+1, `ERROR msg="`+part+" failed")
 				requireLogged(t, h, round+1, part+" works again")
 			}
@@ -116,7 +116,7 @@ func TestLogsSlowSync(t *testing.T) {
 		require.NoError(t, err)
 		put(t, s, secret)
 		time.Sleep(time.Minute)
-		requireLogged(t, h, 1, "log sync is late")
+		requireLogged(t, h, 1, "fsync of the append-only log is slow")
 		require.NoError(t, s.Close())
 	})
 }
@@ -138,8 +138,8 @@ func TestLogsArchiveFailure(t *testing.T) {
 		put(t, s, secret)
 		require.NoError(t, s.Save(t.Context()))
 		time.Sleep(time.Hour)
-		requireLogged(t, h, 1, "archive failed")
-		requireLogged(t, h, 1, "archive works again")
+		requireLogged(t, h, 1, "log archive failed")
+		requireLogged(t, h, 1, "log archive works again")
 		require.NoError(t, s.Close())
 	})
 }

@@ -175,7 +175,7 @@ func (j *journal) setOverdue(position int64) {
 	defer j.mu.Unlock()
 	if j.state == running && j.durable.Load() < position {
 		if j.overdue == 0 {
-			j.health.log.Emit("late", slog.LevelWarn, "log sync is late, writers wait", "position", position)
+			j.health.log.Emit("late", slog.LevelWarn, "fsync of the append-only log is slow; writes are blocked", "position", position)
 		}
 		j.overdue = max(j.overdue, position)
 		j.blocked.Store(true)

@@ -133,7 +133,7 @@ func newManager(e *engine.Engine, o Options) *Manager {
 	m.config.Store(&o.Config)
 	m.journal.policy.Store(uint32(o.Policy))
 	m.journal.onFlush = m.onFlush
-	m.health, m.journal.health = health{log: e.Log(), component: "snapshot"}, health{log: e.Log(), component: "log"}
+	m.health, m.journal.health = health{log: e.Log(), component: "snapshot"}, health{log: e.Log(), component: "append-only log"}
 	if dir, ok := o.Snapshots.(*snapshot.Directory); ok && o.InDir {
 		m.space = newSpaceMonitor(m, dir, o.Retention)
 	}

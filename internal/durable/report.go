@@ -39,7 +39,7 @@ func Reporting(a persist.Archive, to *asynclog.Log) persist.Archive {
 	if a == nil || to == nil {
 		return a
 	}
-	return &reporting{a, health{log: to, component: "archive"}}
+	return &reporting{a, health{log: to, component: "log archive"}}
 }
 
 type reporting struct {
@@ -62,7 +62,7 @@ func (m *Manager) logUnfinished() {
 	files, _ := dir.List() // recovery reports the same error
 	for _, f := range files {
 		if f.Unfinished {
-			m.eng.Log().Emit("unfinished", slog.LevelWarn, "unfinished snapshot passed over", "file", f.Name, "bytes", f.Size)
+			m.eng.Log().Emit("unfinished", slog.LevelWarn, "incomplete snapshot file ignored", "file", f.Name, "bytes", f.Size)
 		}
 	}
 }
@@ -74,10 +74,10 @@ func (m *Manager) logRecovery(took time.Duration) {
 		return
 	}
 	for _, d := range log.Repaired { // Reason is not logged because it may quote a key
-		to.Emit("repair", slog.LevelError, "damaged log repaired", "file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
+		to.Emit("repair", slog.LevelError, "corrupt append-only log truncated", "file", d.File, "offset", d.Offset, "dropped_bytes", d.Dropped)
 	}
 	if log.Torn > 0 {
-		to.Emit("recovery", slog.LevelWarn, "torn end of log cut off", "bytes", log.Torn, "first_lost_position", log.Lost)
+		to.Emit("recovery", slog.LevelWarn, "incomplete write removed from the append-only log", "bytes", log.Torn, "first_lost_position", log.Lost)
 	}
 	var keys int64
 	if s := m.found.Snapshot; s != nil {

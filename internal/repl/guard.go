@@ -116,7 +116,7 @@ func (n *Node) checkGuard(q Request) error {
 // disconnects all replicas, so that none discards its data in a sync, and makes the node reject reads and writes.
 // n.mu must be held.
 func (n *Node) engageGuard(address string) {
-	n.eng.Log().Emit("behind", slog.LevelError, "node has lost data, reads and writes are refused", "replica", address,
+	n.eng.Log().Emit("behind", slog.LevelError, "data-loss guard activated: a replica has writes that this store lost", "replica", address,
 		"remedy", "promote that replica, or keep this node's data with REPLCONF GUARD CLEAR")
 	n.behind = true
 	for _, p := range n.replicas {
@@ -164,7 +164,7 @@ func (n *Node) refusalTTL() time.Duration { return max(n.config.Timeout, 3*time.
 // held.
 func (n *Node) releaseGuard() {
 	if n.behind {
-		n.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard released")
+		n.eng.Log().Emit("behind", slog.LevelInfo, "data-loss guard deactivated")
 	}
 	n.behind, n.refused = false, nil
 	n.updateAccess()

@@ -140,7 +140,7 @@ func (l *Log) pop() (r slog.Record, ok bool) {
 	defer l.mu.Unlock()
 	switch {
 	case l.dropped > 0:
-		r = slog.NewRecord(time.Now(), slog.LevelWarn, "logger too slow", 0)
+		r = slog.NewRecord(time.Now(), slog.LevelWarn, "log records dropped: handler too slow", 0)
 		r.Add("skipped", l.dropped)
 		l.dropped = 0
 	case len(l.queue) > 0:

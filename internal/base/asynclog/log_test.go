@@ -49,7 +49,7 @@ func TestBlockedHandlerDoesNotBlockEmit(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, w.Close())
 		require.InDelta(t, maxQueued, h.Count("news"), 1)
-		require.NotZero(t, h.Count("logger too slow"))
+		require.NotZero(t, h.Count("log records dropped: handler too slow"))
 	})
 }
 

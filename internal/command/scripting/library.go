@@ -337,7 +337,7 @@ func (l *Library) acquire(eng *engine.Engine) (*Evaluator, error) {
 func (l *Library) release(r *Registry, e *Evaluator) {
 	keep := !l.measure(e) || r.catalog.Load().checkSize(r.eng.ScriptMemory()) == nil
 	if !keep {
-		r.eng.Log().Emit("library memory", slog.LevelWarn, "variables of a function library dropped: script memory limit", "bytes", e.libraryMemory)
+		r.eng.Log().Emit("library memory", slog.LevelWarn, "variables of a function library reset: script memory limit exceeded", "bytes", e.libraryMemory)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -251,9 +251,9 @@ func TestScriptsLogOnlyIfAsked(t *testing.T) {
 			`FUNCTION LOAD REPLACE "#!lua name=l\nredis.register_function('f', function() redis.log(redis.LOG_NOTICE, ('x'):rep(5000)) return 1 end)"`, "FCALL f 0")
 		s.stop(syscall.SIGTERM)
 		log := sh.read("log")
-		require.Equal(t, 2*times, strings.Count(log, "script says"), log)
-		require.Equal(t, times, strings.Count(log, `level=WARN msg="script says" text="s3cret 7"`), log)
-		require.Equal(t, times, strings.Count(log, `level=INFO msg="script says" text=`+strings.Repeat("x", 1024)+"\n"), log)
+		require.Equal(t, 2*times, strings.Count(log, "script called redis.log"), log)
+		require.Equal(t, times, strings.Count(log, `level=WARN msg="script called redis.log" text="s3cret 7"`), log)
+		require.Equal(t, times, strings.Count(log, `level=INFO msg="script called redis.log" text=`+strings.Repeat("x", 1024)+"\n"), log)
 	}
 }
 
@@ -267,6 +267,6 @@ func TestServeFromADumpInMemory(t *testing.T) {
 	require.Equal(t, ":7", s.do("DBSIZE"))
 	s.do("SELECT 19", `EVAL "redis.log(redis.LOG_WARNING, 'hello') return 1" 0`)
 	s.stop(syscall.SIGTERM)
-	require.Contains(t, sh.read("log"), `msg="script says" text=hello`)
+	require.Contains(t, sh.read("log"), `msg="script called redis.log" text=hello`)
 	require.False(t, datadir.IsStore(sh.path(".")))
 }
