@@ -98,6 +98,7 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 				require.Empty(t, closed, "it does not wait")
 				_, err := store.Open(dir, store.Options{})
 				require.ErrorIs(t, err, persist.ErrLocked)
+				require.ErrorContains(t, err, "see store/DEPLOYMENT.md")
 				gate.Open()
 				require.NoError(t, <-closed)
 				disk.Inject(nil)

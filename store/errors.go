@@ -45,6 +45,7 @@ var (
 	// See psync.Confirm.
 	ErrBehind = engine.ErrBehind
 	// ErrRemote is returned by a store of package remote for an operation that needs the data in this process.
+	// The page store/DEPLOYMENT.md lists the calls that each deployment lacks.
 	ErrRemote = command.ErrRemoteUnsupported
 	// ErrEmpty is returned when a blocking call finds no element inside a transaction, where it cannot block.
 	ErrEmpty = engine.ErrEmpty

@@ -134,6 +134,9 @@ func OpenContext(ctx context.Context, dir string, o Options) (*Store, error) {
 	case errors.Is(err, persist.ErrCorrupt):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; restore a backup, or repair a corrupt log "+
 			"with Durability.Repair or \"reside fix\"", dir, err)
+	case errors.Is(err, persist.ErrLocked):
+		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; stop that one, or see store/DEPLOYMENT.md "+
+			"for ways to share data between processes", dir, err)
 	case errors.Is(err, os.ErrPermission):
 		return nil, fmt.Errorf("reside: cannot open the store in %q: %w; the process's user must be able to write "+
 			"the directory and read its files", dir, err)

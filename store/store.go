@@ -43,7 +43,7 @@ type Options struct {
 	NoEvict []string
 	// MaxScriptMemory limits the bytes that running Lua scripts and functions may hold. The same limit applies
 	// separately to a server's script cache, to the function libraries, and to the undo log of a script or
-	// EXEC; see SECURITY.md. The default is twice MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without
+	// EXEC; see store/LIMITS.md. The default is twice MaxMemory, between 64 MiB and 1 GiB, and 1 GiB without
 	// MaxMemory (CONFIG: script-memory-limit).
 	MaxScriptMemory int64
 	// Clock replaces the system clock, for tests. The default is the system clock.

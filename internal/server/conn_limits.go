@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// This file limits the memory that one client can make the server allocate. SECURITY.md lists all limits.
+// This file limits the memory that one client can make the server allocate. store/LIMITS.md lists all limits.
 
 // maxReply returns the limit for one reply, in bytes.
 func (c *conn) maxReply() int64 {

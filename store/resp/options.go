@@ -36,7 +36,7 @@ type Options struct {
 	MaxBulk int64
 	// MaxReply limits the bytes of one reply. A command with a larger reply gets an error, and a script or
 	// EXEC is rolled back. A write command outside a transaction has a higher limit, so that it can return
-	// the removed data; see SECURITY.md. The default is twice the store's MaxMemory, between 64 MiB
+	// the removed data; see store/LIMITS.md. The default is twice the store's MaxMemory, between 64 MiB
 	// and 1 GiB, and 1 GiB without MaxMemory (reply-size-limit).
 	MaxReply int64
 	// MaxClientState limits the memory for one client's subscriptions, watched keys and tracking prefixes.
@@ -94,7 +94,8 @@ type Options struct {
 
 	// Cluster makes the server a node of a cluster with a static slot map (cluster-enabled). It is read only once.
 	// A replica follows the primary named in the map, so ReplicaOf must be empty. Serve fails if the store has keys
-	// in other nodes' slots or outside database 0. The default is a standalone server.
+	// in other nodes' slots or outside database 0. Such a cluster has no failover; package store/cluster has. The
+	// default is a standalone server.
 	Cluster *Cluster
 }
 

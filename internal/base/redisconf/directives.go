@@ -46,7 +46,7 @@ type limit struct{ only, why string }
 var limits = map[string]limit{
 	"loadmodule":               {"", "modules are not supported"},
 	"sentinel":                 {"no", "Sentinel mode is not supported; redis-sentinel can monitor this server"},
-	"cluster-enabled":          {"no", "joining a cluster is not supported; see resp.Options.Cluster"},
+	"cluster-enabled":          {"no", "joining a Redis Cluster is not supported; for shards with failover, run reside-cluster (see store/DEPLOYMENT.md)"},
 	"unixsocketgroup":          {"", "not supported: the socket gets the group of the process or of its directory"},
 	"gopher-enabled":           {"no", "the Gopher protocol is not supported"},
 	"import-mode":              {"no", "not supported: keys expire and are evicted during an import too"},
