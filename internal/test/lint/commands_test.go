@@ -15,7 +15,7 @@ import (
 	"github.com/residedb/reside/store/redistest"
 )
 
-var update = flag.Bool("update", false, "regenerate the command lists")
+var update = flag.Bool("update", false, "regenerate the command lists and the tutorial's program")
 
 // commandPage is the document that lists the supported commands.
 const commandPage = "store/resp/README.md"

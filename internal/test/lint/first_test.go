@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,34 +13,51 @@ import (
 	"github.com/residedb/reside/internal/test/testenv"
 )
 
+// shellCode matches a block of commands in a document.
+var shellCode = regexp.MustCompile("(?s)```sh\n(.*?)```")
+
 // TestFirstProgram follows the README's instructions: it creates a module that uses a local clone of the library,
 // and runs the first program.
 func TestFirstProgram(t *testing.T) {
-	testenv.SkipShort(t, "runs the go command")
 	text := readFile(t, "README.md")
+	run := userModule(t, "main.go", goCode.FindStringSubmatch(text)[1])
+	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n", run(shellCode.FindStringSubmatch(text)[1]))
+}
+
+// TestReplaceMiniredis follows the instructions of store/miniredis in a module that requires the original. The
+// module's test uses a command that the original lacks.
+func TestReplaceMiniredis(t *testing.T) {
+	run := userModule(t, "user_test.go", readFile(t, "internal/test/interop/dropin/testdata/user_test.go"))
+	run("go mod edit -require github.com/alicebob/miniredis/v2@v2.41.0")
+	run(shellCode.FindStringSubmatch(readFile(t, "store/miniredis/README.md"))[1])
+	require.Contains(t, run("go test -v"), "--- PASS: TestUser")
+}
+
+// userModule creates a module with one file outside the workspace. The result runs one go command per line in that
+// module, with this repository as the clone, and returns the output of the last.
+func userModule(t *testing.T, name, source string) (run func(commands string) string) {
+	testenv.SkipShort(t, "runs the go command")
 	clone, err := filepath.Abs(root)
 	require.NoError(t, err)
-	_, commands, ok := strings.Cut(text, "```sh\ngo mod edit -replace")
-	require.True(t, ok)
-	commands, _, _ = strings.Cut("go mod edit -replace"+commands, "```")
-	require.Contains(t, commands, "/path/to/clone\n")
-
 	dir := t.TempDir()
-	tool := func(line string) string {
-		words := strings.Fields(strings.ReplaceAll(line, "/path/to/clone", clone))
-		require.Equal(t, "go", words[0])
-		run := exec.Command("go", words[1:]...)
-		run.Dir = dir
-		run.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=")
-		out, err := run.Output()
-		require.NoError(t, err, "%s: %s", line, out)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(source), 0o600))
+	run = func(commands string) string {
+		var out []byte
+		for line := range strings.Lines(commands) {
+			words := strings.Fields(line)
+			require.Equal(t, "go", words[0])
+			for i, word := range words {
+				words[i] = strings.ReplaceAll(word, "/path/to/clone", clone)
+			}
+			var stderr strings.Builder
+			tool := exec.Command("go", words[1:]...)
+			tool.Dir, tool.Stderr = dir, &stderr
+			tool.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=")
+			out, err = tool.Output()
+			require.NoError(t, err, "%s: %s%s", line, out, &stderr)
+		}
 		return string(out)
 	}
-	tool("go mod init example.com/first")
-	program := goCode.FindStringSubmatch(text)[1]
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600))
-	for line := range strings.Lines(commands) {
-		tool(line)
-	}
-	require.Equal(t, "{Ada} true <nil>\n1 <nil>\n", tool("go run ."))
+	run("go mod init example.com/user")
+	return run
 }
