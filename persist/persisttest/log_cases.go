@@ -139,7 +139,7 @@ func twice(p *logFixture) error {
 			return err
 		}
 		return errors.Join(
-			wantError("a record that is there already", l.Append(p.records[len(p.records)-1:])),
+			wantError("a duplicate record", l.Append(p.records[len(p.records)-1:])),
 			p.begin(l, p.history, p.last()),
 			p.append(l, 10))
 	})

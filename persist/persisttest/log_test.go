@@ -111,47 +111,47 @@ func TestLogSuiteDetectsFaults(t *testing.T) {
 		found string // the first case that fails
 		log   wrongLog
 	}{
-		{"a record where there is none", "an empty log has nothing", wrongLog{
+		{"a record in an empty log", "an empty log has no records", wrongLog{
 			replay: func(_ persist.Log, _ context.Context, _ string, _ int64, apply func(persist.Record) error) (persist.Recovery, error) {
 				return persist.Recovery{}, apply(persist.Record{})
 			}}},
-		{"no position", "an empty log has nothing", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
+		{"no position", "an empty log has no records", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
 			r.Position = 0
 			return err
 		})},
-		{"a history where there is none", "an empty log has nothing", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
+		{"a history in an empty log", "an empty log has no records", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
 			r.History = oneHistory
 			return err
 		})},
-		{"Sync before Begin", "nothing is appended before Begin", wrongLog{sync: func(persist.Log) error { return nil }}},
-		{"a lost record", "what was appended is there", lossy(func(r persist.Record) (persist.Record, bool) { return r, r.Position != 2 })},
-		{"other effects", "what was appended is there", lossy(func(r persist.Record) (persist.Record, bool) {
+		{"Sync before Begin", "Append and Sync fail before Begin", wrongLog{sync: func(persist.Log) error { return nil }}},
+		{"a lost record", "Replay returns the appended records", lossy(func(r persist.Record) (persist.Record, bool) { return r, r.Position != 2 })},
+		{"other effects", "Replay returns the appended records", lossy(func(r persist.Record) (persist.Record, bool) {
 			r.Effects = slices.Concat(r.Effects, []byte("x"))
 			return r, true
 		})},
-		{"another clock", "what was appended is there", lossy(func(r persist.Record) (persist.Record, bool) {
+		{"another clock", "Replay returns the appended records", lossy(func(r persist.Record) (persist.Record, bool) {
 			r.Clock++
 			return r, true
 		})},
-		{"records counted wrong", "what was appended is there", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
+		{"records counted wrong", "Replay returns the appended records", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
 			r.Records = 0
 			return err
 		})},
-		{"a tail that is not torn", "what was appended is there", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
+		{"a tail that is not torn", "Replay returns the appended records", changed(func(_ string, _ int64, r *persist.Recovery, err error) error {
 			r.Torn = r.Records
 			return err
 		})},
-		{"no history without a history", "the log goes on in the next process", changed(func(history string, _ int64, r *persist.Recovery, err error) error {
+		{"no history unless one is requested", "the log continues after reopening", changed(func(history string, _ int64, r *persist.Recovery, err error) error {
 			if r.History != "" {
 				r.History = history
 			}
 			return err
 		})},
-		{"clocks that do not go back", "sizes and clocks are kept", lossy(func(r persist.Record) (persist.Record, bool) {
+		{"clocks that do not go back", "extreme sizes and clocks are preserved", lossy(func(r persist.Record) (persist.Record, bool) {
 			r.Clock = max(r.Clock, 0)
 			return r, true
 		})},
-		{"records that are too large", "sizes and clocks are kept", lossy(func(r persist.Record) (persist.Record, bool) {
+		{"records that are too large", "extreme sizes and clocks are preserved", lossy(func(r persist.Record) (persist.Record, bool) {
 			return r, len(r.Effects) < 3<<20
 		})},
 		{"a batch that is too large", "a large batch", wrongLog{append: func(l persist.Log, records []persist.Record) error {
@@ -160,29 +160,29 @@ func TestLogSuiteDetectsFaults(t *testing.T) {
 			}
 			return l.Append(records)
 		}}},
-		{"a gap", "records have no gap", wrongLog{append: func(l persist.Log, records []persist.Record) error {
+		{"a gap", "Append rejects a gap", wrongLog{append: func(l persist.Log, records []persist.Record) error {
 			if err := l.Append(records); err != nil && records[0].Position == 1 {
 				return err
 			}
 			return nil
 		}}},
-		{"apply's error is not returned", "an error of apply ends Replay", changed(func(_ string, _ int64, _ *persist.Recovery, err error) error {
+		{"apply's error is not returned", "an error from apply stops Replay", changed(func(_ string, _ int64, _ *persist.Recovery, err error) error {
 			if errors.Is(err, context.Canceled) {
 				return err
 			}
 			return nil
 		})},
-		{"the context is not looked at", "a context that is done ends Replay", wrongLog{
+		{"the context is ignored", "a canceled context stops Replay", wrongLog{
 			replay: func(l persist.Log, ctx context.Context, history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 				return l.Replay(context.WithoutCancel(ctx), history, after, apply)
 			}}},
-		{"no size", "Size can be asked for at any time", wrongLog{size: func(persist.Log) int64 { return 0 }}},
-		{"too much is trimmed", "what was trimmed need not be there, the rest is", wrongLog{trim: func(l persist.Log, upTo int64) error { return l.Trim(upTo + 1) }}},
-		{"other histories", "another history is told apart", wrongLog{
+		{"no size", "Size can be called at any time", wrongLog{size: func(persist.Log) int64 { return 0 }}},
+		{"too much is trimmed", "Trim retains later records", wrongLog{trim: func(l persist.Log, upTo int64) error { return l.Trim(upTo + 1) }}},
+		{"other histories", "Replay detects a different history", wrongLog{
 			replay: func(l persist.Log, ctx context.Context, _ string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
 				return l.Replay(ctx, "", after, apply)
 			}}},
-		{"no end", "nothing is appended after Close", wrongLog{close: func(persist.Log) error { return nil }}},
+		{"Close does nothing", "Append and Sync fail after Close", wrongLog{close: func(persist.Log) error { return nil }}},
 	} {
 		t.Run(c.fault, func(t *testing.T) {
 			var m persist.MemoryLog
@@ -217,7 +217,7 @@ func (k *aliasingLog) Replay(ctx context.Context, history string, after int64, a
 
 func TestLogSuiteDetectsRetainedBuffers(t *testing.T) {
 	k := &aliasingLog{lent: map[int64][]byte{}}
-	require.Contains(t, logFailures(t, func() persist.Log { return k }), "what was appended is there")
+	require.Contains(t, logFailures(t, func() persist.Log { return k }), "Replay returns the appended records")
 }
 
 // gapIgnoringLog wrongly suppresses ErrGap.
@@ -233,7 +233,7 @@ func (f *gapIgnoringLog) Replay(ctx context.Context, history string, after int64
 
 func TestLogSuiteDetectsIgnoredGap(t *testing.T) {
 	var f gapIgnoringLog
-	require.Contains(t, logFailures(t, func() persist.Log { return &f }), "the log can begin further on")
+	require.Contains(t, logFailures(t, func() persist.Log { return &f }), "Begin can skip positions")
 }
 
 func TestLogSuitePassesCorrectLog(t *testing.T) {

@@ -51,23 +51,23 @@ type snapshotterCase struct {
 // snapshotterCases returns the subtests of TestSnapshotter. They must run in order against the same storage.
 func snapshotterCases() []snapshotterCase {
 	return []snapshotterCase{
-		{"an empty place has no snapshot", emptyBackend},
-		{"what was committed is there", committed},
-		{"numbers are kept, zero and large", numbers},
+		{"an empty backend has no snapshot", emptyBackend},
+		{"Open returns the committed snapshot", committed},
+		{"zero and large metadata values are preserved", numbers},
 		{"a snapshot may have no chunks", noChunks},
-		{"a snapshot is not there before Commit", unfinished},
-		{"a snapshot that was aborted is not there", aborted},
+		{"a snapshot is invisible before Commit", unfinished},
+		{"an aborted snapshot is invisible", aborted},
 		{"Abort after Commit does nothing", abortedLate},
-		{"the newest is the one that was committed last", newest},
-		{"many write at once", concurrent},
+		{"Open returns the snapshot committed last", newest},
+		{"concurrent writes", concurrent},
 		{"many parts, most of them empty", manyParts},
 		{"big chunks", bigChunks},
 		{"keys that span chunks", longKeys},
-		{"the bytes of Next are the caller's", owned},
-		{"a reading can end early", endedEarly},
-		{"the end stays the end", end},
-		{"a context that is done lets nothing begin", cancelledBefore},
-		{"a context that is done lets nothing end", cancelledWhile},
+		{"the caller owns the bytes that Next returns", owned},
+		{"a reader can be closed early", endedEarly},
+		{"Next keeps returning EOF", end},
+		{"calls fail with a canceled context", cancelledBefore},
+		{"cancellation fails reads and writes in progress", cancelledWhile},
 	}
 }
 

@@ -208,35 +208,35 @@ func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
 		faults faults
 		found  []string // cases that must fail; others may fail too
 	}{
-		"none":               {},
-		"keeps what is lent": {faults{write: keeps.write, commit: keeps.commit}, []string{"what was committed is there"}},
-		"order of chunks":    {faults{write: turns.copying, commit: turns.reverse}, []string{"keys that span chunks"}},
-		"commits at abort":   {faults{abort: persist.SnapshotWriter.Commit}, []string{"a snapshot that was aborted is not there"}},
-		"abort after commit": {faults{abort: func(persist.SnapshotWriter) error { return errAny }}, []string{"Abort after Commit does nothing"}},
-		"never commits":      {onCommit(func(persist.Snapshot) bool { return false }), []string{"what was committed is there"}},
-		"no empty snapshot":  {onCommit(func(a persist.Snapshot) bool { return a.Keys > 0 }), []string{"a snapshot may have no chunks"}},
+		"none":                    {},
+		"retains borrowed chunks": {faults{write: keeps.write, commit: keeps.commit}, []string{"Open returns the committed snapshot"}},
+		"order of chunks":         {faults{write: turns.copying, commit: turns.reverse}, []string{"keys that span chunks"}},
+		"commits at abort":        {faults{abort: persist.SnapshotWriter.Commit}, []string{"an aborted snapshot is invisible"}},
+		"abort after commit":      {faults{abort: func(persist.SnapshotWriter) error { return errAny }}, []string{"Abort after Commit does nothing"}},
+		"never commits":           {onCommit(func(persist.Snapshot) bool { return false }), []string{"Open returns the committed snapshot"}},
+		"no empty snapshot":       {onCommit(func(a persist.Snapshot) bool { return a.Keys > 0 }), []string{"a snapshot may have no chunks"}},
 		"newest by position": {onCommit(func(a persist.Snapshot) bool {
 			newer := a.Position >= most
 			most = max(most, a.Position)
 			return newer
-		}), []string{"the newest is the one that was committed last"}},
+		}), []string{"Open returns the snapshot committed last"}},
 		"drops bytes":            {onWrite(func(c *persist.Chunk) { c.Effects = c.Effects[:min(len(c.Effects), 1<<20)] }), []string{"big chunks"}},
-		"drops keys":             {onWrite(func(c *persist.Chunk) { c.Keys = min(c.Keys, 2) }), []string{"what was committed is there"}},
-		"forgets the clock":      {onCreate(func(a *persist.Snapshot) { a.Clock = 0 }), []string{"what was committed is there"}},
-		"numbers of 32 bits":     {onCreate(func(a *persist.Snapshot) { a.Position = int64(int32(a.Position)) }), []string{"numbers are kept, zero and large"}},
-		"writes without context": {deafWriting, []string{"a context that is done lets nothing begin", "a context that is done lets nothing end"}},
-		"reads without context":  {deafReading, []string{"a context that is done lets nothing begin", "a context that is done lets nothing end"}},
-		"another error for none": {faults{open: anotherError}, []string{"an empty place has no snapshot"}},
-		"lends what it reads": {onNext(func(c *persist.Chunk, _ *error) {
+		"drops keys":             {onWrite(func(c *persist.Chunk) { c.Keys = min(c.Keys, 2) }), []string{"Open returns the committed snapshot"}},
+		"forgets the clock":      {onCreate(func(a *persist.Snapshot) { a.Clock = 0 }), []string{"Open returns the committed snapshot"}},
+		"numbers of 32 bits":     {onCreate(func(a *persist.Snapshot) { a.Position = int64(int32(a.Position)) }), []string{"zero and large metadata values are preserved"}},
+		"writes without context": {deafWriting, []string{"calls fail with a canceled context", "cancellation fails reads and writes in progress"}},
+		"reads without context":  {deafReading, []string{"calls fail with a canceled context", "cancellation fails reads and writes in progress"}},
+		"wrong error when empty": {faults{open: anotherError}, []string{"an empty backend has no snapshot"}},
+		"reuses the read buffer": {onNext(func(c *persist.Chunk, _ *error) {
 			shared = append(shared[:0], c.Effects...)
 			c.Effects = shared
-		}), []string{"the bytes of Next are the caller's"}},
+		}), []string{"the caller owns the bytes that Next returns"}},
 		"an error at the end": {onNext(func(_ *persist.Chunk, err *error) {
 			if errors.Is(*err, io.EOF) {
 				*err = errAny
 			}
-		}), []string{"what was committed is there", "the end stays the end"}},
-		"an error of Close": {faults{close: func() error { return errAny }}, []string{"a reading can end early"}},
+		}), []string{"Open returns the committed snapshot", "Next keeps returning EOF"}},
+		"an error of Close": {faults{close: func() error { return errAny }}, []string{"a reader can be closed early"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &persist.MemorySnapshots{}
@@ -254,7 +254,7 @@ func TestSnapshotterSuiteDetectsFaults(t *testing.T) {
 // TestSnapshotterSuiteDetectsLostSnapshot uses a backend that loses its snapshot when it is reopened.
 func TestSnapshotterSuiteDetectsLostSnapshot(t *testing.T) {
 	failed := failures(t, func() persist.Snapshotter { return &persist.MemorySnapshots{} })
-	require.Contains(t, failed, "what was committed is there")
+	require.Contains(t, failed, "Open returns the committed snapshot")
 }
 
 // visible wrongly exposes a snapshot before Commit.
@@ -276,6 +276,6 @@ func (visibleWriter) Commit() error             { return nil }
 func TestSnapshotterSuiteDetectsEarlyVisibility(t *testing.T) {
 	v := &visible{}
 	failed := failures(t, func() persist.Snapshotter { return v })
-	require.Contains(t, failed, "a snapshot is not there before Commit")
-	require.Contains(t, failed, "a snapshot that was aborted is not there")
+	require.Contains(t, failed, "a snapshot is invisible before Commit")
+	require.Contains(t, failed, "an aborted snapshot is invisible")
 }

@@ -47,21 +47,21 @@ func TestSuiteDetectsFaults(t *testing.T) {
 	m, err := newFixtures(t.Context())
 	require.NoError(t, err)
 	for fault, promises := range map[string][]string{
-		"keeps borrowed records":  {"records follow, one at a time", "records follow, all at a time"},
-		"keeps borrowed chunks":   {"a snapshot is the content"},
-		"takes any record":        {"a record too many is refused", "a record that was there is refused", "a gap among records is refused", "records before a snapshot are refused"},
-		"takes any name":          {"to go on from elsewhere is refused"},
-		"forgets names":           {"the history gets a new name"},
-		"shows chunks":            {"before Commit all stays as it is", "of a snapshot that was not ended nothing remains"},
-		"commits what is aborted": {"of a snapshot that was aborted nothing remains"},
-		"keeps old records":       {"a snapshot replaces all", "a snapshot of an earlier position replaces all"},
-		"keeps old chunks":        {"a snapshot replaces all"},
-		"forgets where it was":    {"a stream goes on from where the one before it was"},
-		"begins with something":   {"a new follower has nothing"},
-		"turns records round":     {"records follow, all at a time"},
-		"drops records":           {"records follow, several at a time"},
-		"needs keys":              {"a snapshot may have no keys"},
-		"ignores contexts":        {"a context that is done lets nothing begin", "a context that is done lets no snapshot end"},
+		"keeps borrowed records":      {"records are applied one at a time", "records are applied in one batch"},
+		"keeps borrowed chunks":       {"a snapshot sets the follower's data"},
+		"accepts any record":          {"a record after a gap is refused", "a duplicate record is refused", "a gap within a batch is refused", "records before a snapshot are refused"},
+		"resumes at any position":     {"resuming at a different position is refused"},
+		"ignores a new history ID":    {"the history ID can change"},
+		"exposes uncommitted chunks":  {"the data is unchanged before Commit", "an abandoned snapshot has no effect"},
+		"commits on Abort":            {"an aborted snapshot has no effect"},
+		"keeps old records":           {"a snapshot replaces all data", "a snapshot of an earlier position replaces all data"},
+		"keeps old chunks":            {"a snapshot replaces all data"},
+		"forgets its position":        {"a new stream resumes at the last position"},
+		"starts with a nonzero State": {"a new follower has the zero State"},
+		"reverses records":            {"records are applied in one batch"},
+		"drops records":               {"records are applied in small batches"},
+		"needs keys":                  {"a snapshot may have no keys"},
+		"ignores contexts":            {"calls fail with a canceled context", "Commit fails after cancellation"},
 	} {
 		t.Run(fault, func(t *testing.T) {
 			for _, promise := range promises {
@@ -100,9 +100,9 @@ func (s *memFollower) State(context.Context) (replicate.State, error) {
 	defer s.mu.Unlock()
 	at := replicate.State{History: s.history, Position: s.position()}
 	switch {
-	case s.has("forgets where it was"):
+	case s.has("forgets its position"):
 		at.Position = s.about.Position
-	case s.has("begins with something") && at.History == "":
+	case s.has("starts with a nonzero State") && at.History == "":
 		at.History = replicate.NewHistory()
 	}
 	return at, nil
@@ -111,10 +111,10 @@ func (s *memFollower) State(context.Context) (replicate.State, error) {
 func (s *memFollower) Continue(_ context.Context, at replicate.State) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.has("takes any name") && (s.history == "" || at.Position != s.position()) {
+	if !s.has("resumes at any position") && (s.history == "" || at.Position != s.position()) {
 		return replicate.ErrGap
 	}
-	if !s.has("forgets names") {
+	if !s.has("ignores a new history ID") {
 		s.history = at.History
 	}
 	return nil
@@ -127,7 +127,7 @@ func (s *memFollower) Append(ctx context.Context, records []persist.Record) erro
 		return ctx.Err()
 	}
 	for _, r := range records {
-		if !s.has("takes any record") && (s.history == "" || r.Position != s.position()+1) {
+		if !s.has("accepts any record") && (s.history == "" || r.Position != s.position()+1) {
 			return replicate.ErrGap
 		}
 		if !s.has("keeps borrowed records") {
@@ -135,7 +135,7 @@ func (s *memFollower) Append(ctx context.Context, records []persist.Record) erro
 		}
 		s.records = append(s.records, r)
 	}
-	for i, n := 0, len(s.records)-1; s.has("turns records round") && i < n-i; i++ {
+	for i, n := 0, len(s.records)-1; s.has("reverses records") && i < n-i; i++ {
 		a, b := &s.records[i], &s.records[n-i]
 		a.Effects, b.Effects = b.Effects, a.Effects
 	}
@@ -169,7 +169,7 @@ func (w *memSnapshotWriter) Write(c persist.Chunk) error {
 		c.Effects = bytes.Clone(c.Effects)
 	}
 	w.chunks = append(w.chunks, c)
-	if w.has("shows chunks") {
+	if w.has("exposes uncommitted chunks") {
 		w.memFollower.chunks = w.chunks
 	}
 	return nil
@@ -192,7 +192,7 @@ func (w *memSnapshotWriter) Commit() error {
 }
 
 func (w *memSnapshotWriter) Abort() error {
-	if w.has("commits what is aborted") {
+	if w.has("commits on Abort") {
 		return w.Commit()
 	}
 	return nil
