@@ -46,7 +46,7 @@ func requireDirectoryReleased(t *testing.T, dir string, disk *vfs.Faults, d stor
 	}
 	time.Sleep(time.Hour) // everything is saved, so no save rule fires
 	synctest.Wait()
-	require.Zero(t, disk.Calls(), "of a closed store")
+	require.Zero(t, disk.Calls(), "a closed store must make no file system calls")
 	require.NoError(t, s.Close())
 
 	s, err = store.Open(dir, store.Options{Durability: d})
@@ -74,7 +74,7 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 		"save":               {call: func(s *store.Store) error { return s.Save(ctx) }, left: "before"},
 		"save without a log": {call: func(s *store.Store) error { return s.Save(ctx) }, noLog: true, left: "before"},
 		"in the background":  {call: func(s *store.Store) error { return s.SaveInBackground() }, left: "before"},
-		"a shorter log":      {call: func(s *store.Store) error { return s.RewriteLog() }, left: "before"},
+		"RewriteLog":         {call: func(s *store.Store) error { return s.RewriteLog() }, left: "before"},
 		"restore":            {call: func(s *store.Store) error { return s.Restore(ctx, bytes.NewReader(other.Bytes())) }, left: "restored"},
 	} {
 		for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpRename} {
@@ -95,7 +95,7 @@ func TestCloseWaitsForSnapshots(t *testing.T) {
 				gate.Next()
 				go func() { closed <- s.Close() }()
 				synctest.Wait()
-				require.Empty(t, closed, "it does not wait")
+				require.Empty(t, closed, "Close must wait for the snapshot in progress")
 				_, err := store.Open(dir, store.Options{})
 				require.ErrorIs(t, err, persist.ErrLocked)
 				require.ErrorContains(t, err, "see store/DEPLOYMENT.md")
@@ -157,7 +157,7 @@ func TestStreamingCallsTouchNoFilesAfterClose(t *testing.T) {
 			disk.Inject(nil)
 			if c.write != nil {
 				go func() { _, _ = io.Copy(io.Discard, r) }()
-				require.NoError(t, <-called, "it has what there was")
+				require.NoError(t, <-called, "a write that started before Close must still succeed")
 			} else {
 				go func() { _, _ = w.Write(c.what.Bytes()); _ = w.Close() }()
 				require.ErrorIs(t, <-called, store.ErrClosed)

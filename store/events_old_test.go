@@ -122,7 +122,7 @@ func TestEvictedKeysComeWithTheirValue(t *testing.T) {
 	s.SetMaxMemory(each*n/3, store.AllKeysRandom)
 	require.NoError(t, types.NewString[string](s, "one").Set(ctx, "more"))
 	for range 10 {
-		require.Equal(t, store.EventEvicted, next(t, few).Name, "what was read makes room")
+		require.Equal(t, store.EventEvicted, next(t, few).Name, "reading events must free buffer space for new ones")
 	}
 }
 

@@ -224,7 +224,7 @@ func TestStalledSubscriberDoesNotBlockWriters(t *testing.T) {
 		got++
 	}
 	require.EqualValues(t, writers*rounds+1, got+lost)
-	require.LessOrEqual(t, got, int64(10+64+64), "the buffer is bounded")
+	require.LessOrEqual(t, got, int64(10+64+64), "the subscriber's buffer must be bounded")
 }
 
 func TestEventsAreOrderedPerKey(t *testing.T) {
@@ -251,9 +251,9 @@ func TestEventsAreOrderedPerKey(t *testing.T) {
 			have[ev.Key]++
 		case store.EventLPop:
 			have[ev.Key]--
-			require.GreaterOrEqual(t, have[ev.Key], 0, "a pop before its push")
+			require.GreaterOrEqual(t, have[ev.Key], 0, "a pop event must not precede its push event")
 		case store.EventDel:
-			require.Zero(t, have[ev.Key], "deleted with elements")
+			require.Zero(t, have[ev.Key], "a del event must follow the pop events of all elements")
 		}
 	}
 	require.Equal(t, map[string]int{"l0": 0, "l1": 0}, have)
@@ -329,7 +329,7 @@ func TestEventsTermination(t *testing.T) {
 			require.NoError(t, <-done)
 		})
 	})
-	t.Run("its context", func(t *testing.T) {
+	t.Run("the subscription's context is canceled", func(t *testing.T) {
 		s := newStore(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		e, err := s.Events(ctx, "*")
@@ -341,25 +341,25 @@ func TestEventsTermination(t *testing.T) {
 		_, err = s.Events(ctx, "*")
 		require.ErrorIs(t, err, context.Canceled)
 	})
-	t.Run("the reader's context", func(t *testing.T) {
+	t.Run("the reader's context is canceled", func(t *testing.T) {
 		e := listen(t, newStore(t), "*", store.EventOptions{})
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		_, err := e.Next(ctx)
 		require.ErrorIs(t, err, context.Canceled)
 	})
-	t.Run("the store", func(t *testing.T) {
+	t.Run("the store is closed", func(t *testing.T) {
 		s := store.New(store.Options{})
 		e := listen(t, s, "*", store.EventOptions{})
 		put(t, s, "a", "b")
 		require.NoError(t, s.Close())
-		require.Equal(t, "a", next(t, e).Key, "what was told before is still read")
+		require.Equal(t, "a", next(t, e).Key, "events published before Close must still be readable")
 		require.Equal(t, "b", next(t, e).Key)
 		require.ErrorIs(t, ended(e), store.ErrClosed)
 		_, err := s.Events(t.Context(), "*")
 		require.ErrorIs(t, err, store.ErrClosed)
 	})
-	t.Run("a loop that is left goes on", func(t *testing.T) {
+	t.Run("iteration resumes after a break", func(t *testing.T) {
 		s := newStore(t)
 		e := listen(t, s, "*", store.EventOptions{})
 		put(t, s, "a", "b")
@@ -389,7 +389,7 @@ func TestEndedEventsAreCollected(t *testing.T) {
 			return weak.Make(e)
 		}()
 		for until := time.Now().Add(testTimeout); ended.Value() != nil; runtime.GC() {
-			require.True(t, time.Now().Before(until), "it is kept")
+			require.True(t, time.Now().Before(until), "an ended subscription must be garbage collected")
 		}
 		cancel()
 	}

@@ -88,16 +88,16 @@ func TestFollowerRejectsInvalidSnapshots(t *testing.T) {
 	require.NoError(t, s.load(t.Context(), in, s.about, s.chunks))
 	want := digest(t, f)
 	for name, spoil := range map[string]func(*persist.Snapshot, []persist.Chunk){
-		"no history":        func(a *persist.Snapshot, _ []persist.Chunk) { a.History = "" },
-		"a history of disk": func(a *persist.Snapshot, _ []persist.Chunk) { a.History = "0" + a.History[1:] },
-		"a long history":    func(a *persist.Snapshot, _ []persist.Chunk) { a.History += "00" },
-		"a position":        func(a *persist.Snapshot, _ []persist.Chunk) { a.Position = -1 },
-		"databases":         func(a *persist.Snapshot, _ []persist.Chunk) { a.Databases = 17 },
-		"a part":            func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Part = 64 },
-		"a negative part":   func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Part = -1 },
-		"a key twice":       func(_ *persist.Snapshot, c []persist.Chunk) { c[0] = c[1] },
-		"a torn chunk":      func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Effects = c[0].Effects[:len(c[0].Effects)-1] },
-		"no effects":        func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Effects = []byte("nonsense") },
+		"no history":                         func(a *persist.Snapshot, _ []persist.Chunk) { a.History = "" },
+		"a history ID with the wrong prefix": func(a *persist.Snapshot, _ []persist.Chunk) { a.History = "0" + a.History[1:] },
+		"a long history":                     func(a *persist.Snapshot, _ []persist.Chunk) { a.History += "00" },
+		"a position":                         func(a *persist.Snapshot, _ []persist.Chunk) { a.Position = -1 },
+		"databases":                          func(a *persist.Snapshot, _ []persist.Chunk) { a.Databases = 17 },
+		"a part":                             func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Part = 64 },
+		"a negative part":                    func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Part = -1 },
+		"a duplicate key":                    func(_ *persist.Snapshot, c []persist.Chunk) { c[0] = c[1] },
+		"a truncated chunk":                  func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Effects = c[0].Effects[:len(c[0].Effects)-1] },
+		"no effects":                         func(_ *persist.Snapshot, c []persist.Chunk) { c[0].Effects = []byte("nonsense") },
 	} {
 		meta, chunks := s.about, slices.Clone(s.chunks)
 		spoil(&meta, chunks)

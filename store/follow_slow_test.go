@@ -188,7 +188,7 @@ func (w stuckWriter) Write(persist.Chunk) error {
 	return w.ctx.Err()
 }
 
-func (w stuckWriter) Commit() error { return errors.New("commit of what was not written") }
+func (w stuckWriter) Commit() error { return errors.New("commit of an unwritten snapshot") }
 
 func (w stuckWriter) Abort() error { return nil }
 

@@ -166,7 +166,7 @@ func requireBalanced(t *testing.T, s *store.Store) {
 			return nil
 		})
 		if err != nil || sum != 0 {
-			t.Errorf("the accounts sum up to %d (%v)", sum, err)
+			t.Errorf("the accounts sum to %d (error: %v), want 0", sum, err)
 		}
 	}
 }
@@ -215,10 +215,10 @@ func TestAFollowerServesReadsOnly(t *testing.T) {
 	c.leap(2 * time.Hour)
 	_, ok, err = mine.Get(ctx)
 	require.NoError(t, err)
-	require.False(t, ok, "its time has come")
+	require.False(t, ok, "a follower must hide an expired key")
 	n, err := f.Len(ctx)
 	require.NoError(t, err)
-	require.EqualValues(t, 1, n, "but the primary has not told of it")
+	require.EqualValues(t, 1, n, "a follower must not delete an expired key before the primary does")
 	require.EqualValues(t, 2, f.Position())
 
 	require.NoError(t, f.Promote(ctx))
@@ -227,7 +227,7 @@ func TestAFollowerServesReadsOnly(t *testing.T) {
 	require.Eventually(t, func() bool {
 		n, err := f.Len(ctx)
 		return err == nil && n == 1
-	}, testenv.HangTimeout, time.Millisecond, "it expires keys by itself now")
+	}, testenv.HangTimeout, time.Millisecond, "a promoted follower must delete expired keys")
 	require.ErrorIs(t, p.Replicate(ctx, f.Follower(), replicate.Options{}), replicate.ErrNotFollower)
 }
 
@@ -252,7 +252,7 @@ func TestPromotionInAChain(t *testing.T) {
 	counted := &countingFollower{Follower: beside.Follower()}
 	follow(t, f, counted, replicate.Options{})
 	require.Eventually(t, func() bool { return beside.ReplicationStatus().History != old }, testenv.HangTimeout, time.Millisecond,
-		"it must connect before the workload exceeds the backlog")
+		"the follower must connect before the workload exceeds the backlog")
 	runWorkload(t, f, c, seed+1, 2, 300)
 	requireEqual(t, f, below)
 	requireEqual(t, f, beside)

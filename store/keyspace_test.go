@@ -150,7 +150,7 @@ func TestExpire(t *testing.T) {
 	d, ok, err := s.TTL(ctx, "k")
 	require.NoError(t, err)
 	require.True(t, ok)
-	require.Equal(t, 2*time.Millisecond, d, "rounded up")
+	require.Equal(t, 2*time.Millisecond, d, "the TTL must be rounded up to a millisecond")
 	at, ok, err := s.ExpireTime(ctx, "k")
 	require.NoError(t, err)
 	require.True(t, ok)
@@ -164,11 +164,11 @@ func TestExpire(t *testing.T) {
 	set(true, time.Second)
 	clock.now = clock.now.Add(time.Second + time.Millisecond)
 	n, _ := s.Exists(ctx, "k")
-	require.Zero(t, n, "its time has come")
+	require.Zero(t, n, "the key must have expired")
 	put(t, s, "k")
 	set(true, -time.Second)
 	n, _ = s.Exists(ctx, "k")
-	require.Zero(t, n, "a time in the past deletes")
+	require.Zero(t, n, "a negative TTL must delete the key")
 }
 
 func TestExpireContradictoryConditions(t *testing.T) {
@@ -177,7 +177,7 @@ func TestExpireContradictoryConditions(t *testing.T) {
 	_, err := s.Expire(ctx, "k", time.Hour, store.IfLonger, store.IfSooner)
 	require.NoError(t, err)
 	_, ok, _ := s.TTL(ctx, "k")
-	require.False(t, ok, "nothing is both longer and sooner")
+	require.False(t, ok, "contradictory conditions must not set a TTL")
 }
 
 func TestTypeAndObject(t *testing.T) {
@@ -204,7 +204,7 @@ func TestTypeAndObject(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, ok)
 	_, _, err = s.Frequency(ctx, "k")
-	require.Error(t, err, "the policy is not LFU")
+	require.Error(t, err, "Frequency must fail unless the policy is LFU")
 	s.SetMaxMemory(0, store.AllKeysLFU)
 	_, ok, err = s.Frequency(ctx, "k")
 	require.NoError(t, err)
@@ -223,7 +223,7 @@ func TestIdleTimeIsKnownWhereThePolicyTracksIt(t *testing.T) {
 				put(t, s, "k")
 				time.Sleep(90 * time.Second)
 				_, err := s.Exists(ctx, "k")
-				require.NoError(t, err, "to look is no use")
+				require.NoError(t, err) // Exists must not reset the idle time
 				idle, ok, err := s.IdleTime(ctx, "k")
 				require.NoError(t, err)
 				require.True(t, ok)
@@ -280,7 +280,7 @@ func TestScanWhileTheBodyWrites(t *testing.T) {
 		require.True(t, seen[k], k)
 	}
 	for k, err := range s.Scan(ctx, store.ScanOptions{Type: store.HashType}) {
-		t.Fatal("there is no hash", k, err)
+		t.Fatal("Scan for hashes must yield nothing, got", k, err)
 	}
 }
 

@@ -58,7 +58,7 @@ func methodOf(t *testing.T, s *store.Store, name string, on any, f reflect.Value
 			continue
 		}
 		a := argument(s, name, on, of.In(i))
-		require.NotNil(t, a, "%s: an argument of the type %s wants a case", name, of.In(i))
+		require.NotNil(t, a, "%s: add a case for the type %s to func argument", name, of.In(i))
 		in[i] = reflect.ValueOf(a)
 	}
 	call := f.Call
@@ -69,7 +69,8 @@ func methodOf(t *testing.T, s *store.Store, name string, on any, f reflect.Value
 		return method{name: name, run: func() { call(in) }}
 	}
 	last := of.Out(of.NumOut() - 1)
-	require.True(t, last == reflect.TypeFor[error]() || last.Kind() == reflect.Func, "%s returns no error", name)
+	require.True(t, last == reflect.TypeFor[error]() || last.Kind() == reflect.Func,
+		"%s must return an error or an iterator", name)
 	return method{name: name, call: func(ctx context.Context) error {
 		args := append([]reflect.Value(nil), in...)
 		args[0] = reflect.ValueOf(ctx)
@@ -189,7 +190,7 @@ func requireReturns(t *testing.T, name string, f func()) {
 	select {
 	case <-done:
 	case <-time.After(testenv.HangTimeout):
-		t.Errorf("%s does not return", name)
+		t.Errorf("%s did not return", name)
 	}
 }
 
@@ -284,7 +285,7 @@ func TestAllMethodsHonorDeadline(t *testing.T) {
 	require.ErrorIs(t, <-over, errRejected)
 	n, err := s.Len(t.Context())
 	require.NoError(t, err)
-	require.EqualValues(t, 5, n, "all is there still")
+	require.EqualValues(t, 5, n, "calls that timed out must not delete keys")
 }
 
 // TestAllMethodsDuringClose calls every method in a loop until it returns ErrClosed, and checks that none hangs.
@@ -303,7 +304,7 @@ func TestAllMethodsDuringClose(t *testing.T) {
 					return
 				}
 				if late {
-					t.Errorf("%s of a closed store: %v", m.name, err)
+					t.Errorf("%s returned %v after Close, want ErrClosed", m.name, err)
 					return
 				}
 			}

@@ -42,7 +42,7 @@ func withLogger(t *testing.T, test func(*testing.T, *oracle.LogBuffer)) {
 func requireLogged(t *testing.T, h *oracle.LogBuffer, times int, text string) {
 	t.Helper()
 	synctest.Wait()
-	require.Equal(t, times, h.Count(text), "%s in\n%s", text, h)
+	require.Equal(t, times, h.Count(text), "unexpected number of occurrences of %q in the log:\n%s", text, h)
 }
 
 func TestLogsRecovery(t *testing.T) {
@@ -67,7 +67,7 @@ func TestLogsRecovery(t *testing.T) {
 
 			s, err = store.Open(dir, store.Options{Logger: h.Logger(), Durability: store.Durability{Repair: true}})
 			require.NoError(t, err)
-			require.Contains(t, h.String(), want, "when Open returns")
+			require.Contains(t, h.String(), want, "the message must be logged before Open returns")
 			requireLogged(t, h, 1, "incomplete snapshot file ignored")
 			require.NoError(t, s.Close())
 		})

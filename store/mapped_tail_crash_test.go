@@ -33,7 +33,7 @@ func openTailStore(t *testing.T, dir string) *tailStore {
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	m.Store, m.digests = s, []string{digest(t, s)}
 	if m.tailPath() == "" {
-		t.Skip("this system maps no files")
+		t.Skip("this system does not support memory-mapped files")
 	}
 	return m
 }
@@ -106,7 +106,7 @@ func TestOpenPastReadsMappedTail(t *testing.T) {
 	}
 	require.Equal(t, files, contents(t, left))
 	require.NoError(t, os.Remove(filepath.Join(left, filepath.Base(m.tailPath()))))
-	require.Equal(t, m.digests[10], opened(t, left), "the margin alone had the rest")
+	require.Equal(t, m.digests[10], opened(t, left), "the last ten writes must exist only in the tail buffer")
 }
 
 // past returns the digest of the store in dir as of the point p.
@@ -147,7 +147,7 @@ func TestRestoreDiscardsMappedTail(t *testing.T) {
 	fillAll(t, other, "other")
 	for name, from := range map[string]func(t *testing.T, m *tailStore) *store.Store{
 		"another": func(*testing.T, *tailStore) *store.Store { return other },
-		"its own past": func(t *testing.T, m *tailStore) *store.Store {
+		"from the store's own past": func(t *testing.T, m *tailStore) *store.Store {
 			s, err := openPast(t, nil, store.Point{Position: 13}, m.dir)
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, s.Close()) })
@@ -179,7 +179,8 @@ func TestRestoreDiscardsMappedTail(t *testing.T) {
 				require.Equal(t, restored, opened(t, m.copyDir()))
 				require.Equal(t, restored, opened(t, m.copyDirWithTail(margin)))
 				m.write(15)
-				require.Equal(t, digest(t, m.Store), opened(t, m.copyDir()), "what came since is in a margin, too")
+				require.Equal(t, digest(t, m.Store), opened(t, m.copyDir()),
+					"writes after the restore must be recovered from the tail buffer")
 				require.Equal(t, restored, opened(t, m.copyDirWithTail(margin)))
 			})
 		}

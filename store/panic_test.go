@@ -92,7 +92,7 @@ func TestPanicInPersistenceRefusesWrites(t *testing.T) {
 			if method != "Append" { // a snapshot repairs the log immediately
 				require.ErrorIs(t, err, store.ErrDisk, method)
 				require.ErrorIs(t, err, store.ErrInternal, method)
-				require.InDelta(t, 12, s.Stats().Panics, 6, "retries back off")
+				require.InDelta(t, 12, s.Stats().Panics, 6, "retries after a panic must back off")
 			}
 			require.Positive(t, heard.Count("panic contained"), method)
 			trap.Store(false)
@@ -109,7 +109,7 @@ type panickingWriter struct{ written int }
 func (w *panickingWriter) Write(b []byte) (int, error) {
 	const at = 1 << 20
 	if w.written += len(b); w.written >= at && w.written-len(b) < at {
-		panic("the caller's")
+		panic("panic in the caller's writer")
 	}
 	return len(b), nil
 }

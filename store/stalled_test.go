@@ -30,13 +30,13 @@ func stall(t *testing.T, call func(ctx context.Context) error, others func()) {
 	began, done := time.Now(), make(chan error, 1)
 	go func() { done <- call(ctx) }()
 	synctest.Wait()
-	require.Empty(t, done, "it does not wait")
+	require.Empty(t, done, "the call must block until its deadline")
 	others()
-	require.Less(t, time.Since(began), 2*cancelGrace, "others have waited for it")
+	require.Less(t, time.Since(began), 2*cancelGrace, "the stalled call must not delay other calls")
 	require.ErrorIs(t, <-done, context.DeadlineExceeded)
 	require.LessOrEqual(t, time.Since(began), time.Minute+cancelGrace)
 	others()
-	require.Less(t, time.Since(began), time.Minute+3*cancelGrace, "others have waited for it afterwards")
+	require.Less(t, time.Since(began), time.Minute+3*cancelGrace, "the timed-out call must not delay later calls")
 }
 
 // TestReadersThatStall checks that a stalled io.Reader blocks no other call, and that the call reading it ends with
@@ -55,7 +55,7 @@ func TestReadersThatStall(t *testing.T) {
 			return err
 		}},
 		"restore": {backup, func(ctx context.Context, s *store.Store, r io.Reader) error { return s.Restore(ctx, r) }},
-		"the past": {backup, func(ctx context.Context, _ *store.Store, r io.Reader) error {
+		"OpenPast": {backup, func(ctx context.Context, _ *store.Store, r io.Reader) error {
 			_, err := store.OpenPast(ctx, r, store.Point{Position: 1 << 40}, store.Options{})
 			return err
 		}},
@@ -211,7 +211,7 @@ func TestStalledSnapshotBackend(t *testing.T) {
 			place := &stalling{call: call, until: make(chan struct{})}
 			s := storeOn(t, place, 8000)
 			stall(t, s.Save, func() {})
-			require.NoError(t, s.Close(), "it does not wait")
+			require.NoError(t, s.Close(), "Close must not wait for the stalled backend")
 			close(place.until)
 		})
 	}
@@ -242,7 +242,7 @@ func TestStalledExportTimesOutForSave(t *testing.T) {
 		go func() { done <- export(s, to) }()
 		synctest.Wait()
 		time.Sleep(time.Hour)
-		require.Empty(t, done, "it may take its time while nobody waits")
+		require.Empty(t, done, "a slow export must not time out while no other snapshot is waiting")
 		began := time.Now()
 		saved := make(chan error, 1)
 		go func() { saved <- s.Save(t.Context()) }()

@@ -41,7 +41,7 @@ func TestUpdateIsAllOrNothing(t *testing.T) {
 		})
 	})
 	keys, err := s.Keys(ctx, "*")
-	require.NoError(t, err, "a panic has given the locks back")
+	require.NoError(t, err, "a panic in Update must release the locks")
 	require.ElementsMatch(t, []string{"a", "b"}, keys)
 	require.NoError(t, s.Update(ctx, change))
 	keys, _ = s.Keys(ctx, "*")
@@ -168,7 +168,7 @@ func TestUpdateRestartsOnLockConflict(t *testing.T) {
 	for _, key := range []string{low, high} {
 		n, _, err := types.NewCounter(s, key).Get(ctx)
 		require.NoError(t, err)
-		require.EqualValues(t, 1, n, "the first run is undone")
+		require.EqualValues(t, 1, n, "the first attempt must be rolled back")
 	}
 }
 
@@ -186,7 +186,7 @@ func TestUpdateCanceledOrClosed(t *testing.T) {
 	s := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	never := func(context.Context, *store.Tx) error { panic("it ran") }
+	never := func(context.Context, *store.Tx) error { panic("the function must not run") }
 	require.ErrorIs(t, s.Update(ctx, never), context.Canceled)
 	require.NoError(t, s.Close())
 	require.ErrorIs(t, s.Update(t.Context(), never), store.ErrClosed)

@@ -43,7 +43,7 @@ func (c clockedStore) lock(t *testing.T) {
 	lease := succeeded(l.Wait(t.Context()))
 	c.clock.Advance(time.Minute)
 	_, ok, err := l.Try(t.Context())
-	require.False(t, succeeded(ok, err), "the lease was not renewed")
+	require.False(t, succeeded(ok, err), "the lease must have been renewed")
 	require.NoError(t, lease.Release(t.Context()))
 }
 
@@ -52,7 +52,7 @@ func (c clockedStore) cache(t *testing.T) {
 	require.NoError(t, cache.Set(t.Context(), 1, 1, time.Hour))
 	c.clock.Advance(2 * time.Hour)
 	_, ok, err := cache.Get(t.Context(), 1)
-	require.False(t, succeeded(ok, err), "the entry has not expired")
+	require.False(t, succeeded(ok, err), "the entry must have expired")
 }
 
 func (c clockedStore) limiter(t *testing.T) {
@@ -74,7 +74,8 @@ func (c clockedStore) queue(t *testing.T) {
 	defer cancel()
 	q, done := queue.New[int](c.store, t.Name(), queue.Options{}), make(chan error, 1)
 	id := succeeded(q.AddAfter(ctx, 1, time.Hour))
-	require.Contains(t, id, fmt.Sprintf("%x", c.clock.Now().UnixMilli()), "a job's ID starts with the time")
+	require.Contains(t, id, fmt.Sprintf("%x", c.clock.Now().UnixMilli()),
+		"the job ID must contain the time of the cluster's clock")
 	go func() { done <- q.Run(ctx, 1, func(context.Context, queue.Job[int]) error { cancel(); return nil }) }()
 	require.Eventually(t, func() bool {
 		c.clock.Advance(time.Minute)

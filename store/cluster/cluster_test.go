@@ -223,7 +223,7 @@ func TestEvictionSkipsProtectedKeys(t *testing.T) {
 	writeKeys(t, s, 4000)
 	_, ok, err := kept.Get(t.Context())
 	require.NoError(t, err)
-	require.True(t, ok, "a protected key was evicted")
+	require.True(t, ok, "a protected key must not be evicted")
 }
 
 func TestEvictionReachesAllCopies(t *testing.T) {

@@ -38,7 +38,8 @@ func browse(t *testing.T, args ...string) string {
 	cmd.Stderr, cmd.WaitDelay = &log, time.Minute
 	out, err := cmd.Output()
 	require.NoError(t, err, log.String())
-	require.NotContains(t, log.String(), "Content Security Policy", "the page violates its own policy")
+	require.NotContains(t, log.String(), "Content Security Policy",
+		"the page must not violate its own Content Security Policy")
 	return string(out)
 }
 
@@ -71,7 +72,8 @@ func TestBrowser(t *testing.T) {
 
 	t.Run("hostile text is inert", func(t *testing.T) {
 		require.Contains(t, browse(t, "--dump-dom", srv.URL+"/unescaped"), "<title>injected</title>")
-		require.Positive(t, canaries.Swap(0), "the test cannot detect an injection")
+		require.Positive(t, canaries.Swap(0),
+			"the unescaped control page must trigger a canary, or the test cannot detect an injection")
 		for _, query := range queries {
 			dom := browse(t, "--dump-dom", srv.URL+"/no-policy"+query)
 			require.Contains(t, dom, "Reside</title>", query)
@@ -92,7 +94,7 @@ func TestBrowser(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "page.png")
 			browse(t, scheme, "--window-size=500,900", "--screenshot="+file, srv.URL+"/debug/")
 			image := must(png.Decode(strings.NewReader(string(must(os.ReadFile(file))))))
-			require.Equal(t, want, color.RGBAModel.Convert(image.At(2, 400)), "the background")
+			require.Equal(t, want, color.RGBAModel.Convert(image.At(2, 400)), "unexpected background color")
 		}
 	})
 }

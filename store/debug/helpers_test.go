@@ -91,7 +91,7 @@ func allPages(t *testing.T, h http.Handler, query string) (pages []string) {
 			return pages
 		}
 		query = html.UnescapeString(next[1])
-		require.Less(t, len(pages), 1000, "the pages do not end")
+		require.Less(t, len(pages), 1000, "pagination must end")
 	}
 }
 

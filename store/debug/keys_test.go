@@ -275,7 +275,8 @@ func TestMemoryOfLargeStoreIsSampled(t *testing.T) {
 	}
 	h := newHandler(t, s, showAll)
 	v := must(h.memory(ctx))
-	require.Equal(t, s.Stats().Memory-large, v.Databases[1].Bytes, "a small database is read completely")
+	require.Equal(t, s.Stats().Memory-large, v.Databases[1].Bytes,
+		"the memory of a small database must be exact, not sampled")
 	require.False(t, v.Exact)
 	require.LessOrEqual(t, v.Sampled, int64(sampleSize+201))
 	require.InEpsilon(t, 2*n/3, v.Prefixes[0].Keys, 0.05)

@@ -217,12 +217,12 @@ func TestBacklogProblems(t *testing.T) {
 		}
 		stop := work(t, q, func(context.Context, queue.Job[int]) error { time.Sleep(time.Second); return nil })
 		add(3, 100)
-		require.NotContains(t, get(t, h, ""), "Warning", "the workers keep up")
+		require.NotContains(t, get(t, h, ""), "Warning", "expected no warning while the workers keep up")
 		add(8, 100)
 		require.Regexp(t, `backlog is growing. Queue q. Ready jobs: \d+.* more are ready than`,
 			plain(get(t, h, "?page=memory")))
 		add(1, 80)
-		require.NotContains(t, get(t, h, ""), "Warning", "the backlog shrinks")
+		require.NotContains(t, get(t, h, ""), "Warning", "expected no warning while the backlog shrinks")
 		stop()
 		require.NoError(t, q.Pause(t.Context()))
 		time.Sleep(time.Minute)
@@ -288,7 +288,7 @@ func TestListOfQueuesIsBounded(t *testing.T) {
 	require.NoError(t, s.FlushAll(t.Context()))
 	get(t, h, "")
 	addForeign(t, s, "queue:{new}:ready", "ab 0 0 1")
-	require.Contains(t, plain(get(t, h, "?page=queues")), " new 0 1", "it replaces an empty queue")
+	require.Contains(t, plain(get(t, h, "?page=queues")), " new 0 1", "a new queue must replace an empty one in the list")
 }
 
 func TestScanIsIncrementalAndRests(t *testing.T) {

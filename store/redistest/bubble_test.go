@@ -128,7 +128,7 @@ func passDay(t *testing.T, day time.Duration) {
 	began := time.Now()
 	blocked.send("BLPOP list 86400\r\n")
 	time.Sleep(day/2 + time.Second)
-	require.EqualValues(t, keys/2, s.keys(t), "deleted without having been read")
+	require.EqualValues(t, keys/2, s.keys(t), "expired keys must be deleted without being read")
 	time.Sleep(day / 2)
 	require.Zero(t, s.keys(t))
 	require.EqualValues(t, keys, s.Store().Stats().Expired)

@@ -89,7 +89,7 @@ func TestMiscountIsReported(t *testing.T) {
 // TestNewAllocatesLittle checks the allocations of an unused fake. A test suite may create thousands.
 func TestNewAllocatesLittle(t *testing.T) {
 	if raceEnabled || invariants.Enabled {
-		t.Skip("what is shared is made anew with the race detector, and the checked build takes more")
+		t.Skip("the race detector and the invariants tag add allocations")
 	}
 	require.Less(t, testing.AllocsPerRun(100, func() { New(nil, Options{}).Close() }), 100.0)
 }

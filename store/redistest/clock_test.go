@@ -224,14 +224,15 @@ func TestWaitsEndOnStoppedClock(t *testing.T) {
 			p.do(send, want)
 			return time.Since(began)
 		}
-		require.Equal(t, time.Second, took("BLPOP k 0.1", "*-1\r\n"), "a test that is slow for a moment changes nothing")
+		require.Equal(t, time.Second, took("BLPOP k 0.1", "*-1\r\n"),
+			"a short timeout must last one second while the manual clock is stopped")
 		require.Equal(t, 3*time.Second, took("BLPOP k 3", "*-1\r\n"))
 		admin.do("CLIENT PAUSE 5000 WRITE", "+OK\r\n")
 		require.Equal(t, 5*time.Second, took("SET k v", "+OK\r\n"))
 		slow := s.Fault(Fault{Delay: 2 * time.Second})
 		require.Equal(t, 2*time.Second, took("GET k", "$1\r\nv\r\n"))
 		slow.Remove()
-		require.Equal(t, start, clock.Now(), "it stands still")
+		require.Equal(t, start, clock.Now(), "the manual clock must not advance by itself")
 
 		p.send("BLPOP none 10\r\n")
 		awaitBlocked(t, s, 1)
@@ -240,7 +241,8 @@ func TestWaitsEndOnStoppedClock(t *testing.T) {
 			time.Sleep(9 * time.Second)
 			clock.Advance(time.Second)
 		}
-		require.EqualValues(t, 1, s.Store().Stats().Waiting, "who moves the clock decides")
+		require.EqualValues(t, 1, s.Store().Stats().Waiting,
+			"the client must stay blocked while the test keeps advancing the clock")
 		p.want("*-1\r\n")
 		require.Equal(t, 82*time.Second, time.Since(began))
 	})
@@ -266,11 +268,11 @@ func TestDefaultClockRunsAndAdvances(t *testing.T) {
 		synctest.Wait()
 		s.Clock().Advance(4 * time.Second)
 		p.want("*-1\r\n")
-		require.Equal(t, 6*time.Second, time.Since(began), "the rest of the time passes by itself")
+		require.Equal(t, 6*time.Second, time.Since(began), "the rest of the timeout must elapse without Advance")
 		p.do("TTL k", ":15\r\n")
 		time.Sleep(15*time.Second + time.Second)
 		synctest.Wait()
-		require.Zero(t, s.keys(t), "it expires by itself")
+		require.Zero(t, s.keys(t), "the key must expire without Advance")
 		s.Clock().Set(time.Unix(1e9, 0))
 		time.Sleep(time.Second)
 		p.do("TIME", "*2\r\n$10\r\n1000000001\r\n$1\r\n0\r\n")

@@ -24,7 +24,7 @@ func TestCommandsRecordClientAndArguments(t *testing.T) {
 	require.Len(t, all, 5)
 	require.Equal(t, Command{ClientID: 1, ClientName: "worker", Addr: p.LocalAddr().String(), DB: 2, Name: "set", Words: []string{"set", "k", "two words"}}, all[2])
 	require.Equal(t, "ERR wrong number of arguments for 'get' command", all[3].Refused)
-	require.Len(t, all.By("worker"), 3, "it had no name when it asked for one")
+	require.Len(t, all.By("worker"), 3, "the command that sets the client's name must not be attributed to that name")
 	require.Len(t, all.Of("GET").By("worker"), 1)
 	require.Equal(t, `  client 1 (worker) [2]: set k "two words"
   client 1 (worker) [2]: GET  -> ERR wrong number of arguments for 'get' command
@@ -69,10 +69,10 @@ func TestFailedTestShowsTheLastCommands(t *testing.T) {
 
 	rec = &recorder{TB: t}
 	rec.run(func() { dial(t, New(rec, Options{})).do("PING", "+PONG\r\n") })
-	require.Empty(t, rec.logged.String(), "a test that passes says nothing")
+	require.Empty(t, rec.logged.String(), "a passing test must log nothing")
 	rec = &recorder{TB: t}
 	rec.run(func() { New(rec, Options{}); rec.Errorf("failed") })
-	require.Empty(t, rec.logged.String(), "nor one that has nothing to show")
+	require.Empty(t, rec.logged.String(), "a failed test without commands must log nothing")
 }
 
 func TestOldCommandsAreForgotten(t *testing.T) {
@@ -88,7 +88,7 @@ func TestOldCommandsAreForgotten(t *testing.T) {
 	for big := strings.Repeat("x", maxCommandBytes/4); len(l.all)+l.dropped < 10; {
 		l.add(Command{Words: []string{big}})
 	}
-	require.Len(t, l.all, 3, "memory is bounded too")
+	require.Len(t, l.all, 3, "the command log must also be bounded in bytes")
 	require.Equal(t, 7, l.dropped)
 	require.LessOrEqual(t, l.bytes, maxCommandBytes)
 

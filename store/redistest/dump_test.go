@@ -67,7 +67,7 @@ func TestDumpLoadRoundTrip(t *testing.T) {
 		require.True(t, Equal(t, s.Store(), again.Store()))
 		time.Sleep(time.Second)
 		require.Contains(t, Dump(s.Store()), "HPEXPIRE hash 500 FIELDS 1 b\nPEXPIRE hash 59000\n")
-		require.NotContains(t, Dump(s.Store()), "two words", "it has expired")
+		require.NotContains(t, Dump(s.Store()), "two words", "Dump must omit an expired key")
 	})
 }
 
@@ -119,8 +119,8 @@ func TestEqual(t *testing.T) {
 		{"the same in another order", "SADD s a b\nHSET h a 1 b 2\nSET a 1", "SET a 1\nHSET h b 2 a 1\nSADD s b a", ""},
 		{"another encoding", "HSET h f " + strings.Repeat("x", 100) + "\nHSET h f v", "HSET h f v", ""},
 		{"a value", "SET a 1\nSET b 1\nSET c 1", "SET a 1\nSET b 2\nSET c 1", "1\n  b\n  - SET b 1\n  + SET b 2\n"},
-		{"a key here and there", "SET a 1\nSET c 1", "SET b 1\nSET c 1", "2\n  a\n  - SET a 1\n  b\n  + SET b 1\n"},
-		{"a key more", "SET a 1", "SET a 1\nSELECT 1\nSET z 1", "1\n  z [1]\n  + SET z 1\n"},
+		{"a different key in each store", "SET a 1\nSET c 1", "SET b 1\nSET c 1", "2\n  a\n  - SET a 1\n  b\n  + SET b 1\n"},
+		{"an extra key", "SET a 1", "SET a 1\nSELECT 1\nSET z 1", "1\n  z [1]\n  + SET z 1\n"},
 		{"another type", "SADD k 1", "RPUSH k 1", "1\n  k\n  - SADD k 1\n  + RPUSH k 1\n"},
 		{"an element", "RPUSH l 1 2 3 4", "RPUSH l 1 2 x 4", "1\n  l\n    RPUSH l 2\n  - RPUSH l 3\n  + RPUSH l x\n"},
 		{"a deadline", "SET a 1", "SET a 1\nPEXPIREAT a 9000000000000", "1\n  a\n    SET a 1\n  + PEXPIREAT a 9000000000000\n"},

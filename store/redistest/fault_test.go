@@ -27,11 +27,11 @@ func TestFaultMatching(t *testing.T) {
 	}{
 		{"any command", Fault{Error: text}, "PING|SET k v|CLIENT ID", "yyy"},
 		{"a command in any case", Fault{Command: "Get", Error: text}, "GET k|get k|MGET k|GETEX k", "yynn"},
-		{"a container with all below it", Fault{Command: "client", Error: text}, "CLIENT ID|CLIENT GETNAME|PING", "yyn"},
+		{"a container command with its subcommands", Fault{Command: "client", Error: text}, "CLIENT ID|CLIENT GETNAME|PING", "yyn"},
 		{"a subcommand with a bar", Fault{Command: "CLIENT|ID", Error: text}, "CLIENT ID|client id|CLIENT GETNAME", "yyn"},
 		{"a subcommand with a space", Fault{Command: "CLIENT ID", Error: text}, "CLIENT ID|CLIENT GETNAME", "yn"},
 		{"a key", Fault{Key: "user:*", Error: text}, "GET user:1|GET group:1|DEL a user:2|PING|SET k user:3", "ynynn"},
-		{"a key behind a number of keys", Fault{Key: "b", Error: text}, "SINTERCARD 2 a b|SINTERCARD 1 a|ZADD a 1 b", "ynn"},
+		{"a key after a key count", Fault{Key: "b", Error: text}, "SINTERCARD 2 a b|SINTERCARD 1 a|ZADD a 1 b", "ynn"},
 		{"every key, the empty one too", Fault{Key: "*", Error: text}, `GET ""|PING`, "yn"},
 		{"a key with a command", Fault{Command: "SET", Key: "k", Error: text}, "SET k v|SET l v|GET k", "ynn"},
 		{"a client", Fault{Client: "work*", Error: text}, "PING|CLIENT SETNAME worker|PING|CLIENT SETNAME other", "nnyy"},
@@ -39,12 +39,12 @@ func TestFaultMatching(t *testing.T) {
 		{"the first n", Fault{Command: "GET", First: 2, Error: text}, "GET k|GET k|GET k", "yyn"},
 		{"every nth", Fault{Command: "GET", Every: 2, Error: text}, "GET k|GET k|GET k|GET k|GET k", "nynyn"},
 		{"every nth of the first", Fault{Command: "GET", Every: 2, First: 3, Error: text}, "GET k|GET k|GET k|GET k", "nynn"},
-		{"what would fail anyway does not count", Fault{Command: "GET", First: 1, Error: text}, "GET|GET k|GET k", "nyn"},
-		{"what Redis refuses while it loads", Fault{Error: Loading}, "PING|GET k|INFO|HELLO|CLIENT ID", "yynnn"},
-		{"what a replica refuses", Fault{Error: ReadOnly}, "GET k|SET k v|DEL k|PING", "nyyn"},
-		{"what is refused without memory", Fault{Error: OutOfMemory}, "GET k|SET k v|DEL k", "nyn"},
-		{"what has keys", Fault{Error: Moved("k", "127.0.0.1:1")}, "GET k|PING", "yn"},
-		{"what is named is struck anyway", Fault{Command: "HELLO", Error: Loading}, "HELLO 2|PING", "yn"},
+		{"an invalid command does not count", Fault{Command: "GET", First: 1, Error: text}, "GET|GET k|GET k", "nyn"},
+		{"commands refused while loading", Fault{Error: Loading}, "PING|GET k|INFO|HELLO|CLIENT ID", "yynnn"},
+		{"commands refused by a replica", Fault{Error: ReadOnly}, "GET k|SET k v|DEL k|PING", "nyyn"},
+		{"commands refused when out of memory", Fault{Error: OutOfMemory}, "GET k|SET k v|DEL k", "nyn"},
+		{"commands with keys", Fault{Error: Moved("k", "127.0.0.1:1")}, "GET k|PING", "yn"},
+		{"an explicitly named command always fails", Fault{Command: "HELLO", Error: Loading}, "HELLO 2|PING", "yn"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := New(t, Options{})
@@ -155,7 +155,7 @@ func TestFaultDelaysInVirtualTime(t *testing.T) {
 		start := time.Now()
 		p.send("INCR n\r\n")
 		other.do("EXISTS m", ":0\r\n")
-		require.Zero(t, time.Since(start), "others are not held up")
+		require.Zero(t, time.Since(start), "the delay must not affect other clients")
 		p.want(":1\r\n")
 		require.Equal(t, 11*time.Second, time.Since(start))
 	})
@@ -217,7 +217,7 @@ func TestFaultsAddUp(t *testing.T) {
 		p.send("PING\r\n")
 		got, err := io.ReadAll(p.r)
 		require.NoError(t, err)
-		require.Empty(t, got, "the earliest cut")
+		require.Empty(t, got, "the earliest of several cuts must apply")
 		require.Equal(t, 11*time.Second, time.Since(start))
 		require.Equal(t, Busy, s.Commands()[0].Refused)
 		require.Equal(t, "delayed 11s, cut before the reply", s.Commands()[0].Fault)

@@ -59,7 +59,7 @@ func TestLintFindsMistakes(t *testing.T) {
 
 		{"a key that is not declared", declared, `EVAL "return redis.call('GET', 'b')" 1 a`, "a script uses the key b, which is not declared in KEYS"},
 		{"one of several keys", declared, `EVAL "return redis.call('MGET', KEYS[1], 'b')" 1 a`, "uses the key b,"},
-		{"one behind pcall", declared, `EVAL "return redis.pcall('INCR', 'b')" 0`, "uses the key b,"},
+		{"an undeclared key in pcall", declared, `EVAL "return redis.pcall('INCR', 'b')" 0`, "uses the key b,"},
 		{"a key made of a declared one", declared, `EVAL "return redis.call('GET', KEYS[1] .. ':x')" 1 a`, "uses the key a:x,"},
 		{"a key among the arguments", declared, `EVAL "return redis.call('GET', ARGV[1])" 1 a b`, "uses the key b,"},
 		{"declared keys", declared, `EVAL "return redis.call('MGET', KEYS[2], KEYS[1])" 2 a b`, ""},
@@ -69,18 +69,18 @@ func TestLintFindsMistakes(t *testing.T) {
 
 		{"keys in several slots", slots, "MGET a b", "MGET has keys in different cluster slots: a in 15495, b in 3300"},
 		{"a script's keys", slots, `EVAL "return 1" 2 a b`, "EVAL has keys in different cluster slots"},
-		{"what a script calls", slots, `EVAL "return redis.call('DEL', 'a', 'b')" 0`, "DEL has keys in different cluster slots"},
+		{"commands called by a script", slots, `EVAL "return redis.call('DEL', 'a', 'b')" 0`, "DEL has keys in different cluster slots"},
 		{"a queued command", slots, "MULTI|MSET a 1 b 2|EXEC", "MSET has keys in different cluster slots"},
 		{"a source and a destination", slots, "COPY a b", "COPY has keys in different cluster slots"},
 		{"keys with one tag", slots, "MGET {u}a {u}b|DEL x{u}|MGET a a", ""},
-		{"a transaction is no call", slots, "MULTI|GET a|GET b|EXEC", ""},
+		{"a transaction with keys in several slots", slots, "MULTI|GET a|GET b|EXEC", ""},
 
 		{"KEYS", slow, "KEYS session:*", "KEYS is slow on a large server and blocks all other clients: use SCAN"},
 		{"KEYS in a script", slow, `EVAL "return #redis.call('KEYS', '*')" 0`, "KEYS is slow"},
 		{"FLUSHALL", slow, "FLUSHALL", "use FLUSHALL ASYNC"},
 		{"FLUSHDB", slow, "FLUSHDB SYNC", "use FLUSHDB ASYNC"},
 		{"SAVE", slow, "SAVE", "use BGSAVE"},
-		{"what goes on beside others", slow, "FLUSHALL ASYNC|FLUSHDB async|SCAN 0|BGSAVE", ""},
+		{"non-blocking commands", slow, "FLUSHALL ASYNC|FLUSHDB async|SCAN 0|BGSAVE", ""},
 		{"SMEMBERS", slow, "SMEMBERS set", "SMEMBERS may visit 20 elements and block all other clients: use SSCAN"},
 		{"HGETALL", slow, "HGETALL hash", "HGETALL may visit 20 elements"},
 		{"LRANGE of all", slow, "LRANGE list 0 -1", "LRANGE may visit 20 elements"},
@@ -95,10 +95,10 @@ func TestLintFindsMistakes(t *testing.T) {
 		{"XRANGE of all", slow, "XRANGE stream - +", "XRANGE may visit 20 elements"},
 		{"a big set in a script", slow, `EVAL "return #redis.call('SMEMBERS', KEYS[1])" 1 set`, "SMEMBERS may visit 20 elements"},
 		{"few elements", slow, "SMEMBERS few|DEL few|SMEMBERS nothing|SINTER set few|SINTERSTORE also set few", ""},
-		{"parts of many", slow, "LRANGE list 0 9|LRANGE list -5 -1|LRANGE list 50 60|ZRANGE zset 0 9|ZRANGE zset 3 (4 BYSCORE|" +
+		{"small ranges of big collections", slow, "LRANGE list 0 9|LRANGE list -5 -1|LRANGE list 50 60|ZRANGE zset 0 9|ZRANGE zset 3 (4 BYSCORE|" +
 			"ZRANGEBYSCORE zset -inf +inf LIMIT 0 5|XRANGE stream - + COUNT 5|SSCAN set 0|UNLINK set", ""},
-		{"1000 elements unless told otherwise", Lint{Slow: true}, "SMEMBERS set", ""},
-		{"what is refused", Lint{Slow: true, CrossSlot: true}, "KEYS|MGET", ""},
+		{"1000 elements by default", Lint{Slow: true}, "SMEMBERS set", ""},
+		{"invalid commands", Lint{Slow: true, CrossSlot: true}, "KEYS|MGET", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			failed := linted(t, c.lint, collections(), c.lines)
@@ -127,7 +127,7 @@ func TestLintAllowsExceptions(t *testing.T) {
 		{"a key of several", "MGET a b", Exception{Key: "b"}, "MGET a b c", "a in 15495, c in 7365"},
 		{"a key of a script", `EVAL "return redis.call('GET', 'config')" 0`, Exception{Key: "config"}, `EVAL "return redis.call('GET', 'b')" 0`, "uses the key b,"},
 		{"a script's command", `EVAL "return redis.call('GET', 'b')" 0`, Exception{Command: "EVAL"}, `EVAL_RO "return redis.call('GET', 'b')" 0`, "uses the key b,"},
-		{"a key that lasts", "SET session:admin x", Exception{Key: "session:admin"}, "SET session:1 x", "keys without a TTL: 1\n  session:1"},
+		{"a key without a TTL", "SET session:admin x", Exception{Key: "session:admin"}, "SET session:1 x", "keys without a TTL: 1\n  session:1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			require.NotEmpty(t, linted(t, all, collections(), c.lines))
@@ -167,7 +167,7 @@ func TestCheckTTLWhenAsked(t *testing.T) {
 	s := New(t, Options{})
 	require.NoError(t, types.NewString[string](s.Store(), "session:1").Set(t.Context(), "x"))
 	rec := &recorder{TB: t}
-	require.True(t, s.CheckTTL(rec), "no patterns, no rule")
+	require.True(t, s.CheckTTL(rec), "CheckTTL must pass when no patterns are configured")
 	require.True(t, s.CheckTTL(rec, "user:*"))
 	require.Empty(t, rec.failed.String())
 	require.False(t, s.CheckTTL(rec, "user:*", "session:*"))

@@ -80,7 +80,7 @@ func TestLoadNamesTheLineThatFails(t *testing.T) {
 		rec := &recorder{TB: t}
 		s := New(t, Options{})
 		require.Contains(t, rec.run(func() { s.Load(rec, c.script) }), "redistest: "+c.failed)
-		require.Equal(t, "SET a 1\n", Dump(s.Store()), "what stands before the line was done")
+		require.Equal(t, "SET a 1\n", Dump(s.Store()), "the lines before the failing one must have run")
 	}
 	s, rec := New(t, Options{}), &recorder{TB: t}
 	require.Contains(t, rec.run(func() { s.LoadFile(rec, fstest.MapFS{"f": {Data: []byte("\nX")}}, "f") }), "redistest: f:2: X: ERR")
@@ -126,7 +126,7 @@ func TestLoadDetectsEncodings(t *testing.T) {
 	}
 	s := New(t, Options{})
 	s.LoadFile(t, fstest.MapFS{"f": {Data: []byte("\uFEFFSET bytes \xfc")}}, "f")
-	require.Equal(t, `SET bytes "\xfc"`+"\n", Dump(s.Store()), "strings may have any bytes")
+	require.Equal(t, `SET bytes "\xfc"`+"\n", Dump(s.Store()), "a string must accept bytes that are not UTF-8")
 }
 
 // TestLoadConfigures checks that CONFIG SET in a loaded script applies to the fake's clients.

@@ -79,8 +79,8 @@ func increments(add func(c *cell) error) func(*cell) func(*testing.T) {
 func (c *cell) requireCount(t *testing.T, acknowledged, unknown int64) {
 	c.awaitEnd(t)
 	got := value(types.NewCounter(c.direct, c.key).Get(c.ctx))
-	require.GreaterOrEqual(t, got, acknowledged, "a write was lost")
-	require.LessOrEqual(t, got, acknowledged+unknown, "a write ran twice")
+	require.GreaterOrEqual(t, got, acknowledged, "an acknowledged write must not be lost")
+	require.LessOrEqual(t, got, acknowledged+unknown, "a write must not run twice")
 }
 
 func incr(c *cell) error {
@@ -200,7 +200,7 @@ func (c *cell) background(loop iter.Seq2[int, error]) (next func(*testing.T) res
 	}()
 	return func(t *testing.T) result {
 		r, ok := <-results
-		require.True(t, ok, "the loop has ended")
+		require.True(t, ok, "the background loop must still be running")
 		return r
 	}
 }
@@ -302,7 +302,7 @@ func prepareSubscription(c *cell) func(*testing.T) {
 				continue
 			}
 			require.NoError(t, r.err)
-			require.True(t, r.n == want || gap && r.n > want, "message %d instead of %d", r.n, want)
+			require.True(t, r.n == want || gap && r.n > want, "got message %d, want %d", r.n, want)
 			want, received, gap = r.n+1, received+1, false
 		}
 	}

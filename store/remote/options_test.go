@@ -94,7 +94,7 @@ func TestLogAndStatsOfAnOutage(t *testing.T) {
 	require.Zero(t, s.Stats().Remote.Connections)
 	require.Equal(t, 2, strings.Count(logs.String(), "msg=connected address="+link.Addr))
 	require.Equal(t, 1, strings.Count(logs.String(), `msg="connection lost"`))
-	require.Equal(t, 11, strings.Count(logs.String(), `msg="cannot connect"`), "ten records and a summary")
+	require.Equal(t, 11, strings.Count(logs.String(), `msg="cannot connect"`), "expected ten log records and one summary")
 	require.NotContains(t, logs.String(), "private")
 }
 

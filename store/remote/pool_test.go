@@ -35,7 +35,7 @@ func TestSurplusIdleConnectionsAreClosed(t *testing.T) {
 			}
 			time.Sleep(400 * time.Millisecond)
 		}
-		require.EqualValues(t, 1+100, s.Stats().Remote.Dials, "a steady load reuses its connections")
+		require.EqualValues(t, 1+100, s.Stats().Remote.Dials, "a steady load must reuse its connections")
 		time.Sleep(2 * time.Second)
 		require.EqualValues(t, 1+32, s.Stats().Remote.Connections)
 		require.NoError(t, s.Close())

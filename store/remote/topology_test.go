@@ -82,15 +82,15 @@ func TestReadFromReplicas(t *testing.T) {
 	n := types.NewCounter(s, "n")
 	d.replicas[0].Must("CLIENT PAUSE 600000 WRITE")
 	must(n.Incr(ctx))
-	require.Zero(t, value(n.Get(ctx)), "the replica is behind")
+	require.Zero(t, value(n.Get(ctx)), "expected a stale read from the paused replica")
 
 	w := must(s.Watch(ctx, "n"))
-	require.EqualValues(t, 1, value(n.Get(ctx)), "a watched key is read from the primary")
+	require.EqualValues(t, 1, value(n.Get(ctx)), "a watched key must be read from the primary")
 	w.Close()
 	require.Zero(t, value(n.Get(ctx)))
 
 	d.replicas[0].kill()
-	require.EqualValues(t, 1, value(n.Get(ctx)), "the primary stands in")
+	require.EqualValues(t, 1, value(n.Get(ctx)), "reads must fall back to the primary when the replica is down")
 	d.sentinel.Must("SENTINEL RESET g") // the sentinel now knows no replica
 	late := types.NewCounter(d.open(fromReplicas), "n")
 	require.EqualValues(t, 2, must(late.Incr(ctx)))

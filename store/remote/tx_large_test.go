@@ -223,7 +223,7 @@ func TestUpdateNamesKeyThatIsTooLarge(t *testing.T) {
 	largeIn(s).fill(t, 3000)
 	err := s.Update(t.Context(), func(ctx context.Context, tx *store.Tx) error {
 		h := largeIn(tx).hash
-		require.Len(t, must(h.Entries(ctx)), 3000, "the server answers until the key is written")
+		require.Len(t, must(h.Entries(ctx)), 3000, "a large key must be readable until the transaction writes it")
 		must(h.Set(ctx, "new", 1))
 		_, err := h.Entries(ctx)
 		return err

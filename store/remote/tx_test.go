@@ -252,7 +252,7 @@ func TestLostReplyToCommit(t *testing.T) {
 	warm()
 	remaining.Store(1)
 	require.NoError(t, s.View(t.Context(), func(context.Context, *store.Tx) error { runs++; return nil }, "n"))
-	require.Equal(t, 3, runs, "a View runs again")
+	require.Equal(t, 3, runs, "View must be retried after a lost reply")
 }
 
 func TestUpdateOnCluster(t *testing.T) {

@@ -94,7 +94,7 @@ func (p *peer) do(line, reply string) {
 func (p *peer) readUntilClosed() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.r)
-	require.NotErrorIs(p.t, err, os.ErrDeadlineExceeded, "the server keeps the connection")
+	require.NotErrorIs(p.t, err, os.ErrDeadlineExceeded, "expected the server to close the connection")
 	return string(b)
 }
 
@@ -121,7 +121,7 @@ func until(t testing.TB, cond func() bool) {
 	for !cond() {
 		select {
 		case <-end:
-			require.Fail(t, "it never became true")
+			require.Fail(t, "timed out waiting for the condition")
 		case <-time.After(time.Millisecond):
 		}
 	}

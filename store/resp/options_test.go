@@ -95,7 +95,7 @@ func TestTimeoutEndsIdleClients(t *testing.T) {
 		half.send("*1\r\n$4\r\nPI")
 		idle.do("PING", "+PONG\r\n")
 		require.Empty(t, idle.readUntilClosed())
-		require.Empty(t, half.readUntilClosed(), "half a command does not count")
+		require.Empty(t, half.readUntilClosed(), "a client with an incomplete command must time out")
 		dial(t, addr).do("RPUSH k v", ":1\r\n")
 		blocked.want("*2\r\n$1\r\nk\r\n$1\r\nv\r\n")
 	})
@@ -112,7 +112,7 @@ func TestMaxQuery(t *testing.T) {
 	p.do("MULTI", "+OK\r\n")
 	p.do("SET k "+strings.Repeat("y", 6000), "+QUEUED\r\n")
 	p.send("SET k " + strings.Repeat("y", 6000) + "\r\n")
-	require.Empty(t, p.readUntilClosed(), "what is queued counts")
+	require.Empty(t, p.readUntilClosed(), "queued commands must count toward MaxQuery")
 }
 
 func TestMaxBulk(t *testing.T) {
@@ -191,7 +191,7 @@ func TestBadOptionsRejectConnections(t *testing.T) {
 	require.NoError(t, err)
 	require.Error(t, srv.Serve(l))
 	_, err = net.Dial("tcp", l.Addr().String())
-	require.Error(t, err, "the listener is closed")
+	require.Error(t, err, "Serve must close the listener when it fails")
 	a, b := net.Pipe()
 	srv.ServeConn(b)
 	_, err = a.Read(make([]byte, 1))
@@ -221,7 +221,7 @@ func TestLoopbackByDefault(t *testing.T) {
 		_, err = l.Accept()
 		require.ErrorIs(t, err, net.ErrClosed)
 		again, err := Listen(fmt.Sprintf("%s:%d", host, port))
-		require.NoError(t, err, "the port is free")
+		require.NoError(t, err, "Close must release the port")
 		require.NoError(t, again.Close())
 	}
 }

@@ -16,7 +16,7 @@ func TestParseSave(t *testing.T) {
 	require.Equal(t, []store.SaveRule{{After: time.Hour, Changes: 1}, {After: 5 * time.Minute, Changes: 100}}, rules)
 	rules, err = resp.ParseSave("")
 	require.NoError(t, err)
-	require.Equal(t, []store.SaveRule{}, rules, "none, which is not the default")
+	require.Equal(t, []store.SaveRule{}, rules, "an empty string must yield an empty slice: nil selects the default rules")
 	for _, bad := range []string{"3600", "0 1", "1 -1", "a b", "1 2 3"} {
 		_, err = resp.ParseSave(bad)
 		require.ErrorContains(t, err, bad)

@@ -24,7 +24,7 @@ func TestShutdownDeliversReplies(t *testing.T) {
 	require.Equal(t, strings.Repeat("$50000\r\n"+strings.Repeat("x", 50000)+"\r\n", times), p.readUntilClosed())
 	require.NoError(t, <-ended)
 	_, err := net.Dial("tcp", addr)
-	require.Error(t, err, "nobody listens any more")
+	require.Error(t, err, "Shutdown must close the listener")
 }
 
 func TestShutdownEndsBlockedClients(t *testing.T) {
@@ -44,7 +44,8 @@ func TestShutdownEndsPause(t *testing.T) {
 	other.do("CLIENT PAUSE 100000", "+OK\r\n")
 	p.send("SET k v\r\n")
 	require.NoError(t, srv.Shutdown(within(t, testTimeout)))
-	require.Contains(t, []string{"+OK\r\n", ""}, p.readUntilClosed(), "it was received, or not")
+	require.Contains(t, []string{"+OK\r\n", ""}, p.readUntilClosed(),
+		"the paused command must either succeed or get no reply")
 }
 
 func TestShutdownGivesUp(t *testing.T) {
@@ -71,8 +72,8 @@ func TestCloseDisconnectsClients(t *testing.T) {
 	require.NoError(t, srv.Close())
 	require.Empty(t, p.readUntilClosed())
 	require.Empty(t, q.readUntilClosed())
-	require.NoError(t, srv.Close(), "again")
-	require.NoError(t, srv.Shutdown(within(t, time.Minute)), "and after it")
+	require.NoError(t, srv.Close(), "a second Close must succeed")
+	require.NoError(t, srv.Shutdown(within(t, time.Minute)), "Shutdown after Close must succeed")
 }
 
 func TestServeAfterClose(t *testing.T) {

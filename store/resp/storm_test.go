@@ -77,7 +77,7 @@ func storm(t *testing.T, limit int64, policy store.Policy, size int) (accounted,
 	}
 	all.Wait()
 	require.Positive(t, s.Stats().Evicted)
-	require.Greater(t, s.Stats().Memory, limit*95/100, "it does not evict what it need not")
+	require.Greater(t, s.Stats().Memory, limit*95/100, "the store must not evict more than necessary")
 	return memory.Load(), heap.Load()
 }
 

@@ -56,7 +56,7 @@ func TestTLS(t *testing.T) {
 
 	plain := dial(t, addr)
 	plain.send("PING\r\n")
-	require.NotContains(t, plain.readUntilClosed(), "PONG", "it speaks no TLS")
+	require.NotContains(t, plain.readUntilClosed(), "PONG", "a client without TLS must get no reply")
 
 	// Request more than the sockets buffer before reading the first reply.
 	big := strings.Repeat("x", 50000)
@@ -70,7 +70,7 @@ func TestTLS(t *testing.T) {
 	p.want("+PONG\r\n")
 	require.NoError(t, srv.Shutdown(within(t, testTimeout)))
 	_, err = p.r.ReadByte()
-	require.Equal(t, io.EOF, err, "the end is told, not a cut")
+	require.Equal(t, io.EOF, err, "Shutdown must close the TLS connection cleanly")
 }
 
 // TestClientCertificates checks required and optional client authentication with a trusted certificate, an
@@ -111,7 +111,7 @@ func TestClientCertificates(t *testing.T) {
 			}
 			_, _ = io.WriteString(p, "SET k v\r\n")
 			require.NotContains(t, p.readUntilClosed(), "OK")
-			require.Zero(t, countKeys(t, addr, client, good), "nothing that it sent was heard")
+			require.Zero(t, countKeys(t, addr, client, good), "the commands of a rejected client must not run")
 		})
 	}
 }

@@ -56,7 +56,7 @@ func TestUnixSocket(t *testing.T) {
 	require.NoError(t, err)
 	line, err := p.r.ReadString('\n')
 	require.NoError(t, err)
-	require.Contains(t, line, " addr="+path+":0 laddr="+path+":0 ", "as Redis has it")
+	require.Contains(t, line, " addr="+path+":0 laddr="+path+":0 ", "expected the address format of Redis for Unix sockets")
 	require.Contains(t, line, " flags=U ")
 	p.want("\r\n")
 
@@ -83,12 +83,13 @@ func TestUnixSocketPermissions(t *testing.T) {
 		if runtime.GOOS == "linux" {
 			l, err := (&net.ListenConfig{Control: withPerm(0o700)}).Listen(within(t, testTimeout), "unix", path)
 			require.NoError(t, err)
-			require.Equal(t, fs.FileMode(0o700), permissions(t, path), "from the first moment")
+			require.Equal(t, fs.FileMode(0o700), permissions(t, path),
+				"the socket must be created with its final permissions")
 			require.NoError(t, l.Close())
 		}
 		l, err := ListenUnix(path, perm)
 		require.NoError(t, err)
-		require.Equal(t, perm, permissions(t, path), "whatever umask says")
+		require.Equal(t, perm, permissions(t, path), "the permissions must not depend on the umask")
 		require.NoError(t, l.Close())
 	}
 	startUnix(t, path, Options{})
@@ -134,5 +135,5 @@ func TestSocketReplacesNoOtherFile(t *testing.T) {
 	_, err = Listen("unix:" + filepath.Join(dir, "missing", "s"))
 	require.ErrorContains(t, err, "missing")
 	_, err = Listen("unix:" + filepath.Join(dir, strings.Repeat("x", 200)))
-	require.Error(t, err, "a path longer than the system takes")
+	require.Error(t, err, "Listen must reject a socket path that is too long")
 }

@@ -14,7 +14,7 @@ import (
 // TestAllocations checks that a script makes at most two more allocations than the equivalent Update.
 func TestAllocations(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("the checked build allocates")
+		t.Skip("the invariants tag adds allocations")
 	}
 	_, ways := newShop(t, 1<<60)
 	allocations := map[string]float64{}

@@ -91,7 +91,7 @@ func TestResultsOfAnotherType(t *testing.T) {
 	require.Nil(t, got)
 	n, _, err := types.NewCounter(s, "k").Get(t.Context())
 	require.NoError(t, err)
-	require.EqualValues(t, 1, n, "the script has done its work")
+	require.EqualValues(t, 1, n, "the script's write must take effect although its result cannot be decoded")
 }
 
 // TestArgumentsUseHandleEncoding checks that a script can compare an argument with a value that a handle stored,

@@ -35,7 +35,7 @@ func (p peer) config(name string) string {
 func TestServeKeepsData(t *testing.T) {
 	sh := newShell(t)
 	sh.serve(`--save ""`).stop(syscall.SIGINT)
-	require.Len(t, sh.files("."), 1, "nothing was to be kept")
+	require.Len(t, sh.files("."), 1, "a server without save rules must not write a snapshot")
 	s := sh.serve("")
 	s.do("SET a 1")
 	s.stop(syscall.SIGTERM)
@@ -49,7 +49,7 @@ func TestServeKeepsData(t *testing.T) {
 	sh.requireOutput(exitFailure, "serve --port 0 --unixsocket s", "in use")
 	s.stop(syscall.SIGTERM)
 	require.Contains(t, s.out.String(), `"msg":"Reside accepts connections on`)
-	require.Contains(t, s.out.String(), `"position":3`, "the store has a logger")
+	require.Contains(t, s.out.String(), `"position":3`, "the store must write to the server's log")
 }
 
 func TestSignalWaitsForALaggingReplica(t *testing.T) {
@@ -63,7 +63,7 @@ func TestSignalWaitsForALaggingReplica(t *testing.T) {
 	s.do("SET k v")
 	terminate := func() {
 		require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
-		primary.Until("it waits", func() bool { return strings.Contains(primary.Must("INFO server"), "shutdown_in_milliseconds") })
+		primary.Until("the shutdown is waiting", func() bool { return strings.Contains(primary.Must("INFO server"), "shutdown_in_milliseconds") })
 		require.Equal(t, `"v"`, sh.dial(addr).do("GET k"))
 	}
 	terminate()

@@ -85,7 +85,7 @@ func TestSecondInterruptEndsWaitForReplicas(t *testing.T) {
 	link.Stall(true)
 	s.do("SET k v")
 	require.NoError(t, s.cmd.Process.Signal(syscall.SIGINT))
-	primary.Until("it waits", func() bool {
+	primary.Until("the shutdown is waiting", func() bool {
 		return strings.Contains(primary.Must("INFO server"), "shutdown_in_milliseconds")
 	})
 	s.stop(syscall.SIGINT)

@@ -100,7 +100,7 @@ func TestPastAndLog(t *testing.T) {
 	before := time.Now().Format(time.RFC3339Nano)
 	s = sh.serve("--dir data")
 	s.do("BLPOP none 0.002", "SET s mistake")
-	require.Equal(t, 12, strings.Count(sh.ok("log data --json"), "\n"), "each once")
+	require.Equal(t, 12, strings.Count(sh.ok("log data --json"), "\n"), "expected each record to be printed once")
 	require.Regexp(t, `^log-\S+  12  \S+\n    .*"s".*\n$`, sh.ok("log data --after 11"))
 	for _, point := range []string{"--position 11", "--time " + before, "--base p --position 11"} {
 		sh.requireOutput(0, "past data p "+point, "position 11")

@@ -182,7 +182,7 @@ func TestWriteCost(t *testing.T) {
 	batch := []Update{{Entries: entry(1, 100)}, {Entries: entry(2, 100)}}
 	faults.Inject(nil)
 	write(t, d, batch...)
-	require.Equal(t, 2, faults.Calls(), "one write and one sync")
+	require.Equal(t, 2, faults.Calls(), "expected one write and one sync")
 	require.LessOrEqual(t, testing.AllocsPerRun(100, func() { _ = d.Write(batch) }), 1.0)
 }
 

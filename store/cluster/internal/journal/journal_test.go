@@ -68,5 +68,6 @@ func TestRecordDoesNotAllocate(t *testing.T) {
 		j.Take()
 		j.Commit()
 	}
-	require.LessOrEqual(t, testing.AllocsPerRun(10, round), 3.0, "the round, its channel and its entry")
+	require.LessOrEqual(t, testing.AllocsPerRun(10, round), 3.0,
+		"expected at most three allocations: the round, its channel and its entry")
 }

@@ -95,7 +95,7 @@ func TestRestartOnFullDisks(t *testing.T) {
 			s.each((*machine).start)
 			s.run(10 * time.Second)
 			s.each(func(m *machine) {
-				require.EqualValues(t, 1, m.Copy(0).Len(0), "the copy has the last write")
+				require.EqualValues(t, 1, m.Copy(0).Len(0), "the node's copy must contain the last write")
 				require.Contains(t, m.problems(), syscall.ENOSPC.Error())
 				require.Equal(t, full > 1, strings.Contains(m.View().Shards[0].Down, syscall.ENOSPC.Error()))
 			})

@@ -132,9 +132,10 @@ func TestCloseReportsUnfinishedHandover(t *testing.T) {
 		roles[1].close()
 		start := s.now
 		require.ErrorIs(t, s.close(roles[2]), ErrHandover)
-		require.InDelta(t, 22, (s.now - start).Seconds(), 2, "repeated attempts are no progress")
+		require.InDelta(t, 22, (s.now - start).Seconds(), 2,
+			"Close must give up on time: repeated attempts must not count as progress")
 		roles[2].start()
-		require.Equal(t, "2", s.do(incr), "the node has kept its files")
+		require.Equal(t, "2", s.do(incr), "the node must retain its files after a failed handover")
 	})
 }
 

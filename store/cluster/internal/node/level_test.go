@@ -28,19 +28,20 @@ func TestFeatureLevelRisesAtFirstUseByUpgradedMembers(t *testing.T) {
 		last, refusal := s.machines[2], "needs a newer version on all nodes"
 		restart(2, s.machines...)
 		restart(1, last)
-		require.ErrorContains(t, useFeature(), refusal, "a member has been rolled back")
+		require.ErrorContains(t, useFeature(), refusal, "the feature must be refused while a member is rolled back")
 		last.crash()
 		s.run(5 * time.Second)
-		require.ErrorContains(t, useFeature(), refusal, "it is unreachable")
+		require.ErrorContains(t, useFeature(), refusal, "the feature must be refused while the old member is unreachable")
 		restart(2, s.machines[:2]...)
-		require.ErrorContains(t, useFeature(), refusal, "it has never reported")
+		require.ErrorContains(t, useFeature(), refusal,
+			"the feature must be refused while a member has never reported its level")
 		require.Zero(t, s.leader(0).fork(0).Len(0)+int64(s.leader(0).minVersion))
 
 		restart(2, last)
 		require.NoError(t, useFeature())
 		last.crash()
 		restart(2, s.machines[:2]...)
-		require.NoError(t, useFeature(), "the level outlasts a restart")
+		require.NoError(t, useFeature(), "the feature level must survive a restart")
 		require.Equal(t, 2, s.leader(0).minVersion)
 
 		last.maxLevel, last.mayFail = 1, true

@@ -119,7 +119,7 @@ func TestGrowAndShrink(t *testing.T) {
 			}
 			s.requireBalanced()
 			for _, m := range s.running() {
-				require.Equal(t, copies, m.Topology().Copies(), "former copies are deleted")
+				require.Equal(t, copies, m.Topology().Copies(), "a node must delete the copies that moved away")
 			}
 			for _, m := range s.machines[:3] {
 				m.close()

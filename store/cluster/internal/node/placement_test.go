@@ -23,17 +23,18 @@ func TestVotesStayOnDisks(t *testing.T) {
 	scenario(t, simOptions{shards: 3, durable: true}, func(t *testing.T, s *sim) {
 		added := s.join(3, inMemory)
 		s.run(40 * time.Second)
-		require.Zero(t, countVotes(added), "balancing")
+		require.Zero(t, countVotes(added), "balancing must not give votes to in-memory nodes")
 		require.True(t, s.machines[0].Topology().LacksDisk())
 		s.machines[0].close()
 		s.run(10 * time.Second)
-		require.Zero(t, countVotes(added), "repair")
+		require.Zero(t, countVotes(added), "repair must not give votes to in-memory nodes")
 		s.each((*machine).crash)
 		for _, m := range s.machines[1:] {
 			m.start()
 		}
 		s.run(10 * time.Second)
-		require.Zero(t, countVotes(added), "repair of a node that has never reported")
+		require.Zero(t, countVotes(added),
+			"replacing a node that has never reported must not give votes to in-memory nodes")
 	})
 }
 
@@ -51,7 +52,7 @@ func TestMixedClusterKeepsWorking(t *testing.T) {
 		s.join(1, nil)
 		s.run(35 * time.Second)
 		s.verify()
-		require.Zero(s.t, m.votes(), "with enough disks, the votes move there")
+		require.Zero(s.t, m.votes(), "the votes must move to nodes with disks once there are enough")
 	})
 }
 
@@ -79,7 +80,8 @@ func TestNodesThatCloseTogetherAreReplacedSoon(t *testing.T) {
 		roles := s.byRole()
 		roles[0].close()
 		s.run(2 * time.Minute)
-		require.Less(t, countVotes(s.running()), s.shards*s.copies, "a single node may be restarting")
+		require.Less(t, countVotes(s.running()), s.shards*s.copies,
+			"a single closed node must not be replaced yet: it may be restarting")
 		require.NoError(t, s.close(roles[1:3]...))
 		s.run(15 * time.Second)
 		require.Equal(t, s.shards*s.copies, countVotes(s.running()))
