@@ -243,7 +243,7 @@ func TestCacheGetOrLoad(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 		}
 		require.EqualValues(t, 3, src.asked.Load())
-		require.False(t, cacheHas(t, c, 1), "Get has no loader")
+		require.False(t, cacheHas(t, c, 1), "Get must not use the loader that was passed to GetOrLoad")
 	})
 }
 
@@ -354,15 +354,15 @@ func TestCacheGetMany(t *testing.T) {
 		got, err := c.GetMany(ctx, 1, 2, 3, 3, 4, -1)
 		require.NoError(t, err)
 		require.Equal(t, map[int]int{1: 1, 2: 20, 3: 30, 4: 40}, got)
-		require.Equal(t, [][]int{{2}, {3, 4, -1}}, src.taken(), "loads are shared in both directions")
+		require.Equal(t, [][]int{{2}, {3, 4, -1}}, src.taken(), "GetMany must not load a key that is already being loaded")
 		want := map[int]int{1: 1, 2: 20, 3: 30, 4: 4}
-		require.Equal(t, want, maps.Collect(c.All()), "the write wins")
+		require.Equal(t, want, maps.Collect(c.All()), "a concurrent write must take precedence over the loaded value")
 
 		time.Sleep(time.Minute)
 		got, _ = c.GetMany(ctx, 1, 2, 3, 4, -1)
 		require.Equal(t, want, got)
 		time.Sleep(2 * time.Second)
-		require.Equal(t, [][]int{{2, 3}}, src.taken(), "stale keys are refreshed together")
+		require.Equal(t, [][]int{{2, 3}}, src.taken(), "stale keys must be refreshed in one batch")
 	})
 }
 
@@ -372,7 +372,7 @@ func TestCacheGetManyWithoutBulkLoader(t *testing.T) {
 		got, err := c.GetMany(t.Context(), testenv.Rand(t, 0).Perm(40)...)
 		require.NoError(t, err)
 		require.Len(t, got, 40)
-		require.Equal(t, 3*time.Second, time.Since(began), "16 at a time")
+		require.Equal(t, 3*time.Second, time.Since(began), "expected 16 concurrent loads")
 
 		src.fails.Store(true)
 		got, err = c.GetMany(t.Context(), 1, 50)
@@ -391,7 +391,7 @@ func TestCacheBacksOffAfterFailedRefresh(t *testing.T) {
 				time.Sleep(100 * time.Millisecond)
 				requireLookup(t, c, 1, "stale")
 			}
-			require.Equal(t, 9*(round+1), loads.Load(), "after 0, 1, 3, 7, 15, 31, 63, 127 and 191 seconds")
+			require.Equal(t, 9*(round+1), loads.Load(), "expected loads after 0, 1, 3, 7, 15, 31, 63, 127 and 191 seconds")
 		}
 	})
 }
@@ -410,7 +410,8 @@ func TestCacheLimitsRefreshes(t *testing.T) {
 		require.EqualValues(t, 5, src.asked.Load())
 		require.NoError(t, c.Set(t.Context(), 99, 1, 0))
 		time.Sleep(time.Minute)
-		require.EqualValues(t, 99, src.asked.Load(), "each key once, unless it was written meanwhile")
+		require.EqualValues(t, 99, src.asked.Load(),
+			"each key must be refreshed once, unless it was written in the meantime")
 		require.NotContains(t, slices.Collect(maps.Values(maps.Collect(c.All()))), -1)
 	})
 }

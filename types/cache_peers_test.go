@@ -49,7 +49,7 @@ func TestCacheInvalidatesPeers(t *testing.T) {
 			own := maps.Collect(sender.All())
 			synctest.Wait()
 			require.Equal(t, tc.left, maps.Collect(peer.All()), name)
-			require.Equal(t, own, maps.Collect(sender.All()), "%s: a cache ignores its own messages", name)
+			require.Equal(t, own, maps.Collect(sender.All()), "%s: a cache must ignore its own invalidation messages", name)
 		})
 	}
 }
@@ -72,7 +72,7 @@ func TestCacheClearsItselfAfterOverflow(t *testing.T) {
 		require.NoError(t, peer.Close())
 		synctest.Wait()
 		n, err := types.NewTopic[string](s, "users").Subscribers(ctx)
-		require.True(t, n == 1 && err == nil, "Close unsubscribes")
+		require.True(t, n == 1 && err == nil, "Close must unsubscribe the cache")
 	})
 }
 

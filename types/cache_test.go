@@ -80,7 +80,7 @@ func TestCacheMatchesMapModel(t *testing.T) {
 				synctest.Wait()
 				maps.DeleteFunc(values, func(k, _ int) bool { return !time.Now().Before(ends[k]) })
 				require.Equal(t, values, maps.Collect(c.All()))
-				require.EqualValues(t, len(values), c.Stats().Entries, "entries expire without being read")
+				require.EqualValues(t, len(values), c.Stats().Entries, "expired entries must be removed without being read")
 			case op < 200:
 				ttl := time.Duration(r.IntN(20)) * time.Second
 				require.NoError(t, c.Set(ctx, k, i, ttl))
@@ -243,7 +243,7 @@ func TestCacheDoesNotWaitForASlowReader(t *testing.T) {
 				return
 			}
 		}
-		t.Fatal("no gap")
+		t.Fatal("expected a GapError")
 	})
 }
 

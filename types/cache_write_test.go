@@ -77,13 +77,13 @@ func TestCacheCompute(t *testing.T) {
 		require.Panics(t, func() { apply(types.ComputeSet, func() { panic(errNo) }) })
 		v, ok := apply(types.ComputeKeep, func() {
 			_, _, err := c.SetIfAbsent(canceledContext(), 0, 5, 0)
-			require.ErrorIs(t, err, context.Canceled, "waiting for Compute")
+			require.ErrorIs(t, err, context.Canceled, "SetIfAbsent must wait for Compute until its context is done")
 		})
 		require.True(t, v == 1 && ok)
 
 		apply(types.ComputeSet, func() { require.NoError(t, c.Set(ctx, 0, 9, 0)) })
 		actual, set, err := c.SetIfAbsent(ctx, 0, 5, 0)
-		require.True(t, actual == 9 && !set && err == nil, "the concurrent Set counts as the later write")
+		require.True(t, actual == 9 && !set && err == nil, "a Set during Compute must count as the later write")
 		apply(types.ComputeSet, func() { require.NoError(t, c.Clear(ctx)) })
 		require.False(t, cacheHas(t, c, 0))
 
@@ -118,7 +118,7 @@ func TestCacheIdleTTL(t *testing.T) {
 		left, _, _ := c.TTL(t.Context(), 0)
 		require.Equal(t, time.Second, left)
 		time.Sleep(time.Second)
-		require.False(t, cacheHas(t, c, 0), "reads do not extend the TTL")
+		require.False(t, cacheHas(t, c, 0), "reads must not extend the TTL")
 	})
 }
 
@@ -156,7 +156,8 @@ func TestCacheResize(t *testing.T) {
 		}
 		all.Wait()
 		require.LessOrEqual(t, c.Stats().Entries, want)
-		require.InDelta(t, want, c.Stats().Entries, 4, "concurrent writers may each evict for the same entry")
+		require.InDelta(t, want, c.Stats().Entries, 4,
+			"expected a nearly full cache; concurrent writers may each evict for the same entry")
 		require.Len(t, maps.Collect(c.All()), int(c.Stats().Entries))
 	}
 }
@@ -176,7 +177,7 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 		}
 		release := func(v int) {
 			_, was := open.LoadAndDelete(v)
-			assert.True(t, was, "released twice")
+			assert.True(t, was, "OnRemove must not be called twice for a value")
 		}
 		c = cacheOn(t, newStore(t), intOptions{
 			MaxWeight: 60, Weigh: func(_, v int) int64 { return int64(1 + v%50/49*100) },
@@ -211,7 +212,7 @@ func TestCacheOnRemoveIsCalledOnce(t *testing.T) {
 		require.NoError(t, c.Close())
 		all.Wait()
 		time.Sleep(time.Second)
-		open.Range(func(v, _ any) bool { return assert.Fail(t, "never released", "value %d", v) })
+		open.Range(func(v, _ any) bool { return assert.Fail(t, "OnRemove was never called", "value %d", v) })
 	})
 }
 

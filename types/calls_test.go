@@ -27,7 +27,7 @@ type methodSuite[H any] struct {
 
 func (f methodSuite[H]) test(t *testing.T) {
 	run := func(name string, test func(*testing.T)) { t.Run(name, func(t *testing.T) { synctest.Test(t, test) }) }
-	run("all are here", f.coversAllMethods)
+	run("every method is covered", f.coversAllMethods)
 	run("another type", f.wrongType)
 	run("missing key", f.missingKey)
 	run("must not start", f.canceledOrClosed)
@@ -185,7 +185,7 @@ func requireAllMethodsCalled(t *testing.T, typ reflect.Type, have map[string]boo
 		if ofKey || m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() {
 			continue
 		}
-		require.True(t, have[m.Name], "no call of %s", m.Name)
+		require.True(t, have[m.Name], "the table of calls has no entry for the method %s", m.Name)
 	}
 }
 

@@ -93,7 +93,7 @@ func TestCommandsTable(t *testing.T) {
 		if wireOnly[name] != "" {
 			methods[name] = []string{"(" + wireOnly[name] + ")"}
 		}
-		require.NotEmpty(t, methods[name], "%s: no method says that it is its command", name)
+		require.NotEmpty(t, methods[name], "no method's doc comment names the command %s", name)
 	}
 	have, err := os.ReadFile("doc.go")
 	require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestCommandsTable(t *testing.T) {
 		require.NoError(t, os.WriteFile("doc.go", []byte(introduction+tableHeading+want), 0o644))
 		return
 	}
-	require.Equal(t, want, shown, "go test ./types -run TestCommandsTable -update")
+	require.Equal(t, want, shown, "doc.go is out of date; run go test ./types -run TestCommandsTable -update")
 }
 
 // tableHeading precedes the table in doc.go.

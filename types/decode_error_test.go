@@ -134,7 +134,8 @@ func yieldBefore[T comparable](t *testing.T, a, b, c, d, e T) {
 	until(t, m.hash.All(ctx))
 	_, err := types.NewSet[string](m.s, "more").Add(ctx, "1", "x", "2")
 	require.NoError(t, err)
-	require.Equal(t, []int{1}, until(t, types.NewSet[int](m.s, "more").All(ctx)), "a small set of texts is in its order")
+	require.Equal(t, []int{1}, until(t, types.NewSet[int](m.s, "more").All(ctx)),
+		"a small set must yield its members in insertion order, up to the first undecodable one")
 }
 
 // until returns the elements that all yields, and requires it to end with ErrDecode.

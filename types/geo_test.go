@@ -137,16 +137,16 @@ func TestGeoSearch(t *testing.T) {
 		in   types.Area
 		want []string
 	}{
-		"circle":       {types.Circle(200 * types.Kilometer), []string{"Palermo", "Catania"}},
-		"small circle": {types.Circle(50 * types.Mile), []string{"Palermo"}},
-		"box":          {types.Box(400*types.Kilometer, 400*types.Kilometer), []string{"Palermo", "Catania"}},
-		"flat box":     {types.Box(400*types.Kilometer, 10*types.Foot), []string{"Palermo"}},
-		"nearest":      {types.Circle(1e7).Nearest(0), []string{"Palermo", "Catania", "Paris"}},
-		"two nearest":  {types.Circle(1e7).Farthest(1).Nearest(2), []string{"Palermo", "Catania"}},
-		"farthest":     {types.Circle(1e7).Farthest(0), []string{"Paris", "Catania", "Palermo"}},
-		"one farthest": {types.Circle(1e7).Farthest(1), []string{"Paris"}},
-		"any":          {types.Circle(1e7).Any(1), []string{"Palermo"}},
-		"any at all":   {types.Circle(1e6).Any(0), []string{"Palermo", "Catania"}},
+		"circle":                  {types.Circle(200 * types.Kilometer), []string{"Palermo", "Catania"}},
+		"small circle":            {types.Circle(50 * types.Mile), []string{"Palermo"}},
+		"box":                     {types.Box(400*types.Kilometer, 400*types.Kilometer), []string{"Palermo", "Catania"}},
+		"flat box":                {types.Box(400*types.Kilometer, 10*types.Foot), []string{"Palermo"}},
+		"nearest":                 {types.Circle(1e7).Nearest(0), []string{"Palermo", "Catania", "Paris"}},
+		"two nearest":             {types.Circle(1e7).Farthest(1).Nearest(2), []string{"Palermo", "Catania"}},
+		"farthest":                {types.Circle(1e7).Farthest(0), []string{"Paris", "Catania", "Palermo"}},
+		"limited to the farthest": {types.Circle(1e7).Farthest(1), []string{"Paris"}},
+		"any":                     {types.Circle(1e7).Any(1), []string{"Palermo"}},
+		"Any without a limit":     {types.Circle(1e6).Any(0), []string{"Palermo", "Catania"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			around, err := g.SearchAround(ctx, "Palermo", c.in)

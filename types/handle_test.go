@@ -13,7 +13,7 @@ import (
 func TestHandlesFitRegisters(t *testing.T) {
 	const maxSize = 4 * unsafe.Sizeof(uintptr(0))
 	if unsafe.Sizeof(uintptr(0)) < 8 {
-		t.Skip("a hash has two words here")
+		t.Skip("the key's hash takes two words on 32-bit platforms")
 	}
 	require.LessOrEqual(t, unsafe.Sizeof(types.String[string]{}), maxSize)
 	require.LessOrEqual(t, unsafe.Sizeof(types.Counter{}), maxSize)

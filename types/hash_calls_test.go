@@ -135,7 +135,7 @@ func TestHashCallsForNoFields(t *testing.T) {
 	}
 	n, err := s.Len(ctx)
 	require.NoError(t, err)
-	require.EqualValues(t, 1, n, "no empty hash was made")
+	require.EqualValues(t, 1, n, "a call without fields must not create an empty hash")
 }
 
 func TestHashCanceledOrClosed(t *testing.T) {

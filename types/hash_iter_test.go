@@ -41,7 +41,7 @@ func TestHashIterators(t *testing.T) {
 		}
 		fields, err := collect(again)
 		require.NoError(t, err)
-		require.Len(t, fields, len(list), "a sequence begins anew")
+		require.Len(t, fields, len(list), "ranging over an iterator again must start from the beginning")
 	}
 }
 
@@ -133,7 +133,7 @@ func TestHashIterationEnds(t *testing.T) {
 		iterationEnds(t, 2000, func(ctx context.Context) iter.Seq2[any, error] { return walk(ctx, h) })
 		other := types.NewHashCodec[string, string](s, "h", reentrantCodec{s, "h", new(int)}, nil)
 		_, err := collect(walk(t.Context(), other))
-		require.ErrorIs(t, err, errNo, "bytes that the codec does not know")
+		require.ErrorIs(t, err, errNo, "the iterator must yield the codec's decoding error")
 	}
 }
 

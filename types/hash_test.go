@@ -62,10 +62,10 @@ func TestHashSetWithCondition(t *testing.T) {
 		in   []pair
 		ok   bool
 	}{
-		{"one is there", types.IfAbsent, []pair{{"a", "2"}, {"b", "2"}}, false},
-		{"none is there", types.IfAbsent, []pair{{"b", "3"}, {"c", "3"}}, true},
-		{"one is missing", types.IfPresent, []pair{{"a", "4"}, {"d", "4"}}, false},
-		{"all are there", types.IfPresent, []pair{{"a", "5"}, {"b", "5"}}, true},
+		{"one field exists", types.IfAbsent, []pair{{"a", "2"}, {"b", "2"}}, false},
+		{"no field exists", types.IfAbsent, []pair{{"b", "3"}, {"c", "3"}}, true},
+		{"one field is missing", types.IfPresent, []pair{{"a", "4"}, {"d", "4"}}, false},
+		{"all fields exist", types.IfPresent, []pair{{"a", "5"}, {"b", "5"}}, true},
 		{"always", types.Always, []pair{{"c", "6"}}, true},
 		{"nothing", types.Always, nil, false},
 	} {
@@ -126,7 +126,7 @@ func TestHashRemove(t *testing.T) {
 	require.NoError(t, err)
 	there, err := h.Exists(ctx)
 	require.NoError(t, err)
-	require.False(t, there, "a hash that loses its last field is gone")
+	require.False(t, there, "removing the last field must delete the hash")
 }
 
 func TestHashAdd(t *testing.T) {

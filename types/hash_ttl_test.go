@@ -56,7 +56,7 @@ func TestHashExpireFieldsAt(t *testing.T) {
 	replies, err := h.ExpireFieldsAt(ctx, c.Now().Add(time.Minute+time.Microsecond), store.Anyway, "a")
 	require.NoError(t, err)
 	require.Equal(t, []types.FieldResult{types.FieldChanged}, replies)
-	require.Equal(t, time.Minute+time.Millisecond, ttl(t, h, "a"), "rounded up")
+	require.Equal(t, time.Minute+time.Millisecond, ttl(t, h, "a"), "the TTL must be rounded up to a millisecond")
 	replies, err = h.ExpireFieldsAt(ctx, c.Now().Add(-time.Second), store.Anyway, "a", "b", "x")
 	require.NoError(t, err)
 	require.Equal(t, []types.FieldResult{types.FieldRemoved, types.FieldRemoved, types.FieldMissing}, replies)
@@ -147,7 +147,7 @@ func TestHashGetExpire(t *testing.T) {
 	require.Equal(t, []pair{{"c", "3"}}, entries(t, h))
 	got, err = h.GetExpire(ctx, types.At(c.Now().Add(-time.Hour)), "c")
 	require.NoError(t, err)
-	require.Equal(t, []types.Maybe[string]{{"3", true}}, got, "a time that has passed removes what it returns")
+	require.Equal(t, []types.Maybe[string]{{"3", true}}, got, "GetExpire with a past time must still return the value")
 	require.Empty(t, entries(t, h))
 }
 

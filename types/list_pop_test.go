@@ -28,7 +28,7 @@ func TestListPop(t *testing.T) {
 	require.False(t, ok)
 	there, err := l.Exists(ctx)
 	require.NoError(t, err)
-	require.False(t, there, "a list that loses its last element is gone")
+	require.False(t, there, "popping the last element must delete the list")
 }
 
 func TestListPopN(t *testing.T) {
@@ -67,7 +67,7 @@ func TestPopFirst(t *testing.T) {
 	require.Equal(t, []int{3}, vs)
 	which, vs, err = types.PopFirst(ctx, types.Back, 1, b, c)
 	require.NoError(t, err)
-	require.Equal(t, 1, which, "the same key of another database")
+	require.Equal(t, 1, which, "PopFirst must distinguish keys of the same name in different databases")
 	require.Equal(t, []int{8}, vs)
 	which, vs, err = types.PopFirst(ctx, types.Back, 1, a, b)
 	require.NoError(t, err)

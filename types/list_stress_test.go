@@ -45,7 +45,7 @@ func (c *consumerPool) consume(stop context.Context, i int, wait func(context.Co
 		cancel()
 		for _, v := range vs {
 			if before, ok := last[v/span]; ok && v < before {
-				c.t.Errorf("consumer %d: %d after %d", i, v, before)
+				c.t.Errorf("consumer %d received %d after %d, out of order", i, v, before)
 			}
 			last[v/span] = v
 			c.taken <- v
@@ -122,7 +122,7 @@ func TestListWaitsLoseNothing(t *testing.T) {
 	seen := map[int]bool{}
 	for len(seen) < producers*each {
 		v := within(t, c.taken)
-		require.False(t, seen[v], "%d came twice", v)
+		require.False(t, seen[v], "element %d was delivered twice", v)
 		seen[v] = true
 		select {
 		case tokens <- struct{}{}:
@@ -147,7 +147,7 @@ func within[T any](t *testing.T, ch <-chan T) T {
 	case v := <-ch:
 		return v
 	case <-time.After(testenv.HangTimeout):
-		require.Fail(t, "an element is lost")
+		require.Fail(t, "timed out waiting for an element")
 		panic("unreachable")
 	}
 }

@@ -51,7 +51,7 @@ func TestListPush(t *testing.T) {
 		require.Equal(t, c.want, n)
 		n, err = c.push(ctx)
 		require.NoError(t, err)
-		require.Equal(t, c.want, n, "nothing to push")
+		require.Equal(t, c.want, n, "a push of no elements must return the unchanged length")
 	}
 	requireElements(t, l, -3, 3, -1, 1, 0, 0, 2, -2)
 	none := types.NewList[int](s, "none")
@@ -59,12 +59,12 @@ func TestListPush(t *testing.T) {
 	require.NoError(t, err)
 	there, err = none.Exists(ctx)
 	require.NoError(t, err)
-	require.False(t, there, "no elements make no list")
+	require.False(t, there, "a push of no elements must not create the list")
 	require.NoError(t, s.View(ctx, func(ctx context.Context, tx *store.Tx) error {
 		n, err := l.In(tx).PushBack(ctx)
 		require.EqualValues(t, 8, n)
 		return err
-	}), "to push nothing is no write")
+	}), "a push of no elements must be allowed in a read-only transaction")
 }
 
 func TestListIndexAndSet(t *testing.T) {

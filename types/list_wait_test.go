@@ -159,7 +159,7 @@ func TestListWaitMoveOverMaxMemory(t *testing.T) {
 		require.ErrorIs(t, got.err, store.ErrNoMemory)
 		requireElements(t, src, big)
 		got = whileWaiting(types.NewList[string](s, "other").WaitPopBack, func(cancel func()) { cancel() })
-		require.ErrorIs(t, got.err, context.Canceled, "who takes may wait")
+		require.ErrorIs(t, got.err, context.Canceled, "a blocking pop must be allowed to wait when memory is full")
 	})
 }
 
@@ -232,7 +232,7 @@ func TestListWaitRacesWithCancel(t *testing.T) {
 			require.NoError(t, err)
 			if got.err != nil {
 				require.ErrorIs(t, got.err, context.Canceled, name)
-				require.EqualValues(t, 1, n, "%s: the element is lost", name)
+				require.EqualValues(t, 1, n, "%s: a canceled wait must leave the element in the list", name)
 				_, err = l.Delete(t.Context())
 				require.NoError(t, err)
 				continue

@@ -56,7 +56,7 @@ func TestSetAddAndRemove(t *testing.T) {
 	require.NoError(t, err)
 	there, err := set.Exists(ctx)
 	require.NoError(t, err)
-	require.False(t, there, "a set that loses its last member is gone")
+	require.False(t, there, "removing the last member must delete the set")
 }
 
 func TestSetContains(t *testing.T) {
@@ -131,14 +131,14 @@ func TestSetRandom(t *testing.T) {
 				require.Len(t, vs, min(n, len(all)))
 				require.Subset(t, all, vs)
 				slices.Sort(vs)
-				require.Len(t, slices.Compact(vs), min(n, len(all)), "all are different")
+				require.Len(t, slices.Compact(vs), min(n, len(all)), "the random members must be distinct")
 			}
 			vs, err := set.SampleRepeating(ctx, 2000)
 			require.NoError(t, err)
 			require.Len(t, vs, 2000)
 			require.Subset(t, all, vs)
 			slices.Sort(vs)
-			require.Greater(t, len(slices.Compact(vs)), len(all)*9/10, "each is drawn")
+			require.Greater(t, len(slices.Compact(vs)), len(all)*9/10, "expected nearly every member to be picked")
 		})
 	}
 	none := types.NewSet[string](s, "none")

@@ -23,7 +23,7 @@ type shrinking struct {
 func shrinkings() []shrinking {
 	return []shrinking{
 		{"hash", setFields, removeFields},
-		{"hash with deadlines", setFieldsForAnHour, removeFields},
+		{"hash with field TTLs", setFieldsForAnHour, removeFields},
 		{"set", func(ctx context.Context, s *store.Store, key string, elements []string) error {
 			_, err := types.NewSet[string](s, key).Add(ctx, elements...)
 			return err

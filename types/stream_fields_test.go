@@ -80,7 +80,8 @@ func TestStreamStoresEmbeddedFields(t *testing.T) {
 	}
 	require.Equal(t, fields{"Tenant": "north", "serial": "3"}, storedFields(t, nil, pointer{&north, 3}))
 	require.Equal(t, fields{"serial": "0"}, storedFields(t, nil, pointer{}))
-	require.Contains(t, storedFields(t, nil, struct{ Envelope }{Envelope(north)}), "Envelope", "as released versions expect")
+	require.Contains(t, storedFields(t, nil, struct{ Envelope }{Envelope(north)}), "Envelope",
+		"the embedded field must be stored under its type name, as in released versions")
 	storedFields(t, nil, chain{&chain{nil, 2}, 1})
 }
 

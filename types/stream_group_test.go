@@ -60,7 +60,8 @@ func TestGroup(t *testing.T) {
 	require.False(t, created)
 	require.Equal(t, []int{0, 1, 2, 3}, receive(t, g, "a", 4, even))
 	require.Equal(t, []int{4}, receive(t, g, "b", 1, never))
-	require.Equal(t, []int{1, 3, 5}, receive(t, g, "a", 3, never), "what a had before comes first")
+	require.Equal(t, []int{1, 3, 5}, receive(t, g, "a", 3, never),
+		"a consumer must receive its pending messages before new ones")
 
 	all, err := g.Pending(ctx, types.EntryID{}, types.LastID, 0)
 	require.NoError(t, err)
@@ -196,7 +197,7 @@ func TestGroupRetry(t *testing.T) {
 			}
 			got = append(got, m.V)
 		}
-		require.Equal(t, []int{0, 1}, got, "each was given three times")
+		require.Equal(t, []int{0, 1}, got, "a message must not be delivered again after three tries")
 		all, err := g.Pending(t.Context(), types.EntryID{}, types.LastID, 0)
 		require.NoError(t, err)
 		require.Len(t, all, 2)

@@ -105,7 +105,7 @@ func TestIdleConsumersWriteNothing(t *testing.T) {
 		before := s.Position()
 		require.NoError(t, errorOf(x.Add(t.Context(), 1)))
 		time.Sleep(time.Minute + time.Millisecond)
-		require.Equal(t, before+2, s.Position(), "the entry and its delivery")
+		require.Equal(t, before+2, s.Position(), "expected two commits: the entry and its delivery")
 		returns(t, []types.Consumer{
 			{Name: "0", Pending: 1, Idle: time.Millisecond}, {Name: "1", Idle: time.Millisecond}, {Name: "2", Idle: time.Millisecond},
 		})(g.Consumers(t.Context()))

@@ -78,7 +78,7 @@ func TestGroupLosesNothing(t *testing.T) {
 		require.NoError(t, err)
 	}
 	consumers.Wait()
-	require.Equal(t, n, y.done, "all were acknowledged, each once")
+	require.Equal(t, n, y.done, "every message must be acknowledged exactly once")
 	again, lost := 0, 0
 	for _, names := range y.given {
 		again += len(names) - 1

@@ -35,12 +35,12 @@ func TestStringOldDecodesEventValue(t *testing.T) {
 		require.True(t, ok)
 		require.Equal(t, user{"Ann"}, v)
 		_, _, err = types.NewString[int](s, "").Old(e)
-		require.Error(t, err, "it is no integer")
+		require.Error(t, err, "Old must fail if the value does not decode as an integer")
 
 		e, err = events.Next(ctx)
 		require.NoError(t, err)
 		_, ok, err = users.Old(e)
 		require.NoError(t, err)
-		require.False(t, ok, "it is no string")
+		require.False(t, ok, "Old must report no value for a key that is not a string")
 	})
 }

@@ -54,7 +54,7 @@ func readWhileLocked(t *testing.T, s *store.Store, life Expiry) {
 	case all := <-got:
 		assert.Equal(t, []any{"1", []byte("1"), 1, true, []Maybe[string]{{"1", true}}}, all)
 	case <-time.After(testenv.HangTimeout):
-		t.Fatal("a read waits for the lock")
+		t.Fatal("a read blocked on the stripe lock")
 	}
 }
 

@@ -137,7 +137,7 @@ func TestSlowSubscriberGetsGapError(t *testing.T) {
 			switch {
 			case errors.As(err, &gap):
 				require.ErrorIs(t, err, store.ErrGap)
-				require.Equal(t, maxLen, read, "before the gap is what came before")
+				require.Equal(t, maxLen, read, "the buffered messages must be delivered before the GapError")
 				missing = gap.Lost
 			case read == 0:
 				require.Equal(t, strings.Repeat("x", big), v)
@@ -152,7 +152,7 @@ func TestSlowSubscriberGetsGapError(t *testing.T) {
 			}
 		}
 		require.EqualValues(t, 5, missing)
-		require.Equal(t, maxLen+1, read, "and one behind it")
+		require.Equal(t, maxLen+1, read, "expected one more message after the gap")
 	}
 }
 

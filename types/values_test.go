@@ -86,7 +86,7 @@ func TestUnencodableValueIsNotStored(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, n)
 	_, err = types.NewSet[struct{}](s, "nothing").Add(ctx, struct{}{}, struct{}{})
-	require.NoError(t, err, "struct{} has one value")
+	require.NoError(t, err, "struct{} must be encodable")
 }
 
 // TestTimesAreInUTC checks that times are decoded in UTC, both alone and inside a struct.

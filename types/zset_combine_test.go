@@ -60,7 +60,7 @@ func TestZSetDiff(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []scored{{"x", 1}}, have)
 	n, err := a.StoreDiff(ctx, a, b)
-	require.NoError(t, err, "a set may be stored into itself")
+	require.NoError(t, err, "the destination must be allowed as a source")
 	require.EqualValues(t, 2, n)
 	requireScored(t, a, scored{"x", 1}, scored{"z", 3})
 	n, err = a.StoreDiff(ctx, a, a)
@@ -68,7 +68,7 @@ func TestZSetDiff(t *testing.T) {
 	require.Zero(t, n)
 	there, err := a.Exists(ctx)
 	require.NoError(t, err)
-	require.False(t, there, "nothing is stored as no key")
+	require.False(t, there, "an empty result must delete the destination")
 }
 
 func TestZSetInterLen(t *testing.T) {

@@ -38,7 +38,7 @@ func TestZSetIterators(t *testing.T) {
 		}
 		have, err = collect(again)
 		require.NoError(t, err)
-		require.Len(t, have, n, "a sequence begins anew")
+		require.Len(t, have, n, "ranging over an iterator again must start from the beginning")
 		have, err = collect(z.Scan(ctx, ""))
 		require.NoError(t, err)
 		require.ElementsMatch(t, list, have)
@@ -117,7 +117,7 @@ func TestZSetIterationEnds(t *testing.T) {
 	} {
 		iterationEnds(t, 1000, func(ctx context.Context) iter.Seq2[scored, error] { return walk(z, ctx) })
 		_, err := collect(walk(types.NewZSetCodec[string](s, "z", reentrantCodec{s, "z", new(int)}), t.Context()))
-		require.ErrorIs(t, err, errNo, "bytes that the codec does not know")
+		require.ErrorIs(t, err, errNo, "the iterator must yield the codec's decoding error")
 	}
 }
 

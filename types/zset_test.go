@@ -162,7 +162,7 @@ func TestZSetRemove(t *testing.T) {
 	require.NoError(t, err)
 	there, err := z.Exists(ctx)
 	require.NoError(t, err)
-	require.False(t, there, "a set that loses its last member is gone")
+	require.False(t, there, "removing the last member must delete the sorted set")
 }
 
 func TestZSetOfManyTypes(t *testing.T) {

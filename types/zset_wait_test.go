@@ -51,7 +51,7 @@ func TestZSetWaitEnds(t *testing.T) {
 				require.Equal(t, scored{"m", 1}, got.v)
 				there, err := z.Exists(context.Background())
 				require.NoError(t, err)
-				require.False(t, there, "the member was taken")
+				require.False(t, there, "the waiter must have removed the member")
 				require.ErrorIs(t, whileWaiting(wait, func(func()) { _ = s.Close() }).err, store.ErrClosed)
 			})
 		})
@@ -144,7 +144,7 @@ func TestZSetWaitLosesNothing(t *testing.T) {
 	seen := map[string]bool{}
 	for range members {
 		m := <-taken
-		require.False(t, seen[m], "%s came twice", m)
+		require.False(t, seen[m], "member %s was delivered twice", m)
 		seen[m] = true
 	}
 	cancel()

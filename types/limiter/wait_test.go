@@ -120,7 +120,7 @@ func TestImpatientWaitersKeepTheRate(t *testing.T) {
 			for _, e := range slices.Backward(events) {
 				period := events[len(events)-1].at - e.at + 2*time.Microsecond // delays are rounded
 				if sum += e.n; float64(sum) > burst+rate*period.Seconds() {
-					t.Fatalf("%d tokens in %v", sum, period)
+					t.Fatalf("the limiter granted %d tokens in %v, which exceeds its rate", sum, period)
 				}
 			}
 		}

@@ -156,12 +156,13 @@ func TestTokensIncreaseWhateverTheClockDoes(t *testing.T) {
 	}
 	const first int64 = 4_000_000_000_999_999
 	require.EqualValues(t, first, next())
-	require.EqualValues(t, first+1, next(), "the clock stands still")
+	require.EqualValues(t, first+1, next(), "the token must increase while the clock is stopped")
 	clock.Set(time.Unix(1e9, 0))
-	require.EqualValues(t, first+2, next(), "the clock went back")
+	require.EqualValues(t, first+2, next(), "the token must increase after the clock moves backward")
 	clock.Set(time.Unix(4e9+2, 0))
 	require.NoError(t, s.Flush(t.Context()))
-	require.EqualValues(t, int64(4_000_000_002_000_000), next(), "the counter was lost")
+	require.EqualValues(t, int64(4_000_000_002_000_000), next(),
+		"the token must be derived from the clock after the counter is lost")
 }
 
 func TestUncontendedLockStartsNoGoroutine(t *testing.T) {

@@ -34,7 +34,7 @@ func TestUniqueIDIsHeldUntilJobEnds(t *testing.T) {
 		results := make(chan error)
 		start(t, q, 1, func(_ context.Context, job Job[int]) error {
 			if job.UniqueID != o.UniqueID {
-				t.Errorf("UniqueID is %q", job.UniqueID)
+				t.Errorf("the job has the unexpected UniqueID %q", job.UniqueID)
 			}
 			return <-results
 		})
@@ -155,7 +155,7 @@ func TestLargestJob(t *testing.T) {
 		for _, d := range dead {
 			requireCancel(t, q, d.ID, true)
 		}
-		require.Len(t, errs.take(), 5, "only the dead letters are reported")
+		require.Len(t, errs.take(), 5, "expected errors only for the dead letters")
 	})
 }
 

@@ -132,7 +132,7 @@ func claim[T any](t *testing.T, q *Queue[T], prefix string) stored {
 		if len(reply.claimed) > 0 {
 			return reply.claimed[0].stored
 		}
-		require.Len(t, reply.expired, 1, "no job is ready")
+		require.Len(t, reply.expired, 1, "expected a ready job or an expired lease")
 		r.results = []result{other.expired(reply.expired[0], true)}
 	}
 }

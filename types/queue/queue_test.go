@@ -86,7 +86,7 @@ func TestDefaultBackoff(t *testing.T) {
 		seen := map[time.Duration]bool{}
 		for range 100 {
 			d := defaultBackoff(attempt)
-			require.True(t, limit/2 <= d && d <= limit, "attempt %d: %v", attempt, d)
+			require.True(t, limit/2 <= d && d <= limit, "attempt %d: the backoff %v is out of range", attempt, d)
 			seen[d] = true
 		}
 		require.Greater(t, len(seen), 1)

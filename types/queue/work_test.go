@@ -180,9 +180,9 @@ func TestFailuresAreLoggedWithoutValues(t *testing.T) {
 		for range 100 {
 			add(t, q, mail{})
 		}
-		require.Len(t, log.take(), 10, "the log has a rate limit")
+		require.Len(t, log.take(), 10, "the log must be rate limited")
 		add(t, q, mail{"rare"})
-		require.Contains(t, strings.Join(log.take(), ""), "warehouse", "another error has its own rate limit")
+		require.Contains(t, strings.Join(log.take(), ""), "warehouse", "a different error must have its own rate limit")
 	})
 }
 

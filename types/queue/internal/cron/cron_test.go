@@ -78,7 +78,7 @@ func FuzzNext(f *testing.F) {
 		next := s.Next(from)
 		require.True(t, next.After(from))
 		for at := from.Truncate(time.Minute).Add(time.Minute); at.Before(next) && at.Sub(from) < 48*time.Hour; at = at.Add(time.Minute) {
-			require.False(t, s.fires(at), "%v was skipped", at)
+			require.False(t, s.fires(at), "Next skipped the matching time %v", at)
 		}
 	})
 }
