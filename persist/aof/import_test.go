@@ -72,7 +72,7 @@ func TestImportStopsAtFailingCommand(t *testing.T) {
 
 		report, err := importText(t, s, text+respCommand(c.argv...), store.AOFOptions{Options: aof.Options{Skip: true}})
 		if c.name == "SELECT" {
-			require.ErrorAs(t, err, &e, "what follows would go to another database")
+			require.ErrorAs(t, err, &e, "a failed SELECT must not be skipped: later commands would use the wrong database")
 			continue
 		}
 		require.NoError(t, err)

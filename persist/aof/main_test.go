@@ -43,7 +43,7 @@ func redisStartupError(t testing.TB, dir string) string {
 	defer cancel()
 	out, err := exec.CommandContext(ctx, bin, "--appendonly", "yes", "--dir", dir, "--port", "0", "--unixsocket", filepath.Join(testenv.SocketDir(t), "socket")).CombinedOutput()
 	require.Error(t, err, "%s", out)
-	require.NoError(t, ctx.Err(), "it has started: %s", out)
+	require.NoError(t, ctx.Err(), "expected redis-server to refuse to start: %s", out)
 	return string(out)
 }
 

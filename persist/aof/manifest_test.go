@@ -33,7 +33,7 @@ var manifests = []struct {
 	{"in other order, with more, in capitals", "# a comment\nSEQ 1 TYPE incr more of FILE x\n", -1},
 	{"spaces around", " \tfile x seq 1 type i \r\n", -1},
 	{"history that is missing", "file y seq 1 type h\nfile x seq 1 type i\n", -1},
-	{"base behind", "file x seq 1 type i\nfile b seq 7 type b\n", -1},
+	{"base listed last", "file x seq 1 type i\nfile b seq 7 type b\n", -1},
 	{"only a comment", "#\n", -1},
 	{"negative number of a base", "file x seq -1 type b\n", -1},
 	{"a colon in a name", "file x:6379 seq 1 type i\n", -1},
@@ -126,7 +126,7 @@ func TestOpen(t *testing.T) {
 // manifest is corruption.
 func TestNamesOfFiles(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows has no such names")
+		t.Skip("Windows does not allow these file names")
 	}
 	for _, name := range []string{"appendonly-2026-01-02T09:30:00.aof", `a\b.aof`, "..:x", "ä b"} {
 		r, err := aof.Open(filepath.Join(write(t, map[string]string{name: respCommand("SET", "a", "1")}), name), aof.Options{})

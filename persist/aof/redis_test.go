@@ -250,7 +250,7 @@ func TestImportFromRedis(t *testing.T) {
 func requireSame(t testing.TB, want, got string) {
 	t.Helper()
 	w, g := strings.Split(want, "\n"), strings.Split(got, "\n")
-	require.Equal(t, len(w), len(g), "keys")
+	require.Equal(t, len(w), len(g), "the number of keys differs")
 	for i := range w {
 		require.Equal(t, fmt.Sprintf("%.2000s", w[i]), fmt.Sprintf("%.2000s", g[i]))
 	}

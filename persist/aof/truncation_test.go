@@ -67,11 +67,11 @@ func TestTruncationAtEveryByte(t *testing.T) {
 		files := with(small, incr, text[:i])
 		s := newStore(t)
 		report, err := s.ImportAOF(t.Context(), write(t, files), store.AOFOptions{})
-		require.NoError(t, err, "after %d", i)
+		require.NoError(t, err, "truncated to %d bytes", i)
 		shown, left := loaded(t, files, incr)
-		require.Equal(t, shown, contents(t, s), "after %d", i)
+		require.Equal(t, shown, contents(t, s), "truncated to %d bytes", i)
 		if report.Cut == nil {
-			require.EqualValues(t, i, left, "after %d", i)
+			require.EqualValues(t, i, left, "truncated to %d bytes", i)
 			continue
 		}
 		if strings.Contains(report.Cut.What, "transaction") {
@@ -88,7 +88,7 @@ func TestTruncationAtEveryByte(t *testing.T) {
 			require.NoError(t, err)
 			continue
 		}
-		require.ErrorIs(t, err, persist.ErrCorrupt, "after %d", i)
+		require.ErrorIs(t, err, persist.ErrCorrupt, "truncated to %d bytes", i)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestTruncatedPreamble(t *testing.T) {
 			require.NoError(t, err)
 			continue
 		}
-		require.ErrorIs(t, err, persist.ErrCorrupt, "after %d", i)
+		require.ErrorIs(t, err, persist.ErrCorrupt, "truncated to %d bytes", i)
 		require.Empty(t, contents(t, s))
 	}
 }

@@ -45,7 +45,7 @@ func TestEditedManifests(t *testing.T) {
 		files["MANIFEST of monday.txt"] = edited
 		delete(files, name)
 		got, _ = importPath(t, filepath.Join(write(t, files), "MANIFEST of monday.txt"), store.AOFOptions{})
-		require.Equal(t, want, got, "%s, under another name", what)
+		require.Equal(t, want, got, "%s, with a renamed manifest", what)
 	}
 	_, err := aof.Open(write(t, with(small, name, "\xff\xfef\x00i\x00l\x00e\x00")), aof.Options{})
 	requireCorruption(t, err, name, 0)

@@ -80,8 +80,8 @@ func TestArchive(t *testing.T) {
 		require.Positive(t, waiting)
 		require.NoError(t, l.Begin(history, 150))
 		require.NoError(t, l.Trim(150))
-		require.Len(t, logs(t, m), waiting+2, "it keeps what the archive does not have")
-		require.EqualValues(t, headerSize, l.Size(), "which is not part of the log any more")
+		require.Len(t, logs(t, m), waiting+2, "Trim must retain segments that are not archived yet")
+		require.EqualValues(t, headerSize, l.Size(), "Size must not count trimmed segments that await archiving")
 
 		had := len(s.names)
 		s.fail(nil)
@@ -91,10 +91,10 @@ func TestArchive(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, waiting)
 		require.Greater(t, len(s.names), had)
-		require.Len(t, logs(t, m), 1, "now that the archive has them they are gone")
+		require.Len(t, logs(t, m), 1, "trimmed segments must be deleted once they are archived")
 		list, err := m.List()
 		require.NoError(t, err)
-		require.Len(t, list, 1, "nothing else is left, either")
+		require.Len(t, list, 1, "expected no files other than the current segment")
 		require.NoError(t, l.Close())
 	})
 }
@@ -222,9 +222,9 @@ func TestReplayRange(t *testing.T) {
 		require.ErrorIs(t, err, persist.ErrGap, i)
 	}
 	_, err := ReplayRange(t.Context(), Range{After: 10}, func(persist.Record) error { return nil }, FS(m))
-	require.ErrorIs(t, err, persist.ErrGap, "without the archive")
+	require.ErrorIs(t, err, persist.ErrGap, "expected a gap without the archive")
 	_, err = ReplayRange(t.Context(), Range{UpTo: 90}, func(persist.Record) error { return nil }, FS(shelf))
-	require.ErrorIs(t, err, persist.ErrGap, "without the log")
+	require.ErrorIs(t, err, persist.ErrGap, "expected a gap without the live log")
 	_, err = ReplayRange(t.Context(), Range{UpTo: 90}, func(persist.Record) error { return errDisk }, FS(shelf))
 	require.ErrorIs(t, err, errDisk)
 }

@@ -37,7 +37,8 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 			d := m.Clone()
 			put(t, d, name, flipped)
 			got, found, err := replay(t, d, 0)
-			require.Equal(t, records(1, int64(len(got))), got, "bit %d: what came before it is right", bit)
+			require.Equal(t, records(1, int64(len(got))), got,
+				"bit %d: the records before the corruption must be intact", bit)
 			if i == 1 && int64(bit/8) >= starts[9] {
 				require.NoError(t, err)
 				require.EqualValues(t, 20, found.Lost)
@@ -48,7 +49,7 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 			e := asCorruption(t, err, "bit %d", bit)
 			require.Equal(t, name, e.File)
 			require.LessOrEqual(t, e.Offset, int64(bit/8))
-			require.Equal(t, flipped, read(t, d, name), "nothing is cut off that is damaged")
+			require.Equal(t, flipped, read(t, d, name), "Replay must not modify a corrupt segment")
 		}
 	}
 }
@@ -81,7 +82,7 @@ func TestEveryTruncation(t *testing.T) {
 			if found.Torn > 0 {
 				require.EqualValues(t, 11+whole, found.Lost)
 			}
-			require.Len(t, read(t, d, name), int(starts[whole]), "it is cut off")
+			require.Len(t, read(t, d, name), int(starts[whole]), "Replay must truncate the torn tail")
 			again, found, err := replay(t, d, 0)
 			require.NoError(t, err)
 			require.Equal(t, got, again)
@@ -143,13 +144,13 @@ func TestTornTails(t *testing.T) {
 		{"zeros", join(content, zeros), 15, false},
 		{"noise", join(content, noise), 15, false},
 		{"zeros and noise", join(content[:starts[12]], zeros, noise), 12, false},
-		{"a hole in what was not synced", hole, 11, false},
-		{"a hole in what was synced", synced, 9, true},
+		{"a hole in unsynced data", hole, 11, false},
+		{"a hole in synced data", synced, 9, true},
 		{"records again", join(content, content[starts[0]:]), 15, false},
-		{"a record of a user's, in a torn one", join(content[:starts[15]], content[starts[2]:starts[3]], zeros), 15, false},
-		{"a record is missing that was not synced", join(content[:starts[12]], content[starts[13]:]), 12, false},
-		{"a record is missing that was synced", join(content[:starts[8]], content[starts[9]:]), 8, true},
-		{"a record is doubled", join(content[:starts[9]], content[starts[8]:]), 9, true},
+		{"an old record inside a torn one", join(content[:starts[15]], content[starts[2]:starts[3]], zeros), 15, false},
+		{"an unsynced record is missing", join(content[:starts[12]], content[starts[13]:]), 12, false},
+		{"a synced record is missing", join(content[:starts[8]], content[starts[9]:]), 8, true},
+		{"a duplicate record", join(content[:starts[9]], content[starts[8]:]), 9, true},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			d := m.Clone()
@@ -235,7 +236,7 @@ func TestNewerVersionIsNotCorruption(t *testing.T) {
 	require.ErrorIs(t, err, persist.ErrVersion)
 	require.ErrorContains(t, err, "version 2")
 	require.NotErrorIs(t, err, persist.ErrCorrupt)
-	require.Equal(t, b, read(t, m, name), "repair leaves it as it is")
+	require.Equal(t, b, read(t, m, name), "Repair must not modify a segment of a newer version")
 }
 
 // TestTornTailBeforeSnapshotIsIgnored covers a disk failure, after which the old segment ends at an arbitrary byte

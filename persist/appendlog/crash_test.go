@@ -163,7 +163,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		got, _, err := replay(t, m.Clone(), 0)
 		require.NoError(t, err)
-		require.GreaterOrEqual(t, len(got), int(last), "more may have been written, as far as there was room")
+		require.GreaterOrEqual(t, len(got), int(last), "every synced record must be replayed")
 		require.Equal(t, records(1, int64(len(got))), got)
 
 		require.ErrorIs(t, l.Begin(history, last), syscall.ENOSPC)

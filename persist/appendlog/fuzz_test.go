@@ -116,15 +116,15 @@ func forged(bodies ...[]byte) []byte {
 func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 	huge := bytes.Repeat([]byte{0xFF}, 9)
 	for what, bodies := range map[string][][]byte{
-		"not the next position":      {{2, 1, 0}},
-		"the position of the header": {{0, 1, 0}},
-		"a position that is too big": {append(append([]byte{}, huge...), 1, 1, 0)},
-		"a number without an end":    {append(append([]byte{}, huge...), 0xFF, 0xFF)},
-		"no clock":                   {{1, 1, 0x80}},
-		"durable before 0":           {{1, 12, 0}},
-		"a mark of what is to come":  {{1, 0, 0}},
-		"a mark with effects":        {{1, 1, 0}, {1, 0, 0, 'x'}},
-		"a mark with a clock":        {{1, 1, 0}, {1, 0, 2}},
+		"not the next position":       {{2, 1, 0}},
+		"the position of the header":  {{0, 1, 0}},
+		"a position that is too big":  {append(append([]byte{}, huge...), 1, 1, 0)},
+		"an unterminated varint":      {append(append([]byte{}, huge...), 0xFF, 0xFF)},
+		"no clock":                    {{1, 1, 0x80}},
+		"durable before 0":            {{1, 12, 0}},
+		"a mark of a future position": {{1, 0, 0}},
+		"a mark with effects":         {{1, 1, 0}, {1, 0, 0, 'x'}},
+		"a mark with a clock":         {{1, 1, 0}, {1, 0, 2}},
 	} {
 		t.Run(what, func(t *testing.T) {
 			m, name := vfs.NewMem(), fileName{history, 10, 11}.String()

@@ -77,15 +77,16 @@ func TestOneWriteForABatch(t *testing.T) {
 	require.Equal(t, []vfs.Op{vfs.OpWrite}, calls)
 	require.NoError(t, l.Sync())
 	require.NoError(t, l.Sync())
-	require.Equal(t, []vfs.Op{vfs.OpWrite, vfs.OpSync}, calls, "there is nothing to sync the second time")
+	require.Equal(t, []vfs.Op{vfs.OpWrite, vfs.OpSync}, calls, "a second Sync without new records must do no I/O")
 
 	calls = nil
 	require.NoError(t, l.Append(records(101, 101)))
 	require.Equal(t, []vfs.Op{vfs.OpClose, vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpClose, vfs.OpRename, vfs.OpSyncDir, vfs.OpOpen, vfs.OpWrite}, calls,
-		"the segment is durable before it has a record")
+		"a new segment must be durable before a record is written to it")
 	calls = nil
 	require.NoError(t, l.Begin(history, 101))
-	require.Equal(t, []vfs.Op{vfs.OpSync, vfs.OpClose}, calls[:2], "the old segment is durable before the new one begins")
+	require.Equal(t, []vfs.Op{vfs.OpSync, vfs.OpClose}, calls[:2],
+		"the old segment must be synced before the new one is created")
 }
 
 func TestRepeatedBeginReusesEmptySegment(t *testing.T) {
@@ -143,7 +144,7 @@ func TestLeftovers(t *testing.T) {
 	require.NoError(t, err)
 	require.Subset(t, all, others)
 	require.Len(t, all, len(others)+3)
-	require.Contains(t, logs(t, m), fileName{history, 19, 901}.String(), "no number is used twice")
+	require.Contains(t, logs(t, m), fileName{history, 19, 901}.String(), "a segment number must not be reused")
 }
 
 func TestCallsInTheWrongOrder(t *testing.T) {
@@ -162,7 +163,7 @@ func TestCallsInTheWrongOrder(t *testing.T) {
 	require.NoError(t, l.Append(records(1, 3)))
 	for _, bad := range [][]persist.Record{records(3, 3), records(5, 5), append(records(4, 4), records(6, 6)...)} {
 		require.ErrorIs(t, l.Append(bad), ErrInvalid)
-		require.ErrorIs(t, l.Append(records(4, 4)), ErrBegin, "nothing may be appended after an error")
+		require.ErrorIs(t, l.Append(records(4, 4)), ErrBegin, "Append must fail after an error until Begin is called")
 		require.ErrorIs(t, l.Sync(), ErrBegin)
 		require.ErrorIs(t, l.Begin(history, 2), ErrInvalid)
 		require.NoError(t, l.Begin(history, 3))
@@ -191,7 +192,7 @@ func TestTrim(t *testing.T) {
 		left int
 	}{{0, 6}, {9, 6}, {10, 5}, {39, 3}, {40, 2}, {50, 1}, {1000, 1}} {
 		require.NoError(t, l.Trim(c.upTo))
-		require.Len(t, logs(t, m), c.left, "up to %d", c.upTo)
+		require.Len(t, logs(t, m), c.left, "after Trim(%d)", c.upTo)
 		var size int64
 		for _, name := range logs(t, m) {
 			size += int64(len(read(t, m, name)))
@@ -225,7 +226,7 @@ func TestAnotherHistory(t *testing.T) {
 	_, err = l.Replay(t.Context(), history, 4, func(persist.Record) error { return nil })
 	require.ErrorIs(t, err, persist.ErrHistory)
 	require.NoError(t, l.Trim(5))
-	require.Len(t, logs(t, m), 1, "the records of the old history are superfluous")
+	require.Len(t, logs(t, m), 1, "Trim must delete the segments of the old history")
 }
 
 // TestLaterSegmentSupersedesOverlap checks that a new segment that begins at an earlier position overrides the
@@ -276,7 +277,7 @@ func TestApplyEndsReplay(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	var got []persist.Record
 	_, err = l.Replay(t.Context(), "", 0, collect(&got))
-	require.NoError(t, err, "it can be tried again")
+	require.NoError(t, err, "Replay must succeed when it is retried")
 	require.Len(t, got, 40_000)
 	require.NoError(t, l.Close())
 }

@@ -94,9 +94,9 @@ func (w *simulation) requireInjected(err error) {
 
 func (w *simulation) checkReplay(got []persist.Record, found persist.Recovery, least int64) {
 	w.t.Helper()
-	require.GreaterOrEqual(w.t, found.Position, max(least, w.snapshot), "what was durable is there")
+	require.GreaterOrEqual(w.t, found.Position, max(least, w.snapshot), "every durable record must be recovered")
 	require.LessOrEqual(w.t, found.Position, max(w.last(), w.snapshot))
-	require.Equal(w.t, w.truth[w.snapshot:found.Position], got, "and is what was written")
+	require.Equal(w.t, w.truth[w.snapshot:found.Position], got, "the replayed records must equal the appended ones")
 }
 
 // begin calls Begin at the current position.
@@ -192,7 +192,7 @@ func (w *simulation) syncWhileAppending() {
 	if err != nil {
 		w.healthy = false
 		w.requireInjected(err)
-		require.Error(w.t, w.log.Sync(), "the next call tells, too")
+		require.Error(w.t, w.log.Sync(), "the next Sync must also report the failure")
 		return
 	}
 	w.durable = max(w.durable, upTo)

@@ -60,7 +60,7 @@ func newTailFixtureWithMapper(t *testing.T, o Options, by func(vfs.Mapper) vfs.M
 	require.NoError(t, err)
 	m, ok := d.(vfs.Mapper)
 	if !ok {
-		t.Skip("this system maps no files")
+		t.Skip("this system does not support memory-mapped files")
 	}
 	k := &tailFixture{t: t, dir: dir, d: d, truth: []persist.Record{}, onCall: func() {}}
 	k.log = Open(hookedFS{d, by(m), func() { k.onCall() }}, o)
@@ -232,7 +232,7 @@ func TestTailBufferAfterPowerCut(t *testing.T) {
 			}
 		}
 	})
-	require.Positive(t, more, "a margin is of use there, too, now and then")
+	require.Positive(t, more, "expected the tail buffer to recover extra records at least once")
 }
 
 // mixPages returns the last tail buffer in past, with random pages replaced by an older version, zeroed, or given a

@@ -232,7 +232,8 @@ func TestTailBufferOfNewerVersion(t *testing.T) {
 	files := k.files()
 	b := files[tailBufferName(history)]
 	binary.LittleEndian.PutUint16(b[len(tailMagic):], tailVersion+1)
-	require.EqualValues(t, 0, k.replayFiles(files), "a wrong bit is no version")
+	require.EqualValues(t, 0, k.replayFiles(files),
+		"a version field with a bad checksum must not be treated as a newer version")
 	copy(b[8:], tailHeader{}.encode()[8:16])
 	copy(b[8:], sumOf(b[:8]))
 	_, _, err := replay(t, disk(t, files), 0)

@@ -50,7 +50,7 @@ func TestVerifyMatchesReplay(t *testing.T) {
 			b[200] ^= 1
 			put(t, m, names[1], b)
 		}},
-		{"a damaged header", func(m *vfs.Mem, names []string) {
+		{"a corrupt header", func(m *vfs.Mem, names []string) {
 			b := read(t, m, names[1])
 			b[20] ^= 1
 			put(t, m, names[1], b)
@@ -84,7 +84,7 @@ func TestVerifyMatchesReplay(t *testing.T) {
 				require.Equal(t, b, read(t, m, s))
 			}
 			_, found, err := replay(t, m, after)
-			require.Equal(t, err, verr, "%s, after %d", c.what, after)
+			require.Equal(t, err, verr, "%s, after position %d", c.what, after)
 			if err == nil && len(reports) > 0 {
 				last := reports[len(reports)-1]
 				require.Equal(t, found.Position, max(last.Last, after))

@@ -102,7 +102,7 @@ func TestLZF(t *testing.T) {
 		table := new(lzfTable)
 		packed, shorter := lzfCompress(nil, []byte(s), table)
 		again, _ := lzfCompress(nil, []byte(s), table)
-		require.Equal(t, packed, again, "what was seen of another string is not used")
+		require.Equal(t, packed, again, "reusing the hash table must not change the output")
 		table.base = math.MaxInt32 - int32(len(s))/2
 		again, _ = lzfCompress(nil, []byte(s), table)
 		require.Equal(t, packed, again)

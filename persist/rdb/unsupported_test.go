@@ -72,7 +72,7 @@ func TestExcludedKeysMayBeUnsupported(t *testing.T) {
 			_, report, err := readAll(fileOf("REDIS0014", moduleAux+key+plainKey), Options{Keep: keep})
 			require.NoError(t, err)
 			require.Equal(t, []int64{1, 1}, []int64{report.Keys, report.Left})
-			require.Len(t, report.Skipped, 1, "the aux data")
+			require.Len(t, report.Skipped, 1, "expected only the module's aux data to be reported as skipped")
 		}
 		_, report, err := readAll(fileOf("REDIS0014", expiry+key+plainKey), Options{Now: 2})
 		require.NoError(t, err)

@@ -53,7 +53,7 @@ func TestBackgroundSyncErrorFailsSnapshot(t *testing.T) {
 		}
 		if *calls < n {
 			require.NoError(t, err)
-			require.Greater(t, n, 2, "nothing was synced on the way")
+			require.Greater(t, n, 2, "expected at least one background sync before Commit")
 			return
 		}
 		require.ErrorIs(t, err, syscall.EIO, n)
@@ -90,7 +90,7 @@ func TestWritesContinueDuringSync(t *testing.T) {
 				ended := make(chan error, 1)
 				go func() { ended <- c.end(w) }()
 				synctest.Wait()
-				require.Empty(t, ended, "it has not waited for the Sync")
+				require.Empty(t, ended, "ending the snapshot must wait for the background Sync")
 				held.Release(syscall.EIO)
 				require.ErrorIs(t, <-ended, c.want)
 				require.EqualValues(t, 10, find(t, d))

@@ -27,7 +27,7 @@ func tries(p *packer, raw []byte, n int) (tried, succeeded int) {
 		if c == packed {
 			succeeded++
 		} else if !bytes.Equal(raw, b) {
-			panic("not packed, and another payload")
+			panic("the payload changed although it was not compressed")
 		}
 		p.release(buf)
 	}
@@ -42,9 +42,9 @@ func TestCompressionBacksOff(t *testing.T) {
 
 	text := bytes.Repeat([]byte("text "), 1000)
 	_, succeeded = tries(&p, text, maxPause+100)
-	require.GreaterOrEqual(t, succeeded, 100, "it notices when it pays again")
+	require.GreaterOrEqual(t, succeeded, 100, "compression must resume when the data becomes compressible")
 	tried, _ = tries(&p, noise(4<<10), 2)
-	require.Equal(t, 1, tried, "the pauses begin small again")
+	require.Equal(t, 1, tried, "the backoff must be reset after compression succeeds")
 }
 
 func TestCompressionMustSaveAQuarter(t *testing.T) {

@@ -25,7 +25,8 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		d := asCorruption(t, err, "bit %d", bit)
 		require.Equal(t, "file", d.File)
 		require.LessOrEqual(t, d.Offset, int64(bit/8), "bit %d", bit)
-		require.Equal(t, chunks[:len(got)], append([]persist.Chunk{}, got...), "bit %d: what came before it is right", bit)
+		require.Equal(t, chunks[:len(got)], append([]persist.Chunk{}, got...),
+			"bit %d: the chunks before the corruption must be intact", bit)
 	}
 	verified(t, b)
 }
@@ -171,7 +172,7 @@ func TestInvalidFramesWithValidChecksums(t *testing.T) {
 	}
 	one := chunk("x", func(*head) {})
 	_, _, err = readAll(bytes.NewReader(whole(good, one)), Options{})
-	require.NoError(t, err, "the forger knows the format")
+	require.NoError(t, err, "the test's hand-built file must be valid before it is altered")
 
 	long := encode(map[string]any{"parts": 1, "keys": 1, "more": string(make([]byte, maxHeader))})
 	block := string(s2.Encode(nil, make([]byte, maxPacked+1)))

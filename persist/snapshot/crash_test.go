@@ -173,7 +173,8 @@ func TestFailedSnapshotIsHidden(t *testing.T) {
 	require.EqualValues(t, 10, find(t, d))
 	require.Len(t, names(t, m), 1)
 	save(t, d, 15)
-	require.Equal(t, []string{fileName{3, 15, false}.String()}, names(t, m), "its number is not used again")
+	require.Equal(t, []string{fileName{3, 15, false}.String()}, names(t, m),
+		"the number of a failed snapshot must not be reused")
 }
 
 // TestFailedSnapshotNumberIsNotReused guards against a removed file reappearing because the directory could not be

@@ -27,7 +27,7 @@ func TestDirectoryOnDisk(t *testing.T) {
 	})
 	file := filepath.Join(dir, names(t, onDisk(t, dir).files.FS)[0])
 	_, err := At(file, Options{})
-	require.Error(t, err, "it is no directory")
+	require.Error(t, err, "At must reject a path that is not a directory")
 }
 
 // save saves the sample snapshot at position.
@@ -154,7 +154,7 @@ func TestLeftoversAreRemoved(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, files, 2)
 			require.True(t, files[1].Unfinished)
-			require.EqualValues(t, 10, find(t, d), "its own writer's file is no leftover")
+			require.EqualValues(t, 10, find(t, d), "the previous snapshot must be found while a new one is being written")
 			require.Len(t, names(t, m), 2)
 			require.NoError(t, next(Dir(m, Options{})))
 			require.Equal(t, had, names(t, m))
@@ -207,7 +207,7 @@ func TestList(t *testing.T) {
 	require.NoError(t, r.Close())
 	_, err = d.OpenFile(t.Context(), "snapshot-none")
 	require.ErrorIs(t, err, fs.ErrNotExist)
-	require.Len(t, names(t, m), 4, "to look changes nothing")
+	require.Len(t, names(t, m), 4, "listing and opening must not remove files")
 }
 
 // TestCorruptNewestSnapshotIsAnError checks that Open does not fall back to an older snapshot.

@@ -54,7 +54,7 @@ func (l *simulation) save(t *testing.T, position int64) {
 	} else {
 		l.uncertain = append(l.uncertain, position)
 	}
-	require.Equal(t, l.visible, l.find(t), "in the process that has saved it")
+	require.Equal(t, l.visible, l.find(t), "unexpected newest snapshot in the process that saved it")
 }
 
 // find returns the position of the newest snapshot, or 0 if there is none.
@@ -77,7 +77,8 @@ func (l *simulation) restart(t *testing.T) {
 		l.begin(l.m.Kill())
 	}
 	l.visible = l.find(t)
-	require.True(t, l.visible == l.durable || slices.Contains(l.uncertain, l.visible), "found %d, saved %d, perhaps %v", l.visible, l.durable, l.uncertain)
+	require.True(t, l.visible == l.durable || slices.Contains(l.uncertain, l.visible),
+		"found the snapshot at position %d, want the durable one at %d or one of %v", l.visible, l.durable, l.uncertain)
 	if crash {
 		l.durable, l.uncertain = l.visible, nil // everything that survived is durable
 	}

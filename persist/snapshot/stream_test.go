@@ -30,7 +30,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 			}
 		})
 	}
-	require.Less(t, len(written(t, about, chunks, Options{})), len(written(t, about, chunks, Options{Uncompressed: true})), "nothing was compressed")
+	require.Less(t, len(written(t, about, chunks, Options{})), len(written(t, about, chunks, Options{Uncompressed: true})),
+		"compression must make the snapshot smaller")
 }
 
 func TestASnapshotCanBeEmpty(t *testing.T) {
@@ -142,7 +143,7 @@ func TestWriterRejectsInvalidInput(t *testing.T) {
 		require.NoError(t, err)
 		require.ErrorIs(t, w.Write(c), ErrInvalid)
 		require.ErrorIs(t, w.Write(persist.Chunk{}), ErrInvalid)
-		require.ErrorIs(t, w.Close(), ErrInvalid, "it lacks a chunk")
+		require.ErrorIs(t, w.Close(), ErrInvalid, "Close must fail after a rejected chunk")
 	}
 }
 
@@ -156,7 +157,7 @@ func TestKeysAreCounted(t *testing.T) {
 			require.NoError(t, w.Write(c))
 		}
 		require.ErrorIs(t, w.Close(), ErrIncomplete)
-		require.ErrorIs(t, w.Close(), ErrIncomplete, "it did not become whole")
+		require.ErrorIs(t, w.Close(), ErrIncomplete, "a second Close must return the same error")
 	}
 }
 

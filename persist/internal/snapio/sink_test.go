@@ -62,7 +62,7 @@ func TestSinkIsUnlockedDuringWrite(t *testing.T) {
 		synctest.Wait()
 		select {
 		case <-stopped:
-			t.Fatal("Stop has not waited for the Write")
+			t.Fatal("Stop returned before Write finished")
 		default:
 		}
 		to.next <- nil
@@ -139,9 +139,9 @@ func TestPiecesOfAPartAreContiguous(t *testing.T) {
 			continue // an empty piece cannot be identified
 		}
 		if last%4 == 3 || last < 0 {
-			require.Zero(t, n[0]%4, "a part begins in the middle")
+			require.Zero(t, n[0]%4, "a part must start with its first piece")
 		} else {
-			require.Equal(t, last/4, int(n[0])/4, "others stand between the pieces of a part")
+			require.Equal(t, last/4, int(n[0])/4, "the pieces of a part must be contiguous")
 		}
 		last = int(n[0])
 	}
