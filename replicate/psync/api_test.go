@@ -52,7 +52,7 @@ func TestWait(t *testing.T) {
 	}
 	n, err := psync.WaitDurable(t.Context(), p.store, 1)
 	require.NoError(t, err)
-	require.Equal(t, 1, n, "one replica has no log")
+	require.Equal(t, 1, n, "WaitDurable must count only the replica that has a log")
 
 	link.Stall(true)
 	p.Must("INCR n")
@@ -182,7 +182,8 @@ func TestFailoverErrors(t *testing.T) {
 		return err
 	}
 	follow(t, p.Addr, psync.Options{}).wait(t)
-	require.ErrorIs(t, failover(t.Context(), p.store, psync.FailoverOptions{}), psync.ErrNoCandidate, "a live copy has no port")
+	require.ErrorIs(t, failover(t.Context(), p.store, psync.FailoverOptions{}), psync.ErrNoCandidate,
+		"a follower without a listening port must not be a failover candidate")
 	link := behindProxy(t, p.Node, r.Node)
 	p.Await("slave1", "online")
 	require.ErrorIs(t, failover(t.Context(), p.store, psync.FailoverOptions{To: p.Addr}), psync.ErrNoCandidate)

@@ -167,7 +167,7 @@ func TestFirstSyncTakesTwiceTheMemory(t *testing.T) {
 	p.Must("DEBUG CHANGE-REPL-ID")
 	most := fill() - before
 	t.Logf("%.2f times %d MiB", float64(most)/float64(once), once>>20)
-	require.Less(t, most, 2*once+16<<20, "with the reader's buffers")
+	require.Less(t, most, 2*once+16<<20, "a full sync must use at most twice the data's memory, plus read buffers")
 	require.Less(t, heap()-before, once+once/4)
 	runtime.KeepAlive(s)
 }

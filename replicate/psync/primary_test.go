@@ -96,7 +96,7 @@ func TestWaitCountsAcknowledgingReplicas(t *testing.T) {
 	link := behindProxy(t, p.Node, far)
 	p.Must("SET k 1")
 	require.Equal(t, "2", p.Must("WAIT 2 0"))
-	require.Equal(t, "[:0 :1]", p.Ask("WAITAOF 0 1 0"), "one of them has a log")
+	require.Equal(t, "[:0 :1]", p.Ask("WAITAOF 0 1 0"), "WAITAOF must count only the replica that has a log")
 	link.Stall(true)
 	p.Must("SET k 2")
 	require.Equal(t, "1", p.Must("WAIT 1 0"))
@@ -142,7 +142,7 @@ func TestChainPropagatesExpiryEvictionAndMessages(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, `["message" "news" "hello"]`, v.String())
 	last.Must("SELECT 3")
-	last.Until("the key has gone", func() bool { return last.Must("DBSIZE") == "1" })
+	last.Until("the key is deleted", func() bool { return last.Must("DBSIZE") == "1" })
 	p.Must("CONFIG SET maxmemory 100kb maxmemory-policy allkeys-random")
 	for i := range 200 {
 		p.Must("SET", fmt.Sprint(i), strings.Repeat("v", 2000))
@@ -177,7 +177,7 @@ func TestNewerFeatureDropsOlderReplica(t *testing.T) {
 	p.Must("CONFIG SET repl-leave-out-newer yes")
 	requireSame(t, p.Node, old)
 	p.Must("HPEXPIRE h 20 FIELDS 1 g")
-	old.Until("the field has gone", func() bool { return old.Must("HLEN h") == "1" })
+	old.Until("the field is deleted", func() bool { return old.Must("HLEN h") == "1" })
 	require.Equal(t, "0", old.Info("unexpected_error_replies"))
 }
 
@@ -195,7 +195,7 @@ func TestRedisCliTakesABackup(t *testing.T) {
 		require.Equal(t, c[2], loaded.Must("DBSIZE"))
 		require.Equal(t, "1", loaded.Must("FCALL f 0"))
 	}
-	require.Equal(t, "0", p.Info("repl_backlog_active"), "writes do not pay for a backup")
+	require.Equal(t, "0", p.Info("repl_backlog_active"), "a backup must not activate the replication backlog")
 }
 
 // dialRawReplica connects to addr, sends the text says, and returns a reader for the response. Nothing is read

@@ -66,7 +66,7 @@ func follow(t *testing.T, addr string, o psync.Options) *liveCopy {
 		case err := <-c.ended:
 			require.ErrorIs(t, err, context.Canceled)
 		case <-time.After(testenv.HangTimeout):
-			require.Fail(t, "it goes on without its context")
+			require.Fail(t, "Follow did not return after its context was canceled")
 		}
 		require.NoError(t, srv.Close())
 		require.NoError(t, c.store.Close())
@@ -121,7 +121,7 @@ func (c *liveCopy) wait(t *testing.T) {
 	for end := time.Now().Add(testenv.HangTimeout); do(t, c.server, "WAIT", "1", "100").Text != "1"; {
 		select {
 		case err := <-c.ended:
-			require.NoError(t, err, "it follows no more")
+			require.NoError(t, err, "Follow ended unexpectedly")
 		default:
 		}
 		require.True(t, time.Now().Before(end), "%+v", c.last())

@@ -49,7 +49,8 @@ func TestReplicaWithoutEval(t *testing.T) {
 	mustAll(p.Node, "XREADGROUP GROUP g c NOACK STREAMS s >; XSETID s 9 ENTRIESADDED 50 MAXDELETEDID 1; XGROUP CREATE s h 2 ENTRIESREAD 7; COPY s copy")
 	requireSame(t, p.Node, r, own.Node)
 	const counters = "XINFO STREAM s; XINFO GROUPS s; XINFO STREAM copy; XINFO GROUPS copy"
-	require.Equal(t, askAll(p.Node, counters), askAll(own.Node, counters), "a store also gets the counters that Redis 6.0 lacks")
+	require.Equal(t, askAll(p.Node, counters), askAll(own.Node, counters),
+		"a Reside replica must also receive the stream counters that Redis 6.0 lacks")
 	require.Equal(t, 0, r.Number("unexpected_error_replies"))
 	require.Equal(t, "2 full, 0 partial", syncs(p.Node))
 }

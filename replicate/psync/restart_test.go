@@ -98,7 +98,7 @@ func TestShutdownWaitsForReplicas(t *testing.T) {
 	link.Stall(true)
 	p.Must("SET k", strings.Repeat("v", 16<<20))
 	require.NoError(t, stopper.Send("SHUTDOWN"))
-	p.Until("it is aborted", func() bool { return p.Ask("SHUTDOWN ABORT") == "+OK" })
+	p.Until("the shutdown is aborted", func() bool { return p.Ask("SHUTDOWN ABORT") == "+OK" })
 	v, err := stopper.Receive()
 	require.NoError(t, err)
 	require.Contains(t, v.Text, "Errors trying to SHUTDOWN")

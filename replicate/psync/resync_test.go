@@ -44,7 +44,7 @@ func TestFullSyncsBackOff(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 				defer cancel()
 				require.ErrorIs(t, psync.Follow(ctx, s, psync.Options{Address: "primary", Dial: replaying(&dials, text)}), context.DeadlineExceeded)
-				require.InDelta(t, 16, dials, 1, "seven in the first minute, then one a minute")
+				require.InDelta(t, 16, dials, 1, "expected seven dials in the first minute, then one per minute")
 			})
 		})
 	}

@@ -89,7 +89,7 @@ func TestFailoverToAReplicaThatLags(t *testing.T) {
 	p.Must("FAILOVER ABORT")
 	p.Must("FAILOVER TIMEOUT 20")
 	p.Must("SET k v") // blocks until the failover times out
-	p.Until("the next one begins", func() bool { return p.Ask("FAILOVER TIMEOUT 20 FORCE TO "+words(r.Addr)) == "+OK" })
+	p.Until("the next failover begins", func() bool { return p.Ask("FAILOVER TIMEOUT 20 FORCE TO "+words(r.Addr)) == "+OK" })
 	r.Await("role", "master")
 	requireSame(t, r.Node, p.Node)
 }
@@ -127,7 +127,7 @@ func TestWriteBeforeDemotionInOneTransaction(t *testing.T) {
 	p.Must("SET stray 1")
 	p.Follow(heir.Addr)
 	p.Must("EXEC")
-	p.Until("the key has gone", func() bool { return p.Must("EXISTS stray") == "0" })
+	p.Until("the key is deleted", func() bool { return p.Must("EXISTS stray") == "0" })
 }
 
 func TestWritableReplica(t *testing.T) {
@@ -137,7 +137,7 @@ func TestWritableReplica(t *testing.T) {
 	below := replicaOf(t, r.Node)
 	r.Must("CONFIG SET replica-read-only no")
 	r.Must("SET own 1 PX 1")
-	r.Until("it has expired", func() bool { return r.Must("EXISTS own") == "0" })
+	r.Until("the key has expired", func() bool { return r.Must("EXISTS own") == "0" })
 	r.Must("RPUSH own a")
 	p.Must("SET k v")
 	requireSame(t, p.Node, below.Node)

@@ -91,7 +91,7 @@ func TestPartialCopyIgnoresUnselectedUnsupportedKeys(t *testing.T) {
 		c.requireSupported(t, lines)
 	}
 	require.Equal(t, "1 full, 0 partial", syncs(p))
-	require.Equal(t, "4", calls(p, "command|info"), "one for each name")
+	require.Equal(t, "4", calls(p, "command|info"), "expected one COMMAND INFO call for each unknown command name")
 	require.Zero(t, psync.StatusOf(c.store).Skipped)
 
 	p.Must("VADD in:v VALUES 2 1 2 " + secret)
