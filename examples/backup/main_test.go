@@ -110,7 +110,7 @@ func TestRestoreIntoANewVolume(t *testing.T) {
 	for dir, left := range map[string]int{volume: 1, filepath.Join(place, "new"): 0} {
 		require.ErrorContains(t, run(t.Context(), []string{"restore", "-dir", dir, bad}, new(bytes.Buffer), new(bytes.Buffer)), bad)
 		files, _ := os.ReadDir(dir)
-		require.Len(t, files, left, "a failure leaves nothing behind")
+		require.Len(t, files, left, "a failed restore must leave no files")
 		require.Contains(t, call(t, "restore", "-dir", dir, good), "restored 2 keys")
 		s, err := store.Open(dir, store.Options{Databases: 64})
 		require.NoError(t, err)

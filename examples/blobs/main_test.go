@@ -18,7 +18,7 @@ func TestRun(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, run(t.Context(), new(Memory), &out))
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	require.Len(t, lines, 3, "a snapshot, the log behind it, and the answer: %s", out.String())
+	require.Len(t, lines, 3, "expected three lines (a snapshot, its log and the result): %s", out.String())
 	require.Equal(t, "4 visits", lines[2])
 }
 

@@ -83,7 +83,7 @@ func TestJSONRejectsInvalidInput(t *testing.T) {
 	} {
 		_, err := call(t, text, "convert", "-", "-")
 		require.ErrorContains(t, err, why, text)
-		require.ErrorContains(t, err, "-: ", "the file is named")
+		require.ErrorContains(t, err, "-: ", "the error must name the file")
 	}
 }
 
@@ -171,12 +171,13 @@ func TestManyDatabases(t *testing.T) {
 		require.NoError(t, err)
 		out, err := call(t, string(b), "convert", "-", "-")
 		require.NoError(t, err)
-		require.Equal(t, far, out, "standard input can be read but once")
+		require.Equal(t, far, out, "convert must handle many databases in a single pass over standard input")
 	}
 	to := filepath.Join(t.TempDir(), "wide.backup")
 	must(t, "convert", "-databases", "100", writeTempFile(t, "from", two), to)
 	must(t, "convert", to, to)
-	require.Empty(t, must(t, "diff", writeTempFile(t, "from", two), to), "it had more databases than it needed")
+	require.Empty(t, must(t, "diff", writeTempFile(t, "from", two), to),
+		"a backup with unused databases must convert without loss")
 	for _, n := range []int{-1, 1 << 30} {
 		_, err := call(t, far, "summary", "-databases", fmt.Sprint(n), "-")
 		require.ErrorContains(t, err, "must be between 0 and")

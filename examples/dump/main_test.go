@@ -132,7 +132,7 @@ func TestSummary(t *testing.T) {
 	for _, want := range []string{`string +5 +\d{4} `, `list +1 `, `set +2 `, `stream +3 `, `ReJSON-RL +2 `, `all +16 `, `for ever +15 `, `an hour +1 `, `"biggest" +0 +string +5\d\d\d\n`} {
 		require.Regexp(t, want, out)
 	}
-	require.Equal(t, 2, strings.Count(out, `"`)/2, "the two biggest: %s", out)
+	require.Equal(t, 2, strings.Count(out, `"`)/2, "expected the two biggest keys: %s", out)
 }
 
 // TestExpired checks that convert omits expired keys.

@@ -36,7 +36,7 @@ func TestWindowSlides(t *testing.T) {
 		wantWait(t, l, "ada", 0)
 		wantWait(t, l, "ada", 6*time.Second) // until the second visit is ten seconds old
 		time.Sleep(10*time.Second + time.Millisecond)
-		require.Empty(t, redistest.Dump(fake.Store()), "who stays away leaves nothing behind")
+		require.Empty(t, redistest.Dump(fake.Store()), "the key of an inactive user must expire")
 	})
 }
 
@@ -121,7 +121,7 @@ func TestLimiterWhileRedisIsLoading(t *testing.T) {
 
 		loading = fake.Fault(redistest.Fault{Error: redistest.Loading})
 		_, err := l.Allow(t.Context(), "ada")
-		require.EqualError(t, err, redistest.Loading, "but not for ever")
+		require.EqualError(t, err, redistest.Loading, "the client must give up if the server keeps loading")
 		loading.Remove()
 		wantWait(t, l, "grace", 0)
 	})

@@ -52,7 +52,7 @@ A job queue: a lease is three seconds
   2.0s  another worker does "remind ada"
   3.0s  another worker does "welcome ada"
 `, out.String())
-		require.Empty(t, redistest.Dump(fake.Store()), "it leaves nothing behind")
+		require.Empty(t, redistest.Dump(fake.Store()), "the program must leave no keys")
 	})
 }
 

@@ -40,7 +40,7 @@ func TestJobsAreDoneInOrder(t *testing.T) {
 		for _, body := range []string{"first", "second"} {
 			require.NoError(t, q.Done(t.Context(), wantJob(t, q, time.Second, body, 0)))
 		}
-		require.Empty(t, redistest.Dump(fake.Store()), "a queue without jobs is no keys")
+		require.Empty(t, redistest.Dump(fake.Store()), "an empty queue must have no keys")
 	})
 }
 
@@ -66,7 +66,7 @@ func TestJobIsRedeliveredAfterLeaseExpires(t *testing.T) {
 		given := wantJob(t, q, time.Second, "letter", 0)
 		require.Equal(t, dead, given)
 		time.Sleep(time.Minute)
-		require.NoError(t, q.Done(t.Context(), dead), "he was slow, not dead")
+		require.NoError(t, q.Done(t.Context(), dead), "Done must succeed for a slow worker whose lease has expired")
 		wantJob(t, q, time.Second, "", time.Second)
 		require.Empty(t, redistest.Dump(fake.Store()))
 	})

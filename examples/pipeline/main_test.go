@@ -64,7 +64,7 @@ func TestKilled(t *testing.T) {
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			said.WriteString(lines.Text() + "\n")
 			if _, order, ok := strings.Cut(lines.Text(), " has done "); ok {
-				require.False(t, before[order], "%s is done twice", order)
+				require.False(t, before[order], "%s was processed twice", order)
 				before[order] = true
 				if done++; done == most {
 					require.NoError(t, cmd.Process.Kill())

@@ -59,7 +59,7 @@ func TestAnswers(t *testing.T) {
 	want := expect(shipped)
 
 	require.EqualValues(t, strings.Count(shipped, "\n"), a.lines)
-	require.Equal(t, "5m51s", a.took.String(), "from 14:36:25 to 14:42:16")
+	require.Equal(t, "5m51s", a.took.String(), "expected the time from 14:36:25 to 14:42:16")
 	require.Len(t, a.actions, len(want.actions))
 	for _, p := range a.actions {
 		require.Equal(t, want.actions[p.Key], p.Value, p.Key)
@@ -115,7 +115,7 @@ func TestLogFileVariants(t *testing.T) {
 	want, err := read(log)
 	require.NoError(t, err)
 	require.Contains(t, want, "3 lines, over 1s")
-	require.NotContains(t, want, "/etc/tree.conf", "it is no package")
+	require.NotContains(t, want, "/etc/tree.conf", "a conffile line must not be counted as a package")
 	for _, text := range []string{"\uFEFF" + log, log + "\n", "\n" + log + " \n\n", strings.ReplaceAll(log, "\n", "\r\n"), strings.TrimSpace(log)} {
 		got, err := read(text)
 		require.NoError(t, err)

@@ -33,7 +33,7 @@ func TestOpenFileLimit(t *testing.T) {
 		_, err = io.WriteString(nc, "PING\r\n")
 		require.NoError(t, err)
 		reply, err := bufio.NewReader(nc).ReadString('\n')
-		require.NoError(t, err, "client %d hears nothing", len(served))
+		require.NoError(t, err, "client %d got no reply", len(served))
 		if reply == "+PONG\r\n" {
 			served = append(served, nc)
 			continue

@@ -88,7 +88,7 @@ func (p *process) stop(sig os.Signal) {
 	rest, err := io.ReadAll(p.more)
 	require.NoError(p.t, err)
 	require.Empty(p.t, string(rest))
-	require.NoError(p.t, p.Wait(), "exit status 0")
+	require.NoError(p.t, p.Wait(), "expected exit status 0")
 }
 
 // do sends an inline command to the server and returns the first line of the reply.
@@ -115,7 +115,7 @@ func TestSignals(t *testing.T) {
 		require.Equal(t, "+OK", p.do("SET k v"))
 		p.stop(sig)
 		_, err = io.ReadAll(blocked)
-		require.NoError(t, err, "the client was told the end")
+		require.NoError(t, err, "a blocked client's connection must be closed cleanly")
 	}
 }
 
@@ -225,7 +225,8 @@ func TestCLIStat(t *testing.T) {
 	for i := 0; i < 5 && lines.Scan(); i++ {
 		fmt.Fprintln(&text, lines.Text())
 	}
-	require.Regexp(t, `(?m)^6 +\S+ +\d+ +0 +\d+ \(\+\d+\) +\d+ *$`, text.String(), "keys, memory, clients, blocked, requests, connections")
+	require.Regexp(t, `(?m)^6 +\S+ +\d+ +0 +\d+ \(\+\d+\) +\d+ *$`, text.String(),
+		"expected the columns keys, memory, clients, blocked, requests and connections")
 }
 
 // requests is the number of times redis-benchmark calls each command. RESIDE_LONG=1 multiplies it by five.

@@ -37,7 +37,7 @@ func TestDir(t *testing.T) {
 	dir := t.TempDir()
 	flags := []string{"-dir", dir, "-appendfsync", "always"}
 	p, said := launch(t, flags...)
-	require.Empty(t, said, "nothing was loaded")
+	require.Empty(t, said, "expected no load message for an empty directory")
 	require.Equal(t, "+OK", p.do("SET k v"))
 	require.NoError(t, p.Process.Kill())
 	require.Error(t, p.Wait())
@@ -102,7 +102,7 @@ func TestShutdownCommand(t *testing.T) {
 		p, _ := launch(t, flags...)
 		require.Equal(t, "+OK", p.do("SET "+strings.ReplaceAll(command, " ", "")+" v"))
 		runClient(t, "", "redis-cli", append([]string{"-p", p.port}, strings.Fields(command)...)...)
-		require.NoError(t, p.Wait(), "exit status 0")
+		require.NoError(t, p.Wait(), "expected exit status 0")
 	}
 	end("SHUTDOWN")
 	end("SHUTDOWN NOSAVE")
