@@ -75,7 +75,7 @@ func put(t *testing.T, d *Dict, w twin, k []byte, hash uint64, v []byte, m byte)
 		v = nil
 	}
 	if d.Meta > 0 {
-		require.Equal(t, old.meta, meta[0], "meta stays, or begins as zero")
+		require.Equal(t, old.meta, meta[0], "the metadata must be preserved for an existing key and zero for a new one")
 		meta[0] = m
 	} else {
 		m = 0
@@ -108,7 +108,7 @@ func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 		got[string(k)] = read(v, m)
 		return true
 	})
-	require.Len(t, w, n, "nothing is iterated twice")
+	require.Len(t, w, n, "iteration must visit each entry once")
 	require.True(t, maps.Equal(w, got))
 	got, n = twin{}, 0
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
@@ -117,7 +117,7 @@ func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 			got[string(k)] = read(v, m)
 		})
 	}
-	require.Len(t, w, n, "nothing is returned twice while nothing changes")
+	require.Len(t, w, n, "a scan of an unchanged dict must return each entry once")
 	require.True(t, maps.Equal(w, got))
 	got, n = twin{}, 0
 	for i := range d.Span() {
@@ -127,9 +127,9 @@ func check(t *testing.T, d *Dict, w twin, hash func([]byte) uint64) {
 			got[string(k)] = read(v, m)
 		}
 	}
-	require.Len(t, w, n, "each has one place, so that a uniform place is a uniform pick")
+	require.Len(t, w, n, "each entry must have exactly one index, so that random picks are uniform")
 	require.True(t, maps.Equal(w, got))
-	require.LessOrEqual(t, d.Span(), 40*(d.Len()+1)+8*maxWords, "places are not too sparse")
+	require.LessOrEqual(t, d.Span(), 40*(d.Len()+1)+8*maxWords, "the span must not be too large for the number of entries")
 	checkSegments(t, d)
 }
 
@@ -148,16 +148,16 @@ func checkSegments(t *testing.T, d *Dict) {
 			}
 			used++
 			if last > w.tag() || s.home(w.tag()) > i {
-				require.Fail(t, "words are not sorted, or one stands before its home")
+				require.Fail(t, "index words are out of order, or a word precedes its home slot")
 			}
 			last = w.tag()
 			for j := s.home(w.tag()); j < i; j++ {
 				if s.words[j] == 0 {
-					require.Fail(t, "a word stands behind a gap")
+					require.Fail(t, "an empty slot lies between an index word and its home slot")
 				}
 			}
 			if d.segmentFor(w.tag()) != s {
-				require.Fail(t, "a word is in the wrong segment")
+				require.Fail(t, "an index word is in the wrong segment")
 			}
 		}
 		require.Equal(t, s.n, used+len(s.overflow))
@@ -167,7 +167,7 @@ func checkSegments(t *testing.T, d *Dict) {
 	}
 	if d.count > 0 {
 		d.each(check)
-		require.Equal(t, segs, max(1, len(d.list)), "the directory and the list have the same segments")
+		require.Equal(t, segs, max(1, len(d.list)), "the directory and the list must have the same number of segments")
 	}
 	require.Equal(t, d.count, n)
 	require.Equal(t, d.Buckets(), room)
@@ -247,7 +247,7 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 	}
 	check(t, d, w, Hash)
-	require.Less(t, d.Bytes(), full/5, "memory goes back")
+	require.Less(t, d.Bytes(), full/5, "deleting entries must release memory")
 	for i := range n {
 		d.Delete(name(i), Hash(name(i)))
 	}
@@ -289,8 +289,8 @@ func TestMemoryOfAnEntry(t *testing.T) {
 				small = max(small, float64(d.Bytes())/float64(d.Len()))
 			}
 		}
-		require.Less(t, small, 1.4*c.atMost, "bytes an entry of 500 and more")
-		require.Less(t, worst, c.atMost, "bytes an entry")
+		require.Less(t, small, 1.4*c.atMost, "too many bytes per entry with 500 to 100,000 entries")
+		require.Less(t, worst, c.atMost, "too many bytes per entry with more than 100,000 entries")
 	}
 }
 
@@ -444,10 +444,10 @@ func TestInsertTagsInOrder(t *testing.T) {
 				x.Insert(uint64(tagOf(i)), slab.Ref(i+1))
 			}
 		})
-		require.Less(t, x.maxOverflow, 200, "words without room")
+		require.Less(t, x.maxOverflow, 200, "too many index words overflowed")
 		for i := range uint32(n) {
 			if at := x.First(uint64(tagOf(i))); !at.Found() || at.Ref() != slab.Ref(i+1) {
-				t.Fatal(i, "is lost")
+				t.Fatal(i, "was not found")
 			}
 		}
 		return took

@@ -45,9 +45,9 @@ func TestTagsAreSpread(t *testing.T) {
 				tags[tag]++
 				parts[tag>>24]++
 			}
-			require.Less(t, len(keys)-len(tags), 30, "tags twice; five are to be expected")
+			require.Less(t, len(keys)-len(tags), 30, "too many tag collisions; expected about five")
 			for i, c := range parts {
-				require.InDelta(t, len(keys)/256, c, float64(len(keys)/256)/4, "tags that begin with %d", i)
+				require.InDelta(t, len(keys)/256, c, float64(len(keys)/256)/4, "number of tags with the top byte %d", i)
 			}
 		})
 	}

@@ -29,7 +29,7 @@ func (v *visited) read(t *testing.T, n int) (more bool) {
 			p.meta = meta[0]
 		}
 		if _, twice := v.got[string(key)]; twice {
-			require.Fail(t, "read twice", "%q", key)
+			require.Fail(t, "the visit returned a key twice", "%q", key)
 		}
 		v.got[string(key)] = p
 	})
@@ -42,7 +42,8 @@ func runVisits(t *testing.T, program []byte) {
 	d, w := &Dict{Layout: layouts[p.Int(len(layouts))]}, twin{}
 	var v *visited
 	finish := func() {
-		require.True(t, maps.Equal(v.want, v.got), "%d entries, not %d", len(v.got), len(v.want))
+		require.True(t, maps.Equal(v.want, v.got),
+			"the visit must return the initial entries: got %d, want %d", len(v.got), len(v.want))
 		v.Close()
 		v = nil
 	}

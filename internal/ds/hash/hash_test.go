@@ -152,7 +152,8 @@ func TestEncoding(t *testing.T) {
 	h.SetDeadline([]byte("a"), 5)
 	require.Equal(t, "listpackex", h.Encoding())
 	h.SetDeadline([]byte("a"), 0)
-	require.Equal(t, "listpackex", h.Encoding(), "a hash that had a deadline keeps the form")
+	require.Equal(t, "listpackex", h.Encoding(),
+		"a hash must keep the listpackex encoding after its last field TTL is removed")
 }
 
 // scanned adapts a Hash to dstest.Scanner.

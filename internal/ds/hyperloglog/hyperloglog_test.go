@@ -30,7 +30,7 @@ func (m *model) requireSame(t *testing.T, s Sketch) {
 	}
 	for i, rank := range s.Registers() {
 		if int64(m[i]) != rank {
-			require.Failf(t, "registers differ", "%d is %d and not %d", i, rank, m[i])
+			require.Failf(t, "registers differ", "register %d is %d, want %d", i, rank, m[i])
 		}
 	}
 }
@@ -46,7 +46,7 @@ func TestSketchMatchesModel(t *testing.T) {
 			var err error
 			s, changed, err = s.Add(element, limit)
 			if err != nil || changed != m.add(element) || s.IsSparse() && len(s) > max(limit, 18) {
-				require.Failf(t, "wrong", "element %d: %v %v, %d bytes", i, err, changed, len(s))
+				require.Failf(t, "Add disagrees with the model", "element %d: %v %v, %d bytes", i, err, changed, len(s))
 			}
 			if i%1999 == 0 {
 				m.requireSame(t, s)

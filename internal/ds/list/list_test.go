@@ -74,7 +74,7 @@ func check(t *testing.T, l *List, twin [][]byte) {
 		require.True(t, bytes.Equal(want, l.Index(i)), "element %d", i)
 		size += packed.ListpackSize(want)
 	}
-	require.Equal(t, size, l.packed, "size as a listpack")
+	require.Equal(t, size, l.packed, "the cached listpack size must match the elements")
 	for i := range l.blocks.Len() {
 		b := l.blocks.At(i)
 		mem += b.Bytes()
@@ -87,7 +87,7 @@ func check(t *testing.T, l *List, twin [][]byte) {
 			require.LessOrEqual(t, b.SizeWith(0), longBlock+4, "block %d", i) // SizeWith includes the length of one more element
 		}
 	}
-	require.Equal(t, mem, l.bytes, "memory of the blocks")
+	require.Equal(t, mem, l.bytes, "the accounted memory must equal the sum over the blocks")
 	for from := 0; from < len(twin); from += 1 + len(twin)/7 {
 		checkEach(t, l, twin, from)
 		checkRuns(t, l, twin, from)
@@ -212,7 +212,8 @@ func TestQueueStaysSmall(t *testing.T) {
 				}
 				most = max(most, l.Bytes())
 			}
-			require.Less(t, most, int64(250+40*length+maxBlock*min(length/500, 1)), "a queue of %d", length)
+			require.Less(t, most, int64(250+40*length+maxBlock*min(length/500, 1)),
+				"a queue of %d elements uses too much memory", length)
 		}
 	}
 }
@@ -244,7 +245,7 @@ func TestEncoding(t *testing.T) {
 	require.Equal(t, "quicklist", l.Encoding())
 	l.Delete(0, 2)
 	l.AfterRemove(lim)
-	require.Equal(t, "quicklist", l.Encoding(), "it goes back at half the limit only")
+	require.Equal(t, "quicklist", l.Encoding(), "the list must stay a quicklist until it shrinks to half the limit")
 	l.Delete(0, 1)
 	l.AfterRemove(lim)
 	require.Equal(t, "listpack", l.Encoding())
@@ -252,13 +253,13 @@ func TestEncoding(t *testing.T) {
 	l, lim = New(), DefaultLimits()
 	l.Push(true, make([]byte, 8<<10))
 	l.AfterAdd(lim)
-	require.Equal(t, "quicklist", l.Encoding(), "8 KiB and its header are more than a node")
+	require.Equal(t, "quicklist", l.Encoding(), "an 8 KiB element plus the header must exceed the listpack limit")
 	l.Restore("listpack")
 	require.Equal(t, "listpack", l.Encoding())
 
 	l = New()
 	l.BeforeAdd(1, 8<<10-packed.ListpackHeader, lim)
-	require.Equal(t, "listpack", l.Encoding(), "what an element's length takes does not count before it is there")
+	require.Equal(t, "listpack", l.Encoding(), "BeforeAdd must not count the length prefix of the new element")
 	l.BeforeAdd(1, 8<<10-packed.ListpackHeader+1, lim)
 	require.Equal(t, "quicklist", l.Encoding())
 }

@@ -96,7 +96,7 @@ func TestVisitSharesLongElement(t *testing.T) {
 	l.Set(0, []byte("x"))
 	require.Less(t, l.bytes, int64(1<<10))
 	l.Delete(0, 1)
-	require.True(t, v.Read(1), "the short one has a block of its own")
+	require.True(t, v.Read(1), "expected the short element to be in a separate block")
 	same := false
 	v.Each(func(b []byte) { same = same || &memory[0] == &b[0] })
 	require.True(t, same)

@@ -167,7 +167,7 @@ func checkDeque(t *testing.T, d *Deque[*int], twin []*int) {
 	all := d.items[:cap(d.items)]
 	for i := range all {
 		live := i >= d.head && i < len(d.items)
-		require.Equal(t, live, all[i] != nil, "place %d: what was removed is not kept alive", i)
+		require.Equal(t, live, all[i] != nil, "slot %d must be non-nil exactly if it is in use", i)
 	}
 }
 

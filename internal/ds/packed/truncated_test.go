@@ -12,7 +12,7 @@ func TestNextRejectsTruncatedElement(t *testing.T) {
 	check := func(whole []byte) {
 		for n := range whole {
 			_, _, reason := Next(whole[:n])
-			require.NotEmpty(t, reason, "%d bytes of %q", n, whole)
+			require.NotEmpty(t, reason, "the first %d bytes of %q must be rejected", n, whole)
 		}
 	}
 	for n := range 200 {

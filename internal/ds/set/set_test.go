@@ -31,7 +31,7 @@ func runModel(t *testing.T, program []byte) {
 		case op < 17:
 			require.Equal(t, twin[string(m)], s.Remove(m))
 			delete(twin, string(m))
-			require.Equal(t, before, s.Encoding(), "a set never goes back by itself")
+			require.Equal(t, before, s.Encoding(), "Remove must not change the encoding")
 		case op == 17:
 			s = s.Clone()
 		case op == 18:
@@ -78,7 +78,7 @@ func check(t *testing.T, s *Set, twin map[string]bool) {
 	require.Equal(t, s.Encoding() == "intset", ok)
 	for i := range ints {
 		require.True(t, twin[strconv.FormatInt(ints[i], 10)])
-		require.True(t, i == 0 || ints[i-1] < ints[i], "integers are sorted")
+		require.True(t, i == 0 || ints[i-1] < ints[i], "an intset must be sorted")
 	}
 	recount := s.small.Bytes() + s.big.Bytes() + int64(8*cap(s.ints)) + int64(unsafe.Sizeof(*s))
 	require.Equal(t, recount, s.Bytes())
@@ -108,7 +108,7 @@ func checkJoin(t *testing.T, s *Set, twin map[string]bool) {
 			require.Equal(t, want, got, "%s and %s, shared: %v", s.Encoding(), o.Encoding(), shared)
 			calls := 0
 			s.Join(o, shared, func([]byte) bool { calls++; return false })
-			require.Equal(t, min(1, len(want)), calls, "it stops when it is told to")
+			require.Equal(t, min(1, len(want)), calls, "Join must stop when the callback returns false")
 		}
 	}
 }

@@ -26,7 +26,7 @@ type block struct {
 func (o *owner) alloc(n int) {
 	ref, b := o.Alloc(n)
 	if _, twice := o.blocks[ref]; twice || ref == 0 || len(b) != n {
-		require.Fail(o.t, "a bad block", "%x, %d bytes", ref, len(b))
+		require.Fail(o.t, "Alloc returned a duplicate, zero or wrongly sized block", "%x, %d bytes", ref, len(b))
 	}
 	x := block{n, byte(o.r.IntN(128))}
 	for i := range b {
@@ -52,7 +52,7 @@ func (o *owner) evacuate() (emptied []byte) {
 	return o.Evacuate(func(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }, func(from, to Ref, b []byte) {
 		x, ok := o.blocks[from]
 		if !ok {
-			require.Fail(o.t, "a block that nobody owns moves")
+			require.Fail(o.t, "Evacuate moved a block that is not allocated")
 		}
 		delete(o.blocks, from)
 		o.blocks[to] = x
@@ -64,7 +64,7 @@ func (o *owner) check() {
 	for ref, x := range o.blocks {
 		b := o.Block(ref)[:x.n]
 		if int(binary.LittleEndian.Uint32(b)) != x.n || len(bytes.Trim(b[4:], string(rune(x.fill)))) != 0 {
-			require.Fail(o.t, "a block has changed")
+			require.Fail(o.t, "the content of a block changed")
 		}
 		used += int64(Size(x.n))
 	}
@@ -136,7 +136,7 @@ func TestFreedBlocksAreReused(t *testing.T) {
 	h.Alloc(33)
 	h.Free(ref, 33)
 	again, _ := h.Alloc(36)
-	require.Equal(t, ref, again, "33 and 36 bytes are of one class")
+	require.Equal(t, ref, again, "a freed block must be reused within its size class")
 	h.Free(again, 36)
 	second, _ := h.Alloc(36)
 	third, _ := h.Alloc(36)
@@ -160,9 +160,9 @@ func TestSizes(t *testing.T) {
 		same, twin := class(size)
 		switch {
 		case size < n || size > max(8, n+3, n+n/8) || size%unit != 0:
-			require.Fail(t, "a size that wastes more than an eighth", "%d for %d", size, n)
+			require.Fail(t, "the block size is too small, unaligned or wastes more than an eighth", "size %d for a request of %d bytes", size, n)
 		case same != c || twin != size || c < last:
-			require.Fail(t, "a size that is not of its class", "%d for %d", size, n)
+			require.Fail(t, "the block size is inconsistent with its size class", "size %d for a request of %d bytes", size, n)
 		}
 		last = c
 	}

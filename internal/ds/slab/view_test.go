@@ -39,7 +39,7 @@ func TestViewMatchesHeap(t *testing.T) {
 			})
 		}
 		for i, c := range chunks {
-			require.Same(t, unsafe.SliceData(c), unsafe.SliceData(v.chunks[i]), "a view never changes")
+			require.Same(t, unsafe.SliceData(c), unsafe.SliceData(v.chunks[i]), "the chunks of a view must not change")
 		}
 		if !h.Viewed() {
 			v = h.View()
@@ -49,7 +49,8 @@ func TestViewMatchesHeap(t *testing.T) {
 			if b := v.Block(ref); b != nil {
 				require.Same(t, unsafe.SliceData(h.Block(ref)), unsafe.SliceData(b))
 			} else {
-				require.NotEqual(t, h.era, ref&(largeBit|eraBit), "of a chunk of this era")
+				require.NotEqual(t, h.era, ref&(largeBit|eraBit),
+					"a view must contain every small block of the current era")
 			}
 			break
 		}

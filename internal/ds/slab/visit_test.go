@@ -47,7 +47,7 @@ func (v *visitor) next(t *testing.T, n int) (more bool) {
 	waiting := v.saved.size
 	v.used, more = v.Next(v.used, n)
 	if v.used.size-waiting > 2*maxBlock {
-		require.Fail(t, "too much is copied under one lock")
+		require.Fail(t, "Next copied too many bytes in one call")
 	}
 	for b := range v.used.All(lengthOf) {
 		x := block{len(b), 0}
@@ -55,13 +55,13 @@ func (v *visitor) next(t *testing.T, n int) (more bool) {
 			x.fill = b[4]
 		}
 		if len(bytes.Trim(b[4:], string(rune(x.fill)))) != 0 {
-			require.Fail(t, "a block has changed")
+			require.Fail(t, "the content of a visited block changed")
 		}
 		if len(b) == 4 {
 			x.fill = v.fillOfEmpty()
 		}
 		if v.want[x] == 0 {
-			require.Fail(t, "a block that was not there", "%d bytes", x.n)
+			require.Fail(t, "the visit returned a block that did not exist when it began", "%d bytes", x.n)
 		}
 		if v.want[x]--; v.want[x] == 0 {
 			delete(v.want, x)
@@ -115,7 +115,7 @@ func TestVisitSeesInitialBlocks(t *testing.T) {
 				o.evacuate()
 			}
 			if v != nil && o.NeedsCompaction() {
-				require.Fail(t, "a heap would move while it is visited")
+				require.Fail(t, "a heap must not request compaction during a visit")
 			}
 		}
 		o.check()
@@ -138,7 +138,7 @@ func TestWriteDuringVisitCopiesOneBlock(t *testing.T) {
 			require.LessOrEqual(t, v.saved.size-before, 40)
 		}
 	}
-	require.Equal(t, 10_000*40, v.saved.size, "each once")
+	require.Equal(t, 10_000*40, v.saved.size, "each block must be copied once")
 	for v.next(t, 32) {
 	}
 	require.Empty(t, v.want)
@@ -150,7 +150,7 @@ func TestVisitSharesLargeBlocks(t *testing.T) {
 	o.alloc(1 << 20)
 	ref := o.any()
 	v := o.Visit(false, lengthOf)
-	require.False(t, o.PrepareWrite(ref, 1<<20), "whoever writes replaces it")
+	require.False(t, o.PrepareWrite(ref, 1<<20), "a large block must not be written in place during a visit")
 	memory := &o.Block(ref)[0]
 	o.free(ref)
 	read, _ := v.Next(Blocks{}, 10)

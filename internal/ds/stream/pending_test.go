@@ -64,7 +64,7 @@ func (l *listed) change(t *testing.T, p Pending, put bool) {
 	}
 	same := func(got Pending, ok bool) {
 		if got != old || ok != had {
-			t.Fatalf("%v: %v, %v instead of %v, %v", p.ID, got, ok, old, had)
+			t.Fatalf("entry %v: got %v, %v, want %v, %v", p.ID, got, ok, old, had)
 		}
 	}
 	same(l.get(p.ID))

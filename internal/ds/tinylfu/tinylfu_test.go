@@ -41,7 +41,7 @@ func TestFutureStamps(t *testing.T) {
 	u.time = 1<<(24+32) - 1
 	access := u.Stamp(3)
 	u.time += 2 << 32
-	require.EqualValues(t, 2, u.Age(access), "a tick has 24 bits")
+	require.EqualValues(t, 2, u.Age(access), "the age must be correct when the 24-bit tick wraps around")
 }
 
 func TestGhostsDecay(t *testing.T) {
@@ -83,7 +83,7 @@ func TestScoreBreaksTiesByAge(t *testing.T) {
 
 // TestGhostsAreBounded checks that the ghost table takes 8 bytes per key.
 func TestGhostsAreBounded(t *testing.T) {
-	require.Zero(t, unsafe.Sizeof(Frequency{})%64, "parts share no cache line")
+	require.Zero(t, unsafe.Sizeof(Frequency{})%64, "the size of Frequency must be a multiple of the cache line size")
 	const n = 20_000
 	u := new(Frequency)
 	for i := range uint64(n) {

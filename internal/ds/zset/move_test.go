@@ -82,9 +82,9 @@ func TestClonesAreIndependent(t *testing.T) {
 func TestBytesTracksMembers(t *testing.T) {
 	z, m := shrinking(50_000)
 	each := float64(z.Bytes()) / 50_000
-	require.InDelta(t, 72, each, 12, "bytes a member")
+	require.InDelta(t, 72, each, 12, "unexpected bytes per member")
 	remove(z, m, 200)
-	require.Less(t, z.Bytes(), int64(300_000), "bytes of 200 members")
+	require.Less(t, z.Bytes(), int64(300_000), "the set must release memory when it shrinks to 200 members")
 	remove(z, m, 0)
 	require.Less(t, z.Bytes(), int64(1000))
 }

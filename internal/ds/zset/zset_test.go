@@ -120,8 +120,8 @@ func check(t *testing.T, z *ZSet, m twin) {
 			}
 			return n
 		}
-		require.Equal(t, below(false), z.CountBelow(s, false), "below %v", s)
-		require.Equal(t, below(true), z.CountBelow(s, true), "not above %v", s)
+		require.Equal(t, below(false), z.CountBelow(s, false), "members with a score below %v", s)
+		require.Equal(t, below(true), z.CountBelow(s, true), "members with a score of at most %v", s)
 	}
 	if z.big != nil {
 		require.Equal(t, z.Len(), z.big.names.Len())
@@ -169,8 +169,9 @@ func checkTree(t *testing.T, tr *tree) {
 	if tr.root != nil {
 		checkNode(t, tr.root, &seen)
 	}
-	require.Equal(t, [2]int{seen.leaves, seen.branches}, [2]int{tr.leaves, tr.branches}, "leaves and branches")
-	require.Equal(t, seen.leafBytes, tr.leafBytes, "bytes of leaves")
+	require.Equal(t, [2]int{seen.leaves, seen.branches}, [2]int{tr.leaves, tr.branches},
+		"the leaf and branch counts must match the tree")
+	require.Equal(t, seen.leafBytes, tr.leafBytes, "the accounted leaf bytes must match the tree")
 }
 
 // checkNode verifies the subtree at r and adds its node counts and bytes to seen.
@@ -316,7 +317,7 @@ func TestLeafMemoryPerMember(t *testing.T) {
 		for i := range n {
 			b.put(fmt.Appendf(nil, "%016d", i), float64(c.place(i)))
 		}
-		require.Less(t, float64(b.order.bytes())/n, c.most, "bytes of nodes a member, %s", name)
+		require.Less(t, float64(b.order.bytes())/n, c.most, "%s: too many node bytes per member", name)
 	}
 }
 
@@ -353,7 +354,7 @@ func TestLeavesAreWellFilled(t *testing.T) {
 	name := func(i int) []byte { return fmt.Appendf(nil, "member:%08d", i) }
 	perMember := func(z *ZSet) int64 { return z.Bytes() / int64(z.Len()) }
 
-	t.Run("newest first above what is there", func(t *testing.T) {
+	t.Run("descending inserts above existing members", func(t *testing.T) {
 		z := New(1000, 0, Limits{})
 		for i := range 600 { // full leaves
 			z.Put(name(i), float64(i), Limits{})
