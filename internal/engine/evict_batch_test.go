@@ -335,7 +335,7 @@ func TestBatchEvictionSparesHotKeys(t *testing.T) {
 
 func TestEvictingWriteDoesNotAllocate(t *testing.T) {
 	if !OptimisticReads {
-		t.Skip("builds with locked reads include those with the race detector or invariants, which allocate more")
+		t.Skip("this build has no optimistic reads and may allocate more (race detector, invariants tag)")
 	}
 	const writes = 2 * maxBatch // so that one allocation for each batch is not rounded to zero
 	keys := make([]Key, largeKeys+201*writes)
@@ -397,7 +397,7 @@ func TestSmallStoreDoesNotPackLongValues(t *testing.T) {
 		packed := ent.packed()
 		tx.Commit()
 		require.NoError(t, err)
-		require.Equal(t, limit != 1<<20, packed, "packing under a limit of %d", limit)
+		require.Equal(t, limit != 1<<20, packed, "packing with a memory limit of %d", limit)
 	}
 }
 

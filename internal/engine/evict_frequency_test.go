@@ -56,11 +56,11 @@ func TestEvictedKeyRegainsFrequency(t *testing.T) {
 	e.Configure(func(c *Config) { c.MaxMemory = 0 })
 	put(t, e, "key0000")
 	n, _ := frequencyOf(t, e, k)
-	require.Equal(t, 8, n, "the first PUT, six uses, another PUT")
+	require.Equal(t, 8, n, "expected 8 accesses: the first write, six reads and the second write")
 	change(t, e, func(tx *Tx) error { _, err := tx.Delete(k); return err })
 	put(t, e, "key0000")
 	n, _ = frequencyOf(t, e, k)
-	require.Equal(t, 1, n, "a ghost serves once, and what is deleted leaves none")
+	require.Equal(t, 1, n, "a ghost must be used only once, and a deleted key must leave no ghost")
 }
 
 // TestFrequencyDecays checks that an unused key's frequency halves every 32 turnovers. Time is measured in keys
@@ -78,12 +78,12 @@ func TestFrequencyDecays(t *testing.T) {
 	}
 	turn(100 * 32)
 	n, _ = frequencyOf(t, e, key("key0000"))
-	require.Equal(t, 50, n, "halved after 32 turnovers")
+	require.Equal(t, 50, n, "the frequency must be halved after 32 turnovers")
 	turn(100 * 32 * 2)
 	n, _ = frequencyOf(t, e, key("key0000"))
 	require.Equal(t, 12, n)
 	n, _ = frequencyOf(t, e, key("key0001"))
-	require.Equal(t, 255/8, n, "there is room for 255 uses")
+	require.Equal(t, 255/8, n, "the frequency must saturate at 255 before it decays")
 }
 
 // TestOtherPoliciesDropFrequencies checks that switching away from TinyLFU discards its state, and that a later

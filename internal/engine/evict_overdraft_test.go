@@ -117,8 +117,8 @@ func TestEvictionSparesHotKeysDuringLease(t *testing.T) {
 				evicted++
 			}
 		}
-		require.Greater(t, len(hot), coldKeys/overdraftDivisor, "writes before the first wait")
-		require.Less(t, evicted, len(hot)/20, "new keys evicted")
+		require.Greater(t, len(hot), coldKeys/overdraftDivisor, "too few writes succeeded before the first one blocked")
+		require.Less(t, evicted, len(hot)/20, "too many of the new keys were evicted")
 		checkAccounts(t, e)
 	})
 }

@@ -31,7 +31,7 @@ func checkEvictable(t testing.TB, sp *space) {
 		require.Equal(t, i, set.index[hash])
 		got[hash] = true
 	}
-	require.Equal(t, want, got, "evictable keys")
+	require.Equal(t, want, got, "the evictable set must hold exactly the unprotected keys")
 	require.Len(t, set.index, len(set.hashes))
 }
 
@@ -71,7 +71,7 @@ func TestEvictionRemovesExactlyTheUnprotectedKeys(t *testing.T) {
 			require.ErrorIs(t, e.Evict(), ErrNoMemory)
 			for i := range largeKeys {
 				if exists(t, e, oneIn(n, i)) == (i%n == 0) {
-					t.Fatalf("key %d of a store with one unprotected key in %d", i, n)
+					t.Fatalf("key %d must be evicted exactly if it is unprotected (one key in %d is)", i, n)
 				}
 			}
 			for i := range e.stripes {
@@ -96,7 +96,7 @@ func TestEvictionAmongProtectedKeysSparesHotKeys(t *testing.T) {
 		for i := 0; i < largeKeys; i += 10 * n {
 			left += oneIf(exists(t, e, oneIn(n, i)))
 		}
-		require.Greater(t, left, hot*90/100, "hot keys left, with one unprotected key in %d", n)
+		require.Greater(t, left, hot*90/100, "too few hot keys remain, with one unprotected key in %d", n)
 	}
 }
 

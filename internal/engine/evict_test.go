@@ -96,7 +96,7 @@ func TestEvictionPolicies(t *testing.T) {
 			e, _ := full(t, c.policy, n)
 			gone := evicted(t, e, n, many)
 			for _, i := range gone {
-				require.False(t, c.policy.volatile() && i%2 == 1, "a key without a deadline was evicted")
+				require.False(t, c.policy.volatile() && i%2 == 1, "a volatile policy must not evict a key without a TTL")
 			}
 			t.Logf("mean number %.0f", mean(gone))
 			require.Greater(t, mean(gone), c.from)
@@ -226,7 +226,7 @@ func TestPoliciesSwitchAtRunTime(t *testing.T) {
 					gone++
 				}
 			}
-			require.Less(t, gone, 60, "%v, then %v", from, to)
+			require.Less(t, gone, 60, "policy changed from %v to %v", from, to)
 		}
 	}
 }

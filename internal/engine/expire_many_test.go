@@ -51,8 +51,8 @@ func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
 	t.Logf("%d keys: %d ns each, %d holds of up to %d keys; 1 in 1000 takes longer than %v, the longest %v; heap %d MB, then %d",
 		n, took.Nanoseconds()/int64(n), len(holds), limit, holds[len(holds)*999/1000], holds[len(holds)-1], full>>20, left>>20)
 	require.EqualValues(t, n/10, e.Len(0))
-	require.LessOrEqual(t, limit, expiryBatch, "keys that are deleted under one lock")
-	require.Less(t, left, full/4, "an eleventh of the keys is left")
+	require.LessOrEqual(t, limit, expiryBatch, "too many keys were deleted under one lock")
+	require.Less(t, left, full/4, "the heap must shrink when ten of eleven keys have expired")
 	checkAccounts(t, e)
 }
 

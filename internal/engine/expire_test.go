@@ -19,11 +19,11 @@ func TestExpiryBoundary(t *testing.T) {
 	change(t, e, func(tx *Tx) error { tx.SetActiveExpire(false); return nil })
 	putUntil(t, e, "k", clock.ms()+10)
 	clock.advance(10 * time.Millisecond)
-	require.True(t, exists(t, e, key("k")), "at its deadline a key is still there")
+	require.True(t, exists(t, e, key("k")), "a key must still exist exactly at its expiration time")
 	clock.advance(time.Millisecond)
-	require.EqualValues(t, 1, e.Len(0), "nobody has looked yet")
+	require.EqualValues(t, 1, e.Len(0), "without active expiry, an expired key must remain until it is accessed")
 	require.False(t, exists(t, e, key("k")))
-	require.EqualValues(t, 0, e.Len(0), "whoever looks deletes it")
+	require.EqualValues(t, 0, e.Len(0), "a lookup must delete the expired key")
 	require.EqualValues(t, 1, e.Stats().Expired)
 	checkAccounts(t, e)
 }
@@ -47,13 +47,13 @@ func TestActiveExpiry(t *testing.T) {
 	clock.advance(10 * time.Millisecond)
 	require.EqualValues(t, 1001, e.Len(0))
 	clock.advance(time.Millisecond)
-	require.EqualValues(t, 1, e.Len(0), "without anybody looking")
+	require.EqualValues(t, 1, e.Len(0), "active expiry must delete keys without a lookup")
 	change(t, e, func(tx *Tx) error {
 		ent, err := tx.LookupNoEffects(h)
 		require.Equal(t, 97, ent.Hash().Len())
 		return err
 	})
-	require.Zero(t, clock.pending(), "nothing is due any more")
+	require.Zero(t, clock.pending(), "expected no timer when no TTL is left")
 	require.Equal(t, 1, clock.fired)
 	checkAccounts(t, e)
 }
@@ -70,7 +70,8 @@ func (c *setClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead
 func TestExpiryAfterClockJump(t *testing.T) {
 	require.EqualValues(t, 1000, maxTimerDelay(SystemClock{}))
 	synctest.Test(t, func(t *testing.T) {
-		require.Greater(t, maxTimerDelay(SystemClock{}), int64(time.Hour), "a bubble's time is not set")
+		require.Greater(t, maxTimerDelay(SystemClock{}), int64(time.Hour),
+			"the timer delay must not be capped in a synctest bubble, whose clock cannot jump")
 		clock := &setClock{}
 		e := newEngine(t, Options{Clock: clock})
 		e.timer.maxDelay = 1000
@@ -85,7 +86,7 @@ func TestExpiryAfterClockJump(t *testing.T) {
 		putUntil(t, e, "k", e.Now()+time.Minute.Milliseconds())
 		clock.ahead.Store(0)
 		time.Sleep(time.Hour)
-		require.EqualValues(t, 1, e.Len(0), "it lives on until its time of day")
+		require.EqualValues(t, 1, e.Len(0), "a key must not expire early after the clock moves backward")
 		time.Sleep(time.Hour + time.Minute + time.Second)
 		synctest.Wait()
 		require.Zero(t, e.Len(0))
@@ -127,7 +128,7 @@ func TestExpiryWakeUps(t *testing.T) {
 	clock.advance(day + time.Second)
 	require.EqualValues(t, 0, e.Len(0))
 	require.Zero(t, clock.pending())
-	require.LessOrEqual(t, clock.fired, keys/2+60*10+1, "ten a second at most")
+	require.LessOrEqual(t, clock.fired, keys/2+60*10+1, "the expiry timer must fire at most ten times per second")
 	t.Logf("%d keys, %d wake-ups", keys, clock.fired)
 }
 
@@ -136,7 +137,7 @@ func TestEarlierDeadlineResetsTimer(t *testing.T) {
 	e := newEngine(t, Options{Clock: clock})
 	putUntil(t, e, "late", clock.ms()+time.Hour.Milliseconds())
 	putUntil(t, e, "soon", clock.ms()+1000)
-	require.Equal(t, 1, clock.pending(), "the timer before was stopped")
+	require.Equal(t, 1, clock.pending(), "the previous timer must be stopped")
 	clock.advance(1001 * time.Millisecond)
 	require.EqualValues(t, 1, e.Len(0))
 	require.Equal(t, 1, clock.pending())
@@ -155,7 +156,7 @@ func TestReplacedTimerFires(t *testing.T) {
 	late.f()
 	require.Equal(t, 1, clock.pending())
 	e.Close()
-	require.Zero(t, clock.pending(), "Close stops it")
+	require.Zero(t, clock.pending(), "Close must stop the timer")
 }
 
 func TestDistantDeadline(t *testing.T) {
@@ -183,7 +184,7 @@ func TestActiveExpiryOffAndOn(t *testing.T) {
 	e.Close()
 	change(t, e, func(tx *Tx) error { tx.SetActiveExpire(true); return nil })
 	putUntil(t, e, "c", clock.ms()+5)
-	require.Zero(t, clock.pending(), "a closed engine has no background work")
+	require.Zero(t, clock.pending(), "a closed engine must not start a timer")
 }
 
 // TestReplicaHidesExpiredKeys also checks that the replica deletes them only when the primary does.
@@ -202,17 +203,17 @@ func TestReplicaHidesExpiredKeys(t *testing.T) {
 	replica := log.replay(t, Options{Clock: clock, Replica: true})
 	require.Equal(t, primary.Dump(), replica.Dump())
 	timers := clock.pending()
-	require.Equal(t, 1, timers, "the primary's")
+	require.Equal(t, 1, timers, "only the primary may have an expiry timer")
 
 	clock.advance(11 * time.Millisecond)
 	require.False(t, exists(t, replica, key("k")))
-	require.EqualValues(t, 2, replica.Len(0), "hidden, not deleted")
+	require.EqualValues(t, 2, replica.Len(0), "a replica must hide an expired key without deleting it")
 	require.EqualValues(t, 1, primary.Len(0))
 
 	for _, r := range log.records[replica.Position():] {
 		require.NoError(t, replica.Apply(r))
 	}
-	require.EqualValues(t, 1, replica.Len(0), "the primary's effect deletes it")
+	require.EqualValues(t, 1, replica.Len(0), "the primary's record must delete the key on the replica")
 	require.Equal(t, primary.Dump(), replica.Dump())
 	checkAccounts(t, replica)
 }

@@ -43,7 +43,7 @@ func TestAcquireSeesAtomicWrites(t *testing.T) {
 				same := string(a) == string(b)
 				l.Release()
 				if loans.Add(1); !same {
-					t.Error("half a transaction")
+					t.Error("a reader saw a partially applied transaction")
 					return
 				}
 			}
@@ -57,7 +57,7 @@ func TestAcquireSeesAtomicWrites(t *testing.T) {
 	}
 	stop.Store(true)
 	all.Wait()
-	require.Equal(t, before+loans.Load(), e.Stats().Hits, "each loan is a lookup")
+	require.Equal(t, before+loans.Load(), e.Stats().Hits, "each acquisition must count as a hit")
 }
 
 // TestAcquireFallsBack covers the cases in which Acquire fails and the caller needs a transaction.

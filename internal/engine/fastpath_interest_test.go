@@ -30,7 +30,7 @@ func fastWritesHandled(t *testing.T, e *Engine, k Key) (ok [7]bool) {
 // TestOnlyObservedKeysLeaveFastPath uses more keys than interest.counts has elements, so that keys share them.
 func TestOnlyObservedKeysLeaveFastPath(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build always takes a Tx")
+		t.Skip("the invariants tag disables the write fast path")
 	}
 	tracker := func(t *testing.T, e *Engine, x *testTracker) func() bool {
 		return func() bool {

@@ -15,7 +15,7 @@ import (
 // does, under every policy that uses it.
 func TestOptimisticReadsRecordAccess(t *testing.T) {
 	if !OptimisticReads {
-		t.Skip("this build takes the lock")
+		t.Skip("this build has no optimistic reads")
 	}
 	for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU, VolatileLRU, VolatileLFU, VolatileTinyLFU} {
 		t.Run(policy.String(), func(t *testing.T) {
@@ -47,8 +47,9 @@ func TestOptimisticReadsRecordAccess(t *testing.T) {
 					require.NoError(t, err)
 					tx.Commit()
 				}
-				require.Equal(t, access(found)>>8, access(glanced)>>8, "when")
-				require.InDelta(t, access(found)&255, access(glanced)&255, 18, "how often, which chance decides under LFU")
+				require.Equal(t, access(found)>>8, access(glanced)>>8, "both paths must record the same access time")
+				require.InDelta(t, access(found)&255, access(glanced)&255, 18,
+					"both paths must record a similar frequency (the LFU counter is probabilistic)")
 			}
 		})
 	}
@@ -57,7 +58,7 @@ func TestOptimisticReadsRecordAccess(t *testing.T) {
 // TestFastWritesRecordAccess checks that a fast-path write updates a key's access stamp as a transaction does.
 func TestFastWritesRecordAccess(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build always takes a Tx")
+		t.Skip("the invariants tag disables the write fast path")
 	}
 	for _, policy := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU, VolatileLRU, VolatileLFU, VolatileTinyLFU} {
 		t.Run(policy.String(), func(t *testing.T) {
@@ -89,8 +90,9 @@ func TestFastWritesRecordAccess(t *testing.T) {
 				if !policy.lfu() {
 					require.Equal(t, a, b)
 				}
-				require.Equal(t, a>>8, b>>8, "when")
-				require.InDelta(t, a&255, b&255, 18, "how often, which chance decides under LFU")
+				require.Equal(t, a>>8, b>>8, "both paths must record the same access time")
+				require.InDelta(t, a&255, b&255, 18,
+					"both paths must record a similar frequency (the LFU counter is probabilistic)")
 			}
 		})
 	}
@@ -99,7 +101,7 @@ func TestFastWritesRecordAccess(t *testing.T) {
 // TestOptimisticReadsHonorTTL checks that a string is visible exactly until its expiration time.
 func TestOptimisticReadsHonorTTL(t *testing.T) {
 	if !OptimisticReads {
-		t.Skip("this build takes the lock")
+		t.Skip("this build has no optimistic reads")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		e, k := New(Options{}), KeyOf([]byte("key"))
@@ -111,7 +113,7 @@ func TestOptimisticReadsHonorTTL(t *testing.T) {
 		tx.Commit()
 		for e.Now() < deadline+100 {
 			_, _, _, seen := e.ReadOptimistic(t.Context(), 0, "key", k.Hash)
-			require.Equal(t, e.Now() <= deadline, seen == Present, "%d ms before", deadline-e.Now())
+			require.Equal(t, e.Now() <= deadline, seen == Present, "%d ms before the expiration time", deadline-e.Now())
 			time.Sleep(7 * time.Millisecond)
 		}
 	})

@@ -193,7 +193,7 @@ func (g *readHarness) run(t testing.TB, d time.Duration, believe bool) (wrong st
 // memory. As a control, it checks that ignoring Validate does yield a wrong value.
 func TestOptimisticReadsAreConsistent(t *testing.T) {
 	if !OptimisticReads {
-		t.Skip("this build takes the lock")
+		t.Skip("this build has no optimistic reads")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(5))
 	d := testenv.Short(2*time.Second, 200*time.Millisecond)
@@ -209,7 +209,7 @@ func TestOptimisticReadsAreConsistent(t *testing.T) {
 	})
 
 	wrong, _ := newReadHarness(t, 200).run(t, testenv.HangTimeout, true)
-	require.NotEmpty(t, wrong, "the test finds nothing")
+	require.NotEmpty(t, wrong, "the control run must detect an inconsistent read")
 }
 
 // TestOptimisticReadsDuringClose checks that reads concurrent with Close return only values that were stored.
@@ -238,7 +238,7 @@ func TestOptimisticReadsDuringClose(t *testing.T) {
 // TestReadOptimisticResults checks when ReadOptimistic returns a value and when it returns NeedsLock.
 func TestReadOptimisticResults(t *testing.T) {
 	if !OptimisticReads {
-		t.Skip("this build takes the lock")
+		t.Skip("this build has no optimistic reads")
 	}
 	ctx, c := t.Context(), newFakeClock()
 	e := New(Options{Clock: c})
@@ -270,22 +270,22 @@ func TestReadOptimisticResults(t *testing.T) {
 		{timed, "for a while", Present}, {long, "", NeedsLock}, {list, "", NeedsLock},
 	} {
 		value, seen := look(x.key)
-		require.Equal(t, x.seen, seen, "%s in %d", x.key.B, x.key.DB)
+		require.Equal(t, x.seen, seen, "key %s in database %d", x.key.B, x.key.DB)
 		require.Equal(t, x.value, value)
 	}
 
 	c.now = c.now.Add(501 * time.Millisecond) // without firing timers
 	_, seen := look(timed)
-	require.Equal(t, NeedsLock, seen, "who finds that it has expired deletes it")
+	require.Equal(t, NeedsLock, seen, "an expired key must need the lock, so that it can be deleted")
 
 	tx = e.BeginKey(plain)
 	_, seen = look(plain)
-	require.Equal(t, Present, seen, "nothing has changed yet")
+	require.Equal(t, Present, seen, "the key must be readable until the transaction writes")
 	require.NoError(t, tx.PutString(plain, []byte("next"), 0))
 	_, at, version, seen := e.ReadOptimistic(ctx, 0, string(plain.B), plain.Hash)
 	if seen != NeedsLock {
 		_, ok := e.Validate(at, version, seen)
-		require.False(t, ok, "half a transaction")
+		require.False(t, ok, "Validate must reject a read of an uncommitted write")
 	}
 	tx.Commit()
 	value, _ := look(plain)
@@ -311,7 +311,7 @@ func (d *slowDisk) AwaitCommit(_ context.Context, m CommitPoint) error {
 // string in its stripe. It also checks that each read is counted once.
 func TestOptimisticReadsAwaitCommit(t *testing.T) {
 	if !OptimisticReads {
-		t.Skip("this build takes the lock")
+		t.Skip("this build has no optimistic reads")
 	}
 	ctx, e, k := t.Context(), New(Options{Stripes: 1}), KeyOf([]byte("key"))
 	defer e.Close()
@@ -331,7 +331,7 @@ func TestOptimisticReadsAwaitCommit(t *testing.T) {
 	disk := &slowDisk{Journal: e.Tap(func(Record) {})}
 	last := e.Attach(disk)
 	look()
-	require.Empty(t, disk.settled, "nothing has changed since there is a journal")
+	require.Empty(t, disk.settled, "a read must not wait for the journal if nothing was written since Attach")
 	put("behind")
 	look()
 	require.Equal(t, []CommitPoint{{Position: last + 1}}, disk.settled)

@@ -105,7 +105,7 @@ func (fullJournal) MustWait(CommitPoint) bool { return true }
 // TestFastPathDisabledByObservers covers each observer and restriction that forces writes to use a Tx.
 func TestFastPathDisabledByObservers(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build always takes a Tx")
+		t.Skip("the invariants tag disables the write fast path")
 	}
 	k, h, value := KeyOf([]byte("key")), KeyOf([]byte("hash")), []byte("12345")
 	for name, prepare := range map[string]func(e *Engine) (undo func()){
@@ -175,7 +175,7 @@ func TestFastPathDisabledByObservers(t *testing.T) {
 // TestFastPathStaysEnabled covers common configurations in which writes need no Tx.
 func TestFastPathStaysEnabled(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build always takes a Tx")
+		t.Skip("the invariants tag disables the write fast path")
 	}
 	ctx, k, value := t.Context(), key("key"), []byte("12345")
 	listen := func(e *Engine, pattern string, names ...event.Name) {
@@ -262,7 +262,7 @@ func TestCollectionFastPathsMatchMutators(t *testing.T) {
 
 func TestDeleteFastReleasesMemory(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build always takes a Tx")
+		t.Skip("the invariants tag disables the write fast path")
 	}
 	const n = 20_000
 	e := New(Options{Stripes: 1})
@@ -290,7 +290,7 @@ func TestDeleteFastReleasesMemory(t *testing.T) {
 // reads.
 func TestAcquireBytes(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build always takes a Tx")
+		t.Skip("the invariants tag disables the write fast path")
 	}
 	for _, n := range []int{1, maxPackedValue + 1} {
 		e, k := newEngine(t, Options{}), KeyOf([]byte("key"))
@@ -310,10 +310,10 @@ func TestAcquireBytes(t *testing.T) {
 			return ok
 		}
 		require.True(t, edits(formRaw, 0))
-		require.False(t, edits(formAuto, 0), "its encoding has to change")
+		require.False(t, edits(formAuto, 0), "the fast path must not edit a string whose encoding would change")
 		require.True(t, edits(formRaw, never-1))
 		e.PauseExpiry()
-		require.False(t, edits(formRaw, 1), "it has expired")
+		require.False(t, edits(formRaw, 1), "the fast path must not edit an expired string")
 	}
 }
 

@@ -177,7 +177,7 @@ func (l *recorder) replay(t testing.TB, o Options) *Engine {
 func checkAccounts(t testing.TB, e *Engine) {
 	t.Helper()
 	counted, accounted := e.Recount()
-	require.Equal(t, counted, accounted, "accounted memory")
+	require.Equal(t, counted, accounted, "the accounted memory must match a recount")
 	tx := e.Begin(nil, true, false)
 	defer tx.Commit()
 	for db := range e.Databases() {
@@ -188,7 +188,7 @@ func checkAccounts(t testing.TB, e *Engine) {
 				checkSpace(t, sp)
 			}
 		}
-		require.EqualValues(t, n, e.Len(db), "keys of database %d", db)
+		require.EqualValues(t, n, e.Len(db), "the key count of database %d must match a recount", db)
 	}
 }
 
@@ -207,22 +207,23 @@ func checkSpace(t testing.TB, sp *space) {
 		}
 		require.Equal(t, at, e.dueAt(), "due time of %q", e.Key())
 		require.Equal(t, at == 0, sp.expiryOf(e) == 0)
-		require.LessOrEqual(t, sp.expiryOf(e), at, "time of %q in the heap", e.Key())
+		require.LessOrEqual(t, sp.expiryOf(e), at, "the expiry heap must not schedule %q after its due time", e.Key())
 		if at != 0 {
 			due++
 			require.Same(t, e, sp.keys.entry(sp.expiries.refs[*e.heapPos()-1]))
 		}
 	}
-	require.Equal(t, mem, sp.mem, "memory of a space")
-	require.Equal(t, volatile, sp.volatile, "keys with a deadline")
-	require.Len(t, sp.expiries.refs, due+len(sp.expiries.holes), "items of the expiry heap")
+	require.Equal(t, mem, sp.mem, "the accounted memory of the space must match a recount")
+	require.Equal(t, volatile, sp.volatile, "the count of keys with a TTL must match a recount")
+	require.Len(t, sp.expiries.refs, due+len(sp.expiries.holes),
+		"the expiry heap must hold one item for each due key and hole")
 	require.LessOrEqual(t, len(sp.expiries.holes), sp.expiries.holeLimit())
 	for n, i := range sp.expiries.holes {
-		require.NotZero(t, i, "the top of the heap is a hole")
+		require.NotZero(t, i, "the top of the expiry heap must not be a hole")
 		require.EqualValues(t, n, sp.expiries.refs[i]-holeRef)
 	}
 	for i, at := range sp.expiries.times {
-		require.LessOrEqual(t, sp.expiries.times[max(i-1, 0)/heapArity], at, "order of the heap")
+		require.LessOrEqual(t, sp.expiries.times[max(i-1, 0)/heapArity], at, "the expiry heap must be ordered")
 	}
 }
 

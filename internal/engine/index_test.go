@@ -59,7 +59,7 @@ func runIndex(t *testing.T, program []byte, hash func([]byte) uint64) {
 		require.Equal(t, twin[string(e.Key())], string(e.Bytes()))
 		n++
 	}
-	require.Len(t, twin, n, "all are iterated once")
+	require.Len(t, twin, n, "iteration must visit each entry once")
 }
 
 func TestIndexMatchesMap(t *testing.T) {

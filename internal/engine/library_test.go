@@ -41,7 +41,7 @@ func TestLibrariesCopiedWithKeys(t *testing.T) {
 	n := loaded(t, Options{Stripes: 4}, parts)
 	require.Equal(t, all, libraries(n))
 	require.Equal(t, digest(t, e), digest(t, n))
-	require.ErrorIs(t, n.Recover().Load(parts[0][0]), ErrMalformed, "they are there twice")
+	require.ErrorIs(t, n.Recover().Load(parts[0][0]), ErrMalformed, "loading the same libraries twice must fail")
 
 	other := newEngine(t, Options{})
 	putLibraries(t, other, "other")

@@ -30,7 +30,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 			value, eye, version, seen := e.ReadOptimistic(t.Context(), 0, string(k.B), k.Hash)
 			if got := []byte(value); seen == Present {
 				if _, ok := e.Validate(eye, version, seen); ok && !bytes.Equal(got, padded(n, len(got))) {
-					t.Errorf("key %d has the value %q", n, got)
+					t.Errorf("key %d has the unexpected value %q", n, got)
 				}
 			}
 		}
@@ -75,7 +75,7 @@ func TestCompactionKeepsKeys(t *testing.T) {
 			readSome()
 		}
 		cut.Close()
-		require.True(t, before == read.String(), "the cut differs")
+		require.True(t, before == read.String(), "compaction must not change the snapshot")
 		wave(100, 700+r.IntN(400))
 		wave(20, 10+r.IntN(1000))
 		checkAccounts(t, e)

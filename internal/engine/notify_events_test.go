@@ -59,7 +59,7 @@ func TestListenWaitsForRunningTransactions(t *testing.T) {
 			runtime.Gosched()
 		}
 		require.NoError(t, tx.PutString(k, nil, 0))
-		require.Empty(t, listening, "a transaction could be missed")
+		require.Empty(t, listening, "Listen must wait for the running transaction")
 		tx.Commit()
 		(<-listening)()
 		require.Nil(t, e.listeners.Load())
@@ -93,8 +93,8 @@ func TestReplicaEmitsDefaultEvents(t *testing.T) {
 		"l:new list:rename_from l:rename_to set:expire string:persist hash:hset zset:del c:new c:restore",
 	}, told)
 	clock.advance(time.Hour)
-	require.False(t, exists(t, replica, key("set")), "hidden")
-	require.Empty(t, l.since(), "a replica does not let keys expire")
+	require.False(t, exists(t, replica, key("set")), "a replica must hide an expired key")
+	require.Empty(t, l.since(), "a replica must not emit expiration events")
 	require.NoError(t, replica.Apply(Record{Clock: clock.ms(), Effects: effect.Append(nil, false, effect.Delete, 0, []byte("set"), nil, nil)}))
 	require.Equal(t, "set:del", l.since())
 }
@@ -191,7 +191,7 @@ func BenchmarkSetExisting(b *testing.B) {
 	for _, c := range []struct {
 		name string
 		to   Listener
-	}{{"nobody listens", nil}, {"somebody listens", func([]Event) {}}} {
+	}{{"no listener", nil}, {"one listener", func([]Event) {}}} {
 		b.Run(c.name, func(b *testing.B) {
 			e := newEngine(b, Options{})
 			if c.to != nil {

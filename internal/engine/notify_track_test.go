@@ -154,7 +154,8 @@ func TestTrackersMissNoChange(t *testing.T) {
 			require.True(t, !strings.HasPrefix(name, "key1") || toCaster[name] || toCaster["*"], name)
 		}
 		for name := range toReader {
-			require.True(t, name == "*" || read[name], "%s was told twice", name)
+			require.True(t, name == "*" || read[name],
+				"key %s was invalidated without a read since its last invalidation", name)
 			delete(read, name)
 		}
 		if toReader["*"] {
@@ -181,10 +182,10 @@ func TestTrackersNotifiedOfEvictionAndExpiry(t *testing.T) {
 		x.read(e, key("%s", name))
 	}
 	gone := evicted(t, e, 20, 5)
-	require.Len(t, x.drain(), len(gone), "evicted")
+	require.Len(t, x.drain(), len(gone), "expected one invalidation for each evicted key")
 	clock.advance(2 * time.Hour)
 	left := e.Len(0)
-	require.Len(t, x.drain(), 20-len(gone)-int(left), "expired")
+	require.Len(t, x.drain(), 20-len(gone)-int(left), "expected one invalidation for each expired key")
 	require.Equal(t, left, trackStats(e).Keys)
 }
 
@@ -210,7 +211,8 @@ func TestNoLoopWithWaiters(t *testing.T) {
 	<-w.Done()
 	require.Empty(t, pusher.drain())
 	require.Equal(t, []string{"list"}, popper.drain())
-	require.Equal(t, []string{"list"}, cast.drain(), "somebody else changed it too")
+	require.Equal(t, []string{"list"}, cast.drain(),
+		"NOLOOP must not suppress the invalidation if another client also changed the key")
 }
 
 // TestWaiterPopNotifiesPusher checks that a pop by a waiter without a tracker is not attributed to the client that
@@ -250,7 +252,7 @@ func TestRestartKeepsTracker(t *testing.T) {
 	go func() { again <- tx.Restart() }()
 	other.Commit()
 	tx = <-again
-	require.EqualValues(t, 2, e.TrackedKeys(), "nothing was changed")
+	require.EqualValues(t, 2, e.TrackedKeys(), "a restart must not untrack keys")
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	tx.Commit()
 	require.Empty(t, x.drain())
@@ -286,7 +288,7 @@ func TestTrimTracked(t *testing.T) {
 	}
 	y.read(e, key("k1"))
 	e.TrimTracked(1000, nil)
-	require.Empty(t, x.drain(), "there is no more than that")
+	require.Empty(t, x.drain(), "expected no invalidation while the tracked keys are within the limit")
 	e.TrimTracked(400, nil)
 	told := words(x.drain())
 	require.Len(t, told, 600)
@@ -297,7 +299,7 @@ func TestTrimTracked(t *testing.T) {
 	again := words(x.drain())
 	require.Len(t, again, 400)
 	for name := range told {
-		require.NotContains(t, again, name, "it was forgotten")
+		require.NotContains(t, again, name, "a trimmed key must not be invalidated again")
 	}
 	require.Equal(t, []string{"k1"}, y.drain())
 	checkTracked(t, e)
@@ -323,7 +325,7 @@ func TestRemovedTrackersDoNotLeak(t *testing.T) {
 	e.RemoveTracker(&stays.Tracker)
 	require.Zero(t, trackStats(e))
 	for i := range e.stripes {
-		require.Nil(t, e.stripes[i].interest, "nobody is left")
+		require.Nil(t, e.stripes[i].interest, "the stripe must have no observers left")
 	}
 }
 

@@ -96,7 +96,7 @@ func TestManyWatches(t *testing.T) {
 		e.Unwatch(&watches[i])
 	}
 	put(t, e, "k7")
-	require.Empty(t, e.stripes[0].interest.watches[idOf(key("k7"))], "the next write has nobody to visit")
+	require.Empty(t, e.stripes[0].interest.watches[idOf(key("k7"))], "a write must remove the watches that it invalidated")
 	for i := range watches {
 		require.Equal(t, i%3 != 0, watches[i].Dirty())
 		e.Unwatch(&watches[i])

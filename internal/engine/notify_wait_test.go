@@ -33,10 +33,10 @@ func TestCancelAfterServing(t *testing.T) {
 	require.Zero(t, e.Len(0))
 	require.False(t, e.Cancel(served))
 	require.True(t, e.Cancel(other))
-	require.False(t, e.Cancel(other), "once is enough")
+	require.False(t, e.Cancel(other), "a second Cancel must return false")
 	require.Zero(t, e.Stats().Waiting)
 	for i := range e.stripes {
-		require.Nil(t, e.stripes[i].interest, "nobody is left")
+		require.Nil(t, e.stripes[i].interest, "the stripe must have no observers left")
 	}
 }
 
@@ -114,6 +114,6 @@ func TestWaitersServedAtCurrentTime(t *testing.T) {
 		clock.advance(time.Second)
 		return err
 	})
-	require.True(t, e.Cancel(w), "what it could have had has expired")
+	require.True(t, e.Cancel(w), "the waiter must not be served from an expired key")
 	require.Zero(t, e.Len(0))
 }

@@ -44,14 +44,14 @@ func TestWatch(t *testing.T) {
 			put(t, e, "k", "y")
 			var w Watch
 			require.NoError(t, e.Watch(t.Context(), &w, key("k"), key("missing"), key("k")))
-			require.Len(t, w.Keys(), 2, "a key is watched once")
+			require.Len(t, w.Keys(), 2, "duplicate keys must be watched only once")
 			require.False(t, stale(t, e, &w))
 			change(t, e, c.do)
 			require.Equal(t, c.want, stale(t, e, &w))
 			e.Unwatch(&w)
 			require.False(t, stale(t, e, &w))
 			for i := range e.stripes {
-				require.Nil(t, e.stripes[i].interest, "nobody is left")
+				require.Nil(t, e.stripes[i].interest, "the stripe must have no observers left")
 			}
 		})
 	}
@@ -66,7 +66,7 @@ func TestWatchOfFlushedMissingKeys(t *testing.T) {
 	require.False(t, stale(t, e, &w))
 	change(t, e, func(tx *Tx) error { return tx.PutString(key("missing").In(1), nil, 0) })
 	change(t, e, func(tx *Tx) error { return tx.SwapDB(0, 1) })
-	require.True(t, stale(t, e, &w), "it is there now")
+	require.True(t, stale(t, e, &w), "a swap that creates the watched key must invalidate the watch")
 }
 
 func TestRollbackDoesNotDirtyWatch(t *testing.T) {
@@ -93,7 +93,7 @@ func TestWatchOfExpiringKeys(t *testing.T) {
 		var w Watch
 		require.NoError(t, e.Watch(t.Context(), &w, key("k")))
 		clock.advance(second)
-		require.True(t, stale(t, e, &w), "although nobody has deleted it")
+		require.True(t, stale(t, e, &w), "expiration must invalidate the watch before the key is deleted")
 	})
 	t.Run("expires and is deleted meanwhile", func(t *testing.T) {
 		e, clock := setup(t)
@@ -120,8 +120,8 @@ func TestWatchOfExpiringKeys(t *testing.T) {
 		var w Watch
 		require.NoError(t, e.Watch(t.Context(), &w, key("k")))
 		require.False(t, stale(t, e, &w))
-		require.False(t, exists(t, e, key("k")), "whoever looks deletes it")
-		require.False(t, stale(t, e, &w), "to the watch it was not there before")
+		require.False(t, exists(t, e, key("k")), "the key must have expired")
+		require.False(t, stale(t, e, &w), "deleting a key that expired before Watch must not invalidate the watch")
 		put(t, e, "k")
 		require.True(t, stale(t, e, &w))
 	})
@@ -139,21 +139,21 @@ func TestWatchOfExpiringKeys(t *testing.T) {
 		require.NoError(t, e.Watch(t.Context(), &w, key("k")))
 		clock.advance(second)
 		require.NoError(t, e.Watch(t.Context(), &w, key("k")))
-		require.True(t, stale(t, e, &w), "the watch is as old as it was")
+		require.True(t, stale(t, e, &w), "watching a key again must not reset the watch")
 	})
-	t.Run("another database brings one that has expired", func(t *testing.T) {
+	t.Run("a swap brings in an expired key", func(t *testing.T) {
 		e, clock := setup(t)
 		clock.advance(second)
 		var w Watch
 		require.NoError(t, e.Watch(t.Context(), &w, key("k").In(1)))
 		change(t, e, func(tx *Tx) error { return tx.SwapDB(0, 1) })
-		require.False(t, stale(t, e, &w), "it was not there, and is not")
+		require.False(t, stale(t, e, &w), "swapping in an expired key must not invalidate the watch of a missing key")
 		change(t, e, func(tx *Tx) error { return tx.SwapDB(0, 1) })
 		require.False(t, stale(t, e, &w))
 		change(t, e, func(tx *Tx) error { return tx.PutString(key("k").In(1), nil, 0) })
 		require.True(t, stale(t, e, &w))
 	})
-	t.Run("an expired one comes in the place of what was deleted", func(t *testing.T) {
+	t.Run("an expired key replaces a deleted one", func(t *testing.T) {
 		e, clock := setup(t)
 		clock.advance(second)
 		k := key("k").In(1)

@@ -95,7 +95,7 @@ func TestSnapshotPlusLogRestoresState(t *testing.T) {
 		}
 		require.NoError(t, r.End(nil))
 		require.Equal(t, s.e.Position(), e.Position())
-		require.Equal(t, s.e.dumpAll(), e.dumpAll(), "from %d", snap.position)
+		require.Equal(t, s.e.dumpAll(), e.dumpAll(), "from the snapshot at position %d", snap.position)
 		checkAccounts(t, e)
 	}
 	s.end()
@@ -105,9 +105,9 @@ func TestSnapshotPlusLogRestoresState(t *testing.T) {
 func TestReplayRejectsInvalidRecords(t *testing.T) {
 	good := effectOf(effect.StringPut, numbersOf(0, 0), "v")
 	for name, recs := range map[string][]Record{
-		"the second first":      {{Seq: 2, Effects: good}},
-		"the first twice":       {{Seq: 1, Effects: good}, {Seq: 1, Effects: good}},
-		"one left out":          {{Seq: 1, Effects: good}, {Seq: 3, Effects: good}},
+		"out of order":          {{Seq: 2, Effects: good}},
+		"duplicate record":      {{Seq: 1, Effects: good}, {Seq: 1, Effects: good}},
+		"missing record":        {{Seq: 1, Effects: good}, {Seq: 3, Effects: good}},
 		"half an effect":        {{Seq: 1, Effects: good[:len(good)-1]}},
 		"an effect of a chunk":  {{Seq: 1, Effects: effectOf(effect.Build, numbersOf(int64(Set), 0, 0, 1), "m")}},
 		"an effect on no list":  {{Seq: 1, Effects: effectOf(effect.ListPop, numbersOf(0, 1))}},
@@ -137,7 +137,7 @@ func TestReplayIgnoresCurrentTime(t *testing.T) {
 	require.NoError(t, r.Replay(Record{Seq: 3, Clock: 600_000, Effects: effect.Append(nil, false, effect.StringPut, 0, []byte("new"), numbersOf(0, 0), bytesOf("v"))}))
 	require.NoError(t, r.End(func(tx *Tx) {
 		require.Equal(t, "BEfore", string(e.stripe(key("k").Hash).lookup(key("k")).Bytes()))
-		require.EqualValues(t, 10, peek(tx, key("new")).access>>8, "minutes")
+		require.EqualValues(t, 10, peek(tx, key("new")).access>>8, "the access time must be the record's clock in minutes")
 	}))
 }
 

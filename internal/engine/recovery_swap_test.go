@@ -105,7 +105,7 @@ func TestSwapDataNotifiesObservers(t *testing.T) {
 	require.Contains(t, cast.drain(), "*")
 	require.Zero(t, trackStats(e).Keys)
 	<-w.Done()
-	require.False(t, exists(t, e, key("list")), "the waiter has taken what it waited for")
+	require.False(t, exists(t, e, key("list")), "the waiter must have popped the element")
 	require.EqualValues(t, 501, e.Position())
 	checkAccounts(t, e)
 }
@@ -121,7 +121,7 @@ func TestSwappedKeysExpireAndAreEvicted(t *testing.T) {
 		from := loadTemp(t, e, exported(t, e), e.Position())
 		clock.advance(500 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
-		require.EqualValues(t, 200, from.Len(0), "a sibling's keys stay")
+		require.EqualValues(t, 200, from.Len(0), "keys must not expire in the temporary engine")
 		require.NoError(t, e.SwapData(from))
 		clock.advance(200 * time.Millisecond)
 		require.EqualValues(t, 100, e.Len(0))
@@ -197,7 +197,7 @@ func TestSwapDataIsAtomic(t *testing.T) {
 			first := string(peek(tx, keys[0]).Bytes())
 			for _, k := range keys {
 				if v := string(peek(tx, k).Bytes()); v != first {
-					t.Errorf("%s and %s", first, v)
+					t.Errorf("one transaction saw both %s and %s", first, v)
 				}
 			}
 			tx.Commit()

@@ -78,11 +78,12 @@ func TestApplierRejectsTruncatedRecord(t *testing.T) {
 		r := log.records[1]
 		r.Effects = r.Effects[:n]
 		if err := a.Apply(r); err == nil {
-			require.Contains(t, string(log.records[1].Effects[n:]), "b", "cut at %d, between the two", n)
+			require.Contains(t, string(log.records[1].Effects[n:]), "b",
+				"a record truncated to %d bytes may be accepted only if it ends between effects", n)
 			require.NoError(t, a.Apply(log.records[0]))
 			continue
 		}
-		require.Equal(t, before, f.dumpAll(), "cut at %d", n)
+		require.Equal(t, before, f.dumpAll(), "a record truncated to %d bytes must have no effect", n)
 	}
 	n := f.Position()
 	require.NoError(t, a.Apply(Record{Seq: n + 1, Clock: 1}))

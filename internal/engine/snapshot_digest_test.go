@@ -98,7 +98,7 @@ func TestDigestDependsOnlyOnContent(t *testing.T) {
 		}
 		same := map[string]Digest{}
 		for d, all := range seen {
-			require.NotContains(t, same, all, "seed %d: another digest of the same", seed)
+			require.NotContains(t, same, all, "seed %d: equal content must have equal digests", seed)
 			same[all] = d
 		}
 		twin := rebuilt(t, s.e)
@@ -151,7 +151,7 @@ func TestDigestDetectsEveryChange(t *testing.T) {
 		e := newEngine(t, Options{Stripes: 2, Clock: newFakeClock()})
 		change(t, e, f)
 		d := digest(t, e)
-		require.NotContains(t, seen, d, "%d and %d", i, seen[d])
+		require.NotContains(t, seen, d, "cases %d and %d must have different digests", i, seen[d])
 		seen[d] = i
 		change(t, e, func(tx *Tx) error { tx.SetActiveExpire(false); return nil })
 	}
@@ -204,7 +204,8 @@ func TestSnapshotWaitersAreFIFO(t *testing.T) {
 		wg.Wait()
 		require.Equal(t, []int{0, 1, 2}, order)
 		_, err = e.Snapshot(ctx)
-		require.ErrorIs(t, err, context.DeadlineExceeded, "even if it is free")
+		require.ErrorIs(t, err, context.DeadlineExceeded,
+			"Snapshot must fail with an expired context even if no snapshot is running")
 		require.NotZero(t, digest(t, e))
 	})
 }

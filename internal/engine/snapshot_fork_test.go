@@ -215,7 +215,8 @@ func TestForkSharesValues(t *testing.T) {
 		e.Fork(SystemClock{}).Close()
 	}
 	runtime.ReadMemStats(&after)
-	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(64<<10), "of values of more than 10 MB")
+	require.Less(t, (after.TotalAlloc-before.TotalAlloc)/forks, uint64(64<<10),
+		"Fork must not copy the values, which take more than 10 MB")
 }
 
 // smallHashes returns an engine with n hashes of one field.

@@ -153,7 +153,7 @@ func TestSnapshotMatchesJournal(t *testing.T) {
 			require.NoError(t, f.Apply(log.records[0]))
 			log.records = log.records[1:]
 		}
-		require.True(t, f.dumpAll() == s.want, "the cut at %d", s.at)
+		require.True(t, f.dumpAll() == s.want, "the snapshot at position %d must match the replayed journal", s.at)
 	}
 }
 

@@ -115,7 +115,7 @@ func (c *counted) Key(i Item) error {
 func (c *counted) Element(parts ...[]byte) error {
 	for _, p := range parts {
 		if bytes.Equal(p, []byte("new")) || bytes.HasPrefix(p, []byte("element:-")) {
-			return fmt.Errorf("%s: %q was written after the cut", c.name, p)
+			return fmt.Errorf("%s: %q was written after the snapshot began", c.name, p)
 		}
 	}
 	c.got[c.name][string(parts[0])] = true
@@ -272,8 +272,9 @@ func TestWriteDuringSnapshotCopiesOneElement(t *testing.T) {
 				change(t, e, func(tx *Tx) error { return kind.write(tx, k, i*31%n) })
 				limit = max(limit, allocated()-was)
 			}
-			require.Less(t, limit, uint64(200<<10), "with the growth of tables and heaps")
-			require.Less(t, (allocated()-before)/2000, uint64(4<<10), "on the average")
+			require.Less(t, limit, uint64(200<<10),
+				"a single write allocated too much, even allowing for table and heap growth")
+			require.Less(t, (allocated()-before)/2000, uint64(4<<10), "the writes allocated too much on average")
 		})
 	}
 }
@@ -300,7 +301,7 @@ func TestSnapshotCopiesStringByPage(t *testing.T) {
 	img := ent.asObject().preimage
 	kept := len(img.value.(*stringReader).saved)
 	e.stripe(k.Hash).tx.Commit()
-	require.Equal(t, 3, kept, "pages")
+	require.Equal(t, 3, kept, "expected only the three modified pages to be copied")
 	change(t, e, func(tx *Tx) error { return tx.PutString(k, []byte("short"), 0) })
 	change(t, e, func(tx *Tx) error { _, err := tx.WriteString(k, 0, []byte("S")); return err })
 	got := &joined{}

@@ -60,7 +60,7 @@ func TestSnapshotMatchesSerialReplay(t *testing.T) {
 		}
 		last = c.Position
 	}
-	require.Greater(t, different, cuts/2, "cuts at different positions")
+	require.Greater(t, different, cuts/2, "expected most snapshots to be at different positions")
 }
 
 // requireSerial replays records into f and checks that f then equals an engine loaded from parts.
@@ -80,7 +80,7 @@ func requireSerial(t *testing.T, f *Engine, records []Record, parts [][][]byte) 
 	}
 	require.NoError(t, r.End(nil))
 	if digest(t, f) != digest(t, n) {
-		require.Equal(t, f.dumpAll(), n.dumpAll(), "at %d", f.Position())
+		require.Equal(t, f.dumpAll(), n.dumpAll(), "at position %d", f.Position())
 		require.Fail(t, "digests differ, but the content does not")
 	}
 }

@@ -192,8 +192,8 @@ func TestSnapshotPreservesTotal(t *testing.T) {
 		for _, p := range parts {
 			keys, total = keys+p.keys, total+p.total
 		}
-		require.Equal(t, bankKeys, keys, "cut %d", i)
-		require.Equal(t, bankTotal, total, "cut %d", i)
+		require.Equal(t, bankKeys, keys, "snapshot %d", i)
+		require.Equal(t, bankTotal, total, "snapshot %d", i)
 	}
 	over.Store(true)
 	wg.Wait()
@@ -238,7 +238,7 @@ func TestWritesDoNotAllocateForSnapshots(t *testing.T) {
 		}},
 	}
 	within(list, func(tx *Tx) error { _, err := tx.ListPush(list, true, numbers(0, 10)...); return err })
-	for _, when := range []string{"before a cut", "after a cut"} {
+	for _, when := range []string{"before a snapshot", "after a snapshot"} {
 		for _, w := range writes {
 			for range 1000 {
 				w.f() // copy any memory that the snapshot shared

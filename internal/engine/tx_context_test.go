@@ -12,7 +12,7 @@ func TestCtxDone(t *testing.T) {
 	for _, ctx := range []context.Context{context.Background(), t.Context(), ctx} {
 		require.False(t, ctxDone(ctx), "%v", ctx)
 	}
-	require.Equal(t, backgroundItab, itabOf(context.Background()), "it is known")
+	require.Equal(t, backgroundItab, itabOf(context.Background()), "backgroundItab must identify context.Background")
 	require.NotEqual(t, backgroundItab, itabOf(ctx))
 	cancel()
 	require.True(t, ctxDone(ctx))

@@ -30,7 +30,7 @@ func TestSequenceNumbersAreDense(t *testing.T) {
 		for log.len() < 10 && e.Position() < writers*each {
 		}
 		to := e.Attach(nil)
-		require.EqualValues(t, to-from, log.len(), "the sink got all that was committed meanwhile")
+		require.EqualValues(t, to-from, log.len(), "the sink must receive every record committed while it was attached")
 		for i, r := range log.records {
 			require.EqualValues(t, from+int64(i)+1, r.Seq)
 		}
@@ -70,8 +70,8 @@ func TestPositionCountsChanges(t *testing.T) {
 		_, err := tx.Delete(key("b"))
 		require.NoError(t, err)
 		tx.Rollback()
-		require.EqualValues(t, 3, e.Position(), "a rollback has no number")
+		require.EqualValues(t, 3, e.Position(), "a rollback must not advance the position")
 		clock.advance(1e9)
-		require.EqualValues(t, 4, e.Position(), "the deletion of an expired key has one")
+		require.EqualValues(t, 4, e.Position(), "deleting an expired key must advance the position")
 	}
 }

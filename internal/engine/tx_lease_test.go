@@ -114,7 +114,7 @@ func TestLeaseStress(t *testing.T) {
 	e.Close()
 	all.Wait()
 	requireSum(t, e, keys)
-	require.EqualValues(t, 1, e.slowPath.Load(), "it is closed, and there is no lease")
+	require.EqualValues(t, 1, e.slowPath.Load(), "slowPath must count only the Close once all leases have ended")
 	for _, s := range e.all {
 		require.Nil(t, s.reserved)
 	}

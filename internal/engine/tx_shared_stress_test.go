@@ -120,14 +120,14 @@ func (g *register) check(t *testing.T, e *Engine) (lookups int64) {
 	if n == 0 {
 		return lookups // expired, evicted, or deleted
 	}
-	assert.GreaterOrEqual(t, n, least, "what was written before is seen")
+	assert.GreaterOrEqual(t, n, least, "a read must see every write that finished before it began")
 	assert.LessOrEqual(t, n, g.begun.Load())
 	switch whole := parts == registerParts; g.kind {
 	case String:
 	case Hash:
-		assert.True(t, whole || parts == registerParts-1 && n%2 == 0, "%d fields of %d", parts, n)
+		assert.True(t, whole || parts == registerParts-1 && n%2 == 0, "partial read: got %d fields of version %d", parts, n)
 	default:
-		assert.True(t, whole, "%d parts of %d", parts, n)
+		assert.True(t, whole, "partial read: got %d parts of version %d", parts, n)
 	}
 	return lookups
 }
@@ -199,8 +199,8 @@ func TestSharedReadStress(t *testing.T) {
 	over.Store(true)
 	others.Wait()
 	s := e.Stats()
-	require.Equal(t, lookups.Load(), s.Hits+s.Misses, "each lookup is counted once")
-	require.Greater(t, shared.Load(), int64(limit/20), "readers found the gate open")
+	require.Equal(t, lookups.Load(), s.Hits+s.Misses, "each lookup must be counted once")
+	require.Greater(t, shared.Load(), int64(limit/20), "expected more reads to take the shared lock")
 	require.Positive(t, s.Hits)
 	e.Configure(func(c *Config) { c.MaxMemory = 0 })
 	checkAccounts(t, e)

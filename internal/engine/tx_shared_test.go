@@ -25,7 +25,7 @@ func beginSharedRead(t *testing.T, e *Engine, k Key) *Tx {
 		}
 		tx.Commit()
 	}
-	t.Fatal("readers are always alone")
+	t.Fatal("no read took the shared lock")
 	return nil
 }
 
@@ -41,7 +41,7 @@ func TestReadersShareStripe(t *testing.T) {
 	}
 	require.NotSame(t, a, b)
 	x, y := a.Copy([]byte("x")), b.Copy([]byte("y"))
-	require.Equal(t, "xy", string(x)+string(y), "each has memory of its own")
+	require.Equal(t, "xy", string(x)+string(y), "each reader must have its own buffer")
 	a.Commit()
 	ent, err := b.LookupNoTouch(key("none"))
 	for err == ErrRestart { // the key is in another stripe
@@ -52,7 +52,7 @@ func TestReadersShareStripe(t *testing.T) {
 	require.Nil(t, ent)
 	b.Commit()
 	s := e.Stats()
-	require.EqualValues(t, 2, s.Hits, "a transaction that begins again has found nothing")
+	require.EqualValues(t, 2, s.Hits, "a restart must not add hits")
 	require.EqualValues(t, 1, s.Misses)
 }
 
@@ -107,7 +107,7 @@ func TestSharedReaderRestartsToExpire(t *testing.T) {
 			require.EqualValues(t, 1, n)
 			require.EqualValues(t, 1, e.Len(0))
 		} else {
-			require.EqualValues(t, 2, n, "a replica hides")
+			require.EqualValues(t, 2, n, "a replica must hide expired fields without a restart")
 			require.EqualValues(t, 2, e.Len(0))
 		}
 		require.NoError(t, err)
@@ -202,7 +202,7 @@ func TestReadInsideTransactionFails(t *testing.T) {
 // TestReaderMustNotWrite checks that a write under a shared lock panics in the invariants build.
 func TestReaderMustNotWrite(t *testing.T) {
 	if !invariants.Enabled {
-		t.Skip("with -tags invariants only")
+		t.Skip("needs -tags invariants")
 	}
 	e := newEngine(t, Options{})
 	put(t, e, "k")

@@ -248,7 +248,7 @@ func TestRollback(t *testing.T) {
 			tx.Rollback()
 			require.Equal(t, dump, e.Dump())
 			require.Equal(t, before, e.details())
-			require.Len(t, log.records, records, "nothing was published")
+			require.Len(t, log.records, records, "a rollback must not publish a record")
 		}
 		checkAccounts(t, e)
 		if r.IntN(8) == 0 {
@@ -260,7 +260,7 @@ func TestRollback(t *testing.T) {
 
 func checkReplay(t *testing.T, e *Engine, log *recorder, clock Clock) {
 	for i, r := range log.records {
-		require.EqualValues(t, i+1, r.Seq, "numbers are dense")
+		require.EqualValues(t, i+1, r.Seq, "sequence numbers must be consecutive")
 	}
 	for _, replica := range []bool{false, true} {
 		c := newEngine(t, Options{Clock: clock, Replica: replica})
@@ -285,7 +285,7 @@ func TestUndoRecordsEndWithTheirTransaction(t *testing.T) {
 	_, err := tx.SetAdd(k, []byte("m"))
 	require.NoError(t, err)
 	tx.Commit()
-	require.EqualValues(t, 1, e.Position(), "nor has it a number")
+	require.EqualValues(t, 1, e.Position(), "a transaction that changes nothing must not advance the position")
 	change(t, e, func(tx *Tx) error { _, err := tx.Delete(k); return err })
 	tx = e.Begin([]Key{k}, false, true)
 	tx.Rollback()
@@ -299,12 +299,13 @@ func TestRestartUndoes(t *testing.T) {
 	other := e.BeginKey(low)
 	tx := e.Begin([]Key{high}, false, true)
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
-	require.ErrorIs(t, tx.PutString(low, []byte("v"), 0), ErrRestart, "a lower stripe is only tried")
+	require.ErrorIs(t, tx.PutString(low, []byte("v"), 0), ErrRestart,
+		"a busy lower stripe must cause a restart, not a wait")
 	again := make(chan *Tx)
 	go func() { again <- tx.Restart() }()
 	other.Commit()
 	tx = <-again
-	require.Zero(t, e.Len(0), "what was done is undone")
+	require.Zero(t, e.Len(0), "Restart must undo the earlier writes")
 	require.NoError(t, tx.PutString(high, []byte("v"), 0))
 	require.NoError(t, tx.PutString(low, []byte("v"), 0))
 	tx.Commit()

@@ -128,7 +128,7 @@ func TestCustomDataType(t *testing.T) {
 	require.Equal(t, ":1", r.run("copy k l"))
 	require.Equal(t, "+OK", r.run("rename k m"))
 	r.run("note.add m thursday")
-	require.Equal(t, all, r.run("note.all l"), "a copy is one")
+	require.Equal(t, all, r.run("note.all l"), "a write to the original must not change the copy")
 	require.Equal(t, ":1", r.run("pexpire l 100000"))
 
 	digest, left := r.digest(), errors.New("left")
@@ -140,7 +140,7 @@ func TestCustomDataType(t *testing.T) {
 		return left
 	})
 	require.ErrorIs(t, err, left)
-	require.Equal(t, digest, r.digest(), "rolled back")
+	require.Equal(t, digest, r.digest(), "the failed transaction must be rolled back")
 
 	r.close()
 	r = open(t, disk) // from the log
@@ -158,5 +158,5 @@ func TestCustomDataType(t *testing.T) {
 	r.close()
 	forked, err := fork.Digest(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, digest, forked, "a fork has what it had")
+	require.Equal(t, digest, forked, "later writes to the original must not change the fork")
 }

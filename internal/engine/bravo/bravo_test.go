@@ -69,7 +69,7 @@ func TestGateMutualExclusion(t *testing.T) {
 // TestGateAllowsConcurrentReaders also checks that Lock keeps new readers out and waits for the last active one.
 func TestGateAllowsConcurrentReaders(t *testing.T) {
 	var g Gate
-	require.Nil(t, g.TryRLock(), "a gate is shut at first")
+	require.Nil(t, g.TryRLock(), "a zero Gate must be closed to readers")
 	require.Nil(t, g.Lock())
 	g.UnlockOpen()
 	a, b := g.TryRLock(), g.TryRLock()
@@ -81,7 +81,7 @@ func TestGateAllowsConcurrentReaders(t *testing.T) {
 	for g.open.Load() != nil {
 		runtime.Gosched()
 	}
-	require.Nil(t, g.TryRLock(), "it is shut")
+	require.Nil(t, g.TryRLock(), "a pending Lock must close the gate")
 	require.False(t, g.mu.TryLock())
 	a.RUnlock(&g, 1, 0)
 	for range 100 {
@@ -89,7 +89,7 @@ func TestGateAllowsConcurrentReaders(t *testing.T) {
 	}
 	select {
 	case <-locked:
-		require.Fail(t, "somebody is inside")
+		require.Fail(t, "Lock returned while a reader held the gate")
 	default:
 	}
 	b.RUnlock(&g, 0, 1)
@@ -148,23 +148,23 @@ func TestLoneReaderRevokesGate(t *testing.T) {
 	}
 	require.Nil(t, g.TryRLock())
 	n, hits, _ := g.Lock().Total()
-	require.Equal(t, []int64{roundLength - 1, roundLength - 1}, []int64{n, hits}, "who is not let in does not count")
+	require.Equal(t, []int64{roundLength - 1, roundLength - 1}, []int64{n, hits}, "a rejected reader must not be counted")
 
 	g.UnlockOpen()
 	first := g.TryRLock()
 	for range 3 * roundLength / 2 {
 		r := g.TryRLock()
-		require.NotNil(t, r, "it is not alone")
+		require.NotNil(t, r, "the gate must stay open while readers overlap")
 		r.RUnlock(&g, 1, 0)
 	}
 	first.RUnlock(&g, 1, 0)
 	for range roundLength/2 - 2 {
 		g.TryRLock().RUnlock(&g, 1, 0)
 	}
-	require.NotNil(t, g.TryRLock(), "half of the round were not")
+	require.NotNil(t, g.TryRLock(), "the gate must stay open if readers overlapped for half of the round")
 	first.count.Store(maxArrivals<<activeBits - arrival + 1)
 	first.overlaps.Store(minOverlaps)
-	require.Nil(t, g.TryRLock(), "no more can be counted")
+	require.Nil(t, g.TryRLock(), "TryRLock must fail when the arrival counter is full")
 }
 
 // TestHitsAreCountedOnce checks the totals for readers that make different numbers of lookups.
@@ -197,13 +197,13 @@ func TestRLockSlowOpensGateForWaiters(t *testing.T) {
 	g.Lock()
 	in := wait(1)
 	g.Unlock()
-	require.Nil(t, <-in, "nobody is behind, so it has the stripe alone")
+	require.Nil(t, <-in, "a single waiter must get the exclusive lock")
 
 	in = wait(2)
 	g.Unlock()
 	a, b := <-in, <-in
 	require.NotNil(t, a)
-	require.Same(t, a, b, "the second does not shut the gate")
+	require.Same(t, a, b, "the second waiter must share the gate with the first")
 	require.Same(t, a, g.TryRLock())
 	require.EqualValues(t, 3, a.count.Load()&activeMask)
 	for range 3 {
@@ -213,9 +213,9 @@ func TestRLockSlowOpensGateForWaiters(t *testing.T) {
 	j.RecordReaders(0)
 	in = wait(2)
 	g.Unlock()
-	require.Nil(t, <-in, "few came in, so it has the stripe alone")
+	require.Nil(t, <-in, "a waiter must get the exclusive lock if the last opening had few readers")
 	g.Unlock()
-	require.Nil(t, <-in, "and nobody is behind the other")
+	require.Nil(t, <-in, "the last waiter must get the exclusive lock")
 }
 
 // TestFrequentWaitsOpenGate checks that two readers open the gate if they contend often, but not if they contend
