@@ -124,7 +124,7 @@ func TestEverySecondBoundsUnsyncedWrites(t *testing.T) {
 		}
 		require.Greater(t, len(wrote), 1000)
 		time.Sleep(time.Second)
-		require.EqualValues(t, len(wrote), e.log.syncedTo(), "an idle store is durable")
+		require.EqualValues(t, len(wrote), e.log.syncedTo(), "all writes must be synced after an idle second")
 	})
 }
 
@@ -195,7 +195,7 @@ func TestLogFailureRejectsWrites(t *testing.T) {
 			require.ErrorIs(t, told, errDisk)
 			found, err := e.get(t.Context(), "k")
 			require.NoError(t, err)
-			require.True(t, found, "the change stands")
+			require.True(t, found, "the write must stay applied although logging it failed")
 			err = e.put(t.Context(), "later")
 			require.ErrorIs(t, err, engine.ErrDisk)
 			require.ErrorIs(t, err, errDisk)

@@ -189,7 +189,7 @@ func TestRulesTakeSnapshots(t *testing.T) {
 		require.Zero(t, saves())
 		require.NoError(t, e.put(t.Context(), "k"))
 		time.Sleep(2 * time.Second)
-		require.EqualValues(t, 1, saves(), "the last one is more than an hour ago")
+		require.EqualValues(t, 1, saves(), "the first change must trigger a snapshot if the last one is over an hour old")
 		require.NoError(t, e.put(t.Context(), "k"))
 		time.Sleep(59 * time.Minute)
 		require.EqualValues(t, 1, saves())
@@ -207,7 +207,7 @@ func TestRulesTakeSnapshots(t *testing.T) {
 		again := openManaged(t, o)
 		found, err := again.get(t.Context(), "at the end")
 		require.NoError(t, err)
-		require.True(t, found, "Close saves")
+		require.True(t, found, "Close must save a snapshot")
 		again.close(t)
 	})
 }

@@ -86,7 +86,7 @@ func TestEverySecondWritesFirst(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		require.Zero(t, done, "nobody has an answer")
+		require.Zero(t, done, "no write may return before its record is written to the log")
 		require.True(t, e.j.MustWait(engine.CommitPoint{Position: 1}))
 		close(g.open)
 		all.Wait()
@@ -110,7 +110,7 @@ func TestTailBufferedWritesDoNotWait(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 		}
 		require.False(t, q.wrote(1))
-		require.Equal(t, 1, q.turns, "one batch is on its way")
+		require.Equal(t, 1, q.turns, "expected exactly one batch in flight")
 		close(g.open)
 		time.Sleep(time.Second)
 		require.EqualValues(t, 10, q.syncedTo())
@@ -174,7 +174,7 @@ func TestWritesContinueDuringSync(t *testing.T) {
 		late := false
 		go func() { late = e.put(t.Context(), "k") == nil }()
 		synctest.Wait()
-		require.False(t, late, "a second is over")
+		require.False(t, late, "a write must block once the sync is more than a second overdue")
 		close(g.open)
 		synctest.Wait()
 		require.True(t, late)
@@ -204,7 +204,7 @@ func TestBackgroundSyncErrorRejectsWrites(t *testing.T) {
 		require.NoError(t, e.put(t.Context(), "k"))
 		time.Sleep(time.Second)
 		require.ErrorIs(t, told.Load().(error), errDisk)
-		require.True(t, failed, "the log was asked again, so that it knows")
+		require.True(t, failed, "a failed background sync must be followed by a Sync of the log")
 		require.ErrorIs(t, e.put(t.Context(), "k"), engine.ErrDisk)
 		e.j.onSnapshot(e.Position())
 		require.NoError(t, repairJournal(e.j, e.Position()))

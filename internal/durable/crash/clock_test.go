@@ -73,7 +73,7 @@ func TestSaveRulesWithClockJumps(t *testing.T) {
 			clock.by.Add(-int64(time.Hour))
 			require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
 			sleep(2 * time.Minute)
-			require.Zero(t, w.store.manager.Status().Changes, "all is saved")
+			require.Zero(t, w.store.manager.Status().Changes, "all changes must be saved although the clock jumped back")
 		}
 		w.on(vfs.Fail(errDisk, vfs.OpCreate))
 		require.NoError(t, w.write(t.Context(), change(rng.Uint64())))
@@ -101,7 +101,7 @@ func TestExpiryWithClockJumps(t *testing.T) {
 			tx.Commit()
 			clock.by.Add(int64(time.Hour))
 			sleep(2 * time.Minute)
-			require.Zero(t, s.Len(0), "it has expired")
+			require.Zero(t, s.Len(0), "the key must expire after the clock jumps forward")
 			clock.by.Add(-2 * int64(time.Hour))
 			digest, position := digestOf(t, s.Engine), s.Position()
 			require.NoError(t, s.close())

@@ -84,7 +84,7 @@ func (w *simulation) killed(m crashPoint) crashPoint {
 // continues to use the store and checks a power cut at each call during and after the recovery.
 func (w *simulation) checkRecovery(m crashPoint, left *vfs.Mem, deep bool, rng *rand.Rand) {
 	w.t.Helper()
-	w.t.Logf("at call %v, with %d acknowledged, %d of them for good", m.call, len(m.acks), m.floor) // shown on failure
+	w.t.Logf("at call %v, with %d writes acknowledged, %d of them durable", m.call, len(m.acks), m.floor) // shown on failure
 	c := &simulation{t: w.t, o: w.o, lockAll: w.lockAll, past: w.past.withFloor(m.floor), points: new(crashPoints)}
 	c.use(left)
 	if deep {
@@ -146,8 +146,9 @@ func (w *simulation) checkLossWindow(m crashPoint, found int64) {
 		}
 		last = a.at
 	}
-	require.LessOrEqual(w.t, last.Sub(first), time.Second, "what is lost was acknowledged within a second")
+	require.LessOrEqual(w.t, last.Sub(first), time.Second, "the lost writes must span at most one second")
 	if w.fastDisk && !first.IsZero() {
-		require.LessOrEqual(w.t, m.now.Sub(first), time.Second, "and not more than a second ago")
+		require.LessOrEqual(w.t, m.now.Sub(first), time.Second,
+			"no lost write may be more than one second older than the crash")
 	}
 }

@@ -112,7 +112,7 @@ func TestNewerVersionIsNotCorruption(t *testing.T) {
 			_, err := store.Open(dir, store.Options{Durability: store.Durability{Repair: repair}})
 			require.ErrorIs(t, err, persist.ErrVersion, prefix)
 			require.NotErrorIs(t, err, persist.ErrCorrupt)
-			require.ErrorContains(t, err, prefix, "it says which file")
+			require.ErrorContains(t, err, prefix, "the error must name the file")
 			require.Equal(t, had, filesOf(t, dir))
 		}
 	}

@@ -138,18 +138,18 @@ func (w *simulation) writeWithFaults(rng *rand.Rand) {
 	err := w.write(w.t.Context(), change(rng.Uint64()))
 	w.requireInjected(err)
 	_, rerr := w.read(w.t.Context(), key("string", 1))
-	require.NoError(w.t, rerr, "reads go on")
+	require.NoError(w.t, rerr, "reads must succeed despite disk errors")
 	switch {
 	case err == nil:
 		require.Equal(w.t, had+1, w.store.Position())
 	case errors.Is(err, durable.ErrNotDurable):
-		require.Equal(w.t, had+1, w.store.Position(), "the change stands")
+		require.Equal(w.t, had+1, w.store.Position(), "a write that returns ErrNotDurable must stay applied")
 		err = w.write(w.t.Context(), change(rng.Uint64()))
-		require.ErrorIs(w.t, err, durable.ErrDisk, "and the next one is refused")
+		require.ErrorIs(w.t, err, durable.ErrDisk, "the write after ErrNotDurable must be refused")
 		require.Equal(w.t, had+1, w.store.Position())
 	default:
 		require.ErrorIs(w.t, err, durable.ErrDisk)
-		require.Equal(w.t, had, w.store.Position(), "it has changed nothing")
+		require.Equal(w.t, had, w.store.Position(), "a write that returns ErrDisk must have no effect")
 	}
 }
 
@@ -164,7 +164,8 @@ func (w *simulation) checkSelfRecovery(rng *rand.Rand) {
 	sleep(15 * time.Second)
 	require.NoError(w.t, w.store.DiskError())
 	require.NoError(w.t, w.store.manager.Status().LogErr)
-	require.Equal(w.t, w.store.Position(), w.store.manager.Status().Durable, "what stood in memory is durable")
+	require.Equal(w.t, w.store.Position(), w.store.manager.Status().Durable,
+		"all applied writes must be durable once the disk recovers")
 	require.NoError(w.t, w.write(w.t.Context(), change(rng.Uint64())))
 	p := w.store.Position()
 	require.Equal(w.t, w.past.digest(w.t, p), digestOf(w.t, w.store.Engine))

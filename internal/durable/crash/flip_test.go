@@ -39,7 +39,7 @@ func TestEveryFlippedBit(t *testing.T) {
 			}
 		}
 	}
-	require.Positive(t, torn, "the last record looks like a torn tail")
+	require.Positive(t, torn, "expected some flips in the last record to be treated as a torn tail")
 	require.NoError(t, w.store.close())
 	w.past.close()
 }
@@ -56,12 +56,12 @@ func (w *simulation) flip(d *vfs.Mem, name string, content []byte, bit int, last
 		var damage *persist.CorruptionError
 		require.ErrorAs(w.t, err, &damage, "bit %d of %s", bit, name)
 		require.Equal(w.t, name, damage.File)
-		require.LessOrEqual(w.t, damage.Offset, int64(bit/8), "it is known no later")
+		require.LessOrEqual(w.t, damage.Offset, int64(bit/8), "the reported offset must not be after the flipped bit")
 		return 0
 	}
 	found := s.manager.Found().Log
-	require.Positive(w.t, found.Torn, "bit %d of %s was not seen", bit, name)
-	require.Equal(w.t, last, found.Lost, "only the last record can be torn")
+	require.Positive(w.t, found.Torn, "the flip of bit %d of %s was not detected", bit, name)
+	require.Equal(w.t, last, found.Lost, "only the last record may be dropped as torn")
 	require.Equal(w.t, last-1, s.Position())
 	w.check(s, last-1)
 	require.NoError(w.t, s.close())

@@ -68,9 +68,9 @@ func (h *history) digest(t testing.TB, position int64) string {
 	}
 	for next := int64(len(h.digests)); next <= position; next++ {
 		c, ok := h.changes[next]
-		require.True(t, ok, "no change was noted at position %d", next)
+		require.True(t, ok, "no change was recorded at position %d", next)
 		apply(t, h.model, c)
-		require.Equal(t, next, h.model.Position(), "a change is one position")
+		require.Equal(t, next, h.model.Position(), "each change must advance the position by one")
 		h.digests = append(h.digests, digestOf(t, h.model))
 	}
 	return h.digests[position]

@@ -39,9 +39,9 @@ func TestKilledProcesses(t *testing.T) {
 				v.round(fmt.Sprintf("kill %d", i))
 			}
 			v.verify("in the end")
-			require.Positive(t, v.acked, "there was load")
-			require.Positive(t, v.kept(), "and some of it was written")
-			t.Logf("%d transactions were acknowledged, %d kept", v.acked, v.kept())
+			require.Positive(t, v.acked, "expected some acknowledged transactions")
+			require.Positive(t, v.kept(), "expected some transactions to be recovered")
+			t.Logf("%d transactions were acknowledged, %d recovered", v.acked, v.kept())
 		})
 	}
 }
@@ -100,7 +100,7 @@ func (v *victims) listen(out io.Reader, most int, kill func() error, acks chan<-
 	for lines.Scan() {
 		var a killAck
 		if n, err := fmt.Sscanf(lines.Text(), "%d %d", &a.writer, &a.n); n != 2 || err != nil {
-			v.t.Errorf("a process says %q", lines.Text())
+			v.t.Errorf("unexpected output from a child process: %q", lines.Text())
 		}
 		if got = append(got, a); len(got) == most {
 			_ = kill() // it may have exited already
@@ -117,14 +117,15 @@ func (v *victims) verify(name string) {
 	total := 0
 	for w := range v.found {
 		n := transactionsOf(v.t, s, w, name)
-		require.GreaterOrEqual(v.t, n, v.found[w], "%s: what was there before is", name)
+		require.GreaterOrEqual(v.t, n, v.found[w], "%s: previously recovered transactions must still exist", name)
 		v.found[w] = n
 		total += n
 	}
-	require.EqualValues(v.t, total, s.Position(), "%s: each transaction is one position", name)
-	require.Zero(v.t, sumOfAccounts(v.t, s), "%s: no transaction is there in part", name)
+	require.EqualValues(v.t, total, s.Position(), "%s: each transaction must advance the position by one", name)
+	require.Zero(v.t, sumOfAccounts(v.t, s), "%s: no transaction may be partially applied", name)
 	for _, a := range v.acks {
-		require.LessOrEqual(v.t, a.n, v.found[a.writer], "%s: a transaction of writer %d is missing", name, a.writer)
+		require.LessOrEqual(v.t, a.n, v.found[a.writer],
+			"%s: an acknowledged transaction of writer %d is missing", name, a.writer)
 	}
 	v.acks = nil
 	require.NoError(v.t, s.Close())

@@ -47,7 +47,7 @@ var long = flag.Bool("long", false, "run the tests with random numbers with 50 t
 func TestMain(m *testing.M) {
 	if os.Getenv(victimDir) != "" {
 		if err := runVictim(); err != nil {
-			fmt.Fprintln(os.Stderr, "a process that was to be killed ends:", err)
+			fmt.Fprintln(os.Stderr, "the child process exited before it was killed:", err)
 			os.Exit(2) // see testenv.Killed
 		}
 		return

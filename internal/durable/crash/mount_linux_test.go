@@ -49,7 +49,7 @@ func TestAFullDisk(t *testing.T) {
 			acked := fillUp(t, s)
 			require.Positive(t, acked)
 			v, _, err := numbered(s, 0).Get(t.Context())
-			require.NoError(t, err, "reads go on")
+			require.NoError(t, err, "reads must succeed on a full disk")
 			require.NotEmpty(t, v)
 
 			for _, f := range fill {

@@ -112,7 +112,8 @@ func TestRestoreWithDiskErrors(t *testing.T) {
 			sleep(time.Minute)
 			require.NoError(t, w.store.Admit(t.Context()))
 			require.Equal(t, want, digestOf(t, w.store.Engine))
-			require.Equal(t, want, w.recoveredDigest(w.disk.Clone().Crash(rng)), "it is durable, by itself")
+			require.Equal(t, want, w.recoveredDigest(w.disk.Clone().Crash(rng)),
+				"the store must become durable by itself once the disk recovers")
 			require.NoError(t, w.store.close())
 			require.Equal(t, want, w.recoveredDigest(w.disk))
 		}
@@ -148,7 +149,8 @@ func TestKillDuringRestoreWithTailBuffer(t *testing.T) {
 			sleep(time.Minute)
 			require.NoError(t, w.store.Admit(t.Context()))
 			now := digestOf(t, w.store.Engine)
-			require.Equal(t, now, w.recoveredDigest(copyOf(t, dir)), "it is durable, by itself")
+			require.Equal(t, now, w.recoveredDigest(copyOf(t, dir)),
+				"the store must become durable by itself once the disk recovers")
 			require.NoError(t, w.store.close())
 		}
 		require.Positive(t, found[false])
@@ -163,7 +165,7 @@ func newTailBufferSimulation(t *testing.T) (w *simulation, dir string) {
 	require.NoError(t, err)
 	m, ok := d.(vfs.Mapper)
 	if !ok {
-		t.Skip("this system maps no files")
+		t.Skip("this system does not support memory-mapped files")
 	}
 	w = newSimulation(t, durable.Options{Policy: durable.EverySecond})
 	w.faults = vfs.NewFaults(d)

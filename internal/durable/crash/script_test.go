@@ -38,14 +38,15 @@ func TestKilledScripts(t *testing.T) {
 		ran = 0
 		for c := range clientsOfAVictim {
 			n := valueOf(t, clientCounter(s, c))
-			require.GreaterOrEqual(t, n, told[c], "%s: client %d", name, c)
-			require.Equal(t, -n, valueOf(t, types.NewCounter(s, fmt.Sprint("behind client", c))), "%s: client %d", name, c)
+			require.GreaterOrEqual(t, n, told[c], "%s: client %d must not lose an acknowledged script", name, c)
+			require.Equal(t, -n, valueOf(t, types.NewCounter(s, fmt.Sprint("behind client", c))),
+				"%s: the scripts of client %d must be atomic", name, c)
 			ran += n
 		}
 		require.Equal(t, ran, valueOf(t, types.NewCounter(s, "all")), name)
 		require.NoError(t, s.Close())
 	}
-	require.Positive(t, ran, "there was load")
+	require.Positive(t, ran, "expected some scripts to have run")
 	t.Logf("%d scripts", ran)
 }
 
@@ -55,7 +56,7 @@ func count(t *testing.T, conn net.Conn, client int, acked func()) (last int64) {
 	defer c.Close()
 	// On a busy machine a script can exceed the default threshold, and the other clients would get BUSY errors.
 	if v, err := c.Do("CONFIG", "SET", "busy-reply-threshold", "3600000"); err == nil && v.String() != "+OK" {
-		t.Errorf("the reply to CONFIG SET is %s", v)
+		t.Errorf("CONFIG SET returned %s, want +OK", v)
 	}
 	for {
 		v, err := c.Do("EVAL", counting, "1", fmt.Sprint("client", client))
@@ -63,7 +64,7 @@ func count(t *testing.T, conn net.Conn, client int, acked func()) (last int64) {
 			return last
 		}
 		if _, err := fmt.Sscanf(v.String(), ":%d", &last); err != nil {
-			t.Errorf("a reply is %s", v)
+			t.Errorf("got the reply %s, want an integer", v)
 			return last
 		}
 		acked()

@@ -59,16 +59,16 @@ func TestKilledServers(t *testing.T) {
 				for c := range clientsOfAVictim {
 					n, _, err := clientCounter(s, c).Get(t.Context())
 					require.NoError(t, err)
-					require.GreaterOrEqual(t, n, r.acked[c].Load(), "%s: client %d", name, c)
-					require.LessOrEqual(t, n, r.sent[c].Load(), "%s: client %d", name, c)
+					require.GreaterOrEqual(t, n, r.acked[c].Load(), "%s: client %d must not lose an acknowledged write", name, c)
+					require.LessOrEqual(t, n, r.sent[c].Load(), "%s: client %d must not have more writes than were sent", name, c)
 					told, sent = told+int(r.acked[c].Load()), sent+1
 					_, err = types.NewCounter(s, fmt.Sprint("client", c)).Add(t.Context(), -n)
 					require.NoError(t, err)
 				}
 				require.NoError(t, s.Close())
 			}
-			require.Positive(t, told, "there was load")
-			t.Logf("%d increments of %d clients were told of", told, sent)
+			require.Positive(t, told, "expected some acknowledged increments")
+			t.Logf("%d increments of %d clients were acknowledged", told, sent)
 		})
 	}
 }
@@ -128,7 +128,7 @@ func (r *clientState) use(t *testing.T, conn net.Conn, c int, rng *rand.Rand, ac
 				return
 			}
 			if _, err := fmt.Sscanf(line, ":%d\r\n", &shown); err != nil {
-				t.Errorf("a reply is %q", line)
+				t.Errorf("got the reply %q, want an integer", line)
 				return
 			}
 			if i == n {

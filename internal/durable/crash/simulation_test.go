@@ -104,9 +104,10 @@ func (w *simulation) open() {
 func (w *simulation) check(s *managedStore, floor int64) {
 	w.t.Helper()
 	p := s.Position()
-	require.GreaterOrEqual(w.t, p, floor, "what was acknowledged is there: %v", w.past)
-	require.LessOrEqual(w.t, p, w.past.last(), "nothing is there that nobody did")
-	require.Equal(w.t, w.past.digest(w.t, p), digestOf(w.t, s.Engine), "position %d is what it was", p)
+	require.GreaterOrEqual(w.t, p, floor, "acknowledged writes must be recovered: %v", w.past)
+	require.LessOrEqual(w.t, p, w.past.last(), "the recovered position must not be after the last write")
+	require.Equal(w.t, w.past.digest(w.t, p), digestOf(w.t, s.Engine),
+		"the recovered data must match the model at position %d", p)
 }
 
 // write commits the change c and records it, and its acknowledgment, in the history.

@@ -22,7 +22,7 @@ func (w *simulation) switchLog(off func()) error {
 	off()
 	if err := w.store.manager.SetLog(w.t.Context(), true); err != nil {
 		if w.store.manager.LogOn() {
-			w.t.Error("it is on, and SetLog says that it is not: ", err)
+			w.t.Error("the log is on although SetLog failed: ", err)
 		}
 		return err
 	}
