@@ -251,7 +251,8 @@ func TestACLChecksEveryKeyOfACommand(t *testing.T) {
 				continue
 			}
 			checked++
-			assert.True(t, slices.ContainsFunc(call.Keys, func(x acl.Key) bool { return line[x.At] == string(k.B) }), "%.30q of %.30q", k.B, line)
+			assert.True(t, slices.ContainsFunc(call.Keys, func(x acl.Key) bool { return line[x.At] == string(k.B) }),
+				"the ACL check misses the key %.30q of %.30q", k.B, line)
 		}
 	}
 	require.Greater(t, checked, 1000)

@@ -17,8 +17,8 @@ import (
 var docsDeviations = map[string]string{
 	"zrank":                   "7.2 has WITHSCORE",
 	"zrevrank":                "7.2 has WITHSCORE",
-	"bitop":                   "7.2 tells of the operations",
-	"pfmerge":                 "7.2 tells that there may be no source",
+	"bitop":                   "7.2 documents the operations",
+	"pfmerge":                 "7.2 documents that the source is optional",
 	"hscan":                   "NOVALUES is an option of 7.4",
 	"set":                     "8.4 has comparisons",
 	"xadd":                    "8.2 and 8.6 have more options",
@@ -29,20 +29,20 @@ var docsDeviations = map[string]string{
 	"zunionstore":             "8.8 has AGGREGATE COUNT",
 	"zinterstore":             "8.8 has AGGREGATE COUNT",
 	"zscan":                   "NOSCORES is an option of Valkey",
-	"command|getkeys":         "7.2 tells of the command in question",
-	"command|getkeysandflags": "7.2 tells of the command in question",
-	"quit":                    "what it takes and does not look at is told",
+	"command|getkeys":         "7.2 documents the command argument",
+	"command|getkeysandflags": "7.2 documents the command argument",
+	"quit":                    "the ignored arguments are documented",
 	"debug":                   "there is one row for all subcommands",
-	"client|kill":             "its filters are told as one",
-	"client|list":             "a type of clients is told as a word",
-	"replicaof":               "NO ONE is told as a host and a port",
-	"slaveof":                 "NO ONE is told as a host and a port",
-	"failover":                "FORCE is told beside TO, as it may stand anywhere",
+	"client|kill":             "the filters are documented as one argument",
+	"client|list":             "the client type is documented as a string",
+	"replicaof":               "NO ONE is documented as a host and a port",
+	"slaveof":                 "NO ONE is documented as a host and a port",
+	"failover":                "FORCE is documented outside TO, since it may appear anywhere",
 	"migrate":                 "7.0 marks AUTH and AUTH2 as optional within their group",
 	"georadius":               "7.2 makes STORE and STOREDIST alternatives",
 	"georadiusbymember":       "7.2 makes STORE and STOREDIST alternatives",
 	"module|loadex":           "it is refused, so its options are not parsed",
-	"config|get":              "a block of one word is told as the word",
+	"config|get":              "a block of one token is documented as that token",
 }
 
 // TestArgumentsEqualOracle checks that the arguments in COMMAND DOCS match a real server in type, token,
@@ -64,7 +64,7 @@ func TestArgumentsEqualOracle(t *testing.T) {
 			want = oracleTree(args)
 		}
 		if docsDeviations[name] != "" {
-			assert.NotEqual(t, want, tree(n.Spec.Arguments), "%s: not told otherwise any more", name)
+			assert.NotEqual(t, want, tree(n.Spec.Arguments), "%s now matches Redis; remove it from docsDeviations", name)
 			continue
 		}
 		assert.Equal(t, want, tree(n.Spec.Arguments), name)

@@ -25,8 +25,8 @@ func newTable() *command.Table {
 // since72 maps the commands whose metadata differs from Redis 7.0.15 to the change in 7.2. They are compared with
 // Redis 8.0 instead.
 var since72 = map[string]string{
-	"command|getkeys":         "a command without arguments is taken",
-	"command|getkeysandflags": "a command without arguments is taken",
+	"command|getkeys":         "a command without arguments is accepted",
+	"command|getkeysandflags": "a command without arguments is accepted",
 	"blpop":                   "scripts may call the blocking pops",
 	"brpop":                   "scripts may call the blocking pops",
 	"brpoplpush":              "scripts may call the blocking pops",
@@ -37,8 +37,8 @@ var since72 = map[string]string{
 	"zrank":                   "WITHSCORE",
 	"zrevrank":                "WITHSCORE",
 	"msetnx":                  "no tips",
-	"randomkey":               "a tip more",
-	"scan":                    "a tip more",
+	"randomkey":               "one more tip",
+	"scan":                    "one more tip",
 	"client|setname":          "tips",
 	"config|resetstat":        "tips",
 	"config|rewrite":          "tips",
@@ -78,16 +78,18 @@ func TestCommandInfoMatchesRedis(t *testing.T) {
 				want, known := told[m.Name]
 				switch newer := name == "8.0"; {
 				case !newer && since72[m.Name] != "", newer && before80[m.Name] != "":
-					assert.NotEqual(t, want, defFacts(t, n), "%s: no different any more", m.Name)
+					assert.NotEqual(t, want, defFacts(t, n),
+						"%s now matches this version of Redis; remove it from since72 or before80", m.Name)
 				case known && (!newer || since72[m.Name] != "" || m.Since >= "7.2"):
 					assert.Equal(t, want, defFacts(t, n), m.Name)
 				case newer && m.Since < "8.1" && m.Name != "client|capa" && m.Group != "json" && m.Group != "bf": // it has no modules
-					assert.True(t, known, "%s is no command of Redis", m.Name)
+					assert.True(t, known, "%s is not a Redis command", m.Name)
 				}
 			}
 			for name := range told {
 				parent, _, _ := strings.Cut(name, "|")
-				assert.True(t, table.Find(name) != nil || isUnimplemented(parent), "%s has no row", name)
+				assert.True(t, table.Find(name) != nil || isUnimplemented(parent),
+					"%s is missing from the command table", name)
 			}
 		})
 	}
@@ -127,7 +129,7 @@ func TestUnimplementedListIsCurrent(t *testing.T) {
 	table := newTable()
 	for _, names := range unimplemented {
 		for name := range strings.FieldsSeq(names) {
-			assert.Nil(t, table.Find(name), "%s is built", name)
+			assert.Nil(t, table.Find(name), "%s is implemented; remove it from unimplemented", name)
 		}
 	}
 }
@@ -206,7 +208,7 @@ type listedCommand struct{ group, name, since, arity, flags, acl, keys string }
 func readList(t *testing.T) []listedCommand {
 	f, err := os.Open("../../../shared/redis-commands.tsv")
 	if err != nil {
-		t.Skip("the list of Redis's commands is not here: ", err)
+		t.Skip("cannot open the list of Redis commands: ", err)
 	}
 	defer func() { require.NoError(t, f.Close()) }()
 	var list []listedCommand
@@ -230,7 +232,7 @@ func TestCommandInfoMatchesList(t *testing.T) {
 			continue
 		}
 		n := table.Find(l.name)
-		if !assert.NotNil(t, n, "%s has no row", l.name) {
+		if !assert.NotNil(t, n, "%s is missing from the command table", l.name) {
 			continue
 		}
 		m := n.Meta()

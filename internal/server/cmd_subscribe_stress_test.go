@@ -93,7 +93,7 @@ func TestStalledSubscribersAreIsolated(t *testing.T) {
 		}
 	}
 	a.all.Wait()
-	require.Less(t, most, int64(limit+500<<10), "the limit, and what is sent at once")
+	require.Less(t, most, int64(limit+500<<10), "a client's output buffer must not exceed the limit by more than one batch")
 	until(t, func() bool { return s.connected() == 1+readers })
 	require.Equal(t, fmt.Sprintf(`["a" :%d]`, readers), w.ask("PUBSUB NUMSUB a"))
 }

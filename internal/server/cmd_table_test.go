@@ -59,7 +59,7 @@ func TestScriptsCoverEveryCommand(t *testing.T) {
 		}
 	}
 	for _, n := range newTable().All() {
-		assert.True(t, called[n.Meta().Name], "%s is in no script", n.Meta().Name)
+		assert.True(t, called[n.Meta().Name], "no test script calls %s", n.Meta().Name)
 	}
 }
 
@@ -77,8 +77,8 @@ func TestSessionDecodeEncodeDecode(t *testing.T) {
 			continue
 		}
 		again := command.Encode(new(arg.Walker), first)
-		require.NoError(t, second.Decode(new(arg.Walker), again, 0), "%q became %q", line, again)
-		require.Equal(t, first, second, "%q became %q", line, again)
+		require.NoError(t, second.Decode(new(arg.Walker), again, 0), "%q was re-encoded as %q", line, again)
+		require.Equal(t, first, second, "%q was re-encoded as %q", line, again)
 		decoded++
 	}
 	require.NotZero(t, decoded)

@@ -105,7 +105,7 @@ func (c *cachingClient) check(k int) {
 	if ok && x.version >= 0 {
 		require.GreaterOrEqual(c.t, x.version, done, "key %d, %s", k, c.name)
 	} else if ok {
-		require.GreaterOrEqual(c.t, x.begun, done, "key %d is there again, %s", k, c.name)
+		require.GreaterOrEqual(c.t, x.begun, done, "stale cache entry: key %d was recreated, %s", k, c.name)
 	}
 }
 
@@ -230,7 +230,7 @@ func TestCachesAreNeverStale(t *testing.T) {
 // receives an invalidation without sending another command.
 func TestConcurrentWriteInvalidatesRead(t *testing.T) {
 	if runtime.GOMAXPROCS(0) < 2 {
-		t.Skip("nothing happens at once on one processor")
+		t.Skip("needs at least two processors")
 	}
 	s, addr := start(t, Options{})
 	c := dial3(t, addr, "")
@@ -257,14 +257,15 @@ func TestConcurrentWriteInvalidatesRead(t *testing.T) {
 	}
 	old, fresh := 0, 0
 	for n := 1; min(old, fresh) < enough; n++ {
-		require.Less(t, n, most, "%d old values and %d new ones are no test", old, fresh)
+		require.Less(t, n, most,
+			"the reads did not race with the writes often enough: %d old values, %d new ones", old, fresh)
 		c.send(gets.String())
 		begin <- n
 		<-done
 		untold := map[string]bool{}
 		for at := 0; at < keys || len(untold) > 0; {
 			v, err := oracle.ReadValue(c.r)
-			require.NoError(t, err, "%v were not invalidated", untold)
+			require.NoError(t, err, "the keys %v were not invalidated", untold)
 			if v.Kind == '>' {
 				delete(untold, v.Elems[1].Elems[0].Text)
 				continue

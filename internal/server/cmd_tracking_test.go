@@ -193,7 +193,7 @@ func TestSwapDBInvalidatesEverything(t *testing.T) {
 	require.Equal(t, `>["invalidate" nil]`, c.read())
 	require.Equal(t, `>["invalidate" nil]`, b.read())
 	w.do("SET k v", "+OK\r\n")
-	require.Equal(t, "+PONG", c.ask("PING"), "k was forgotten")
+	require.Equal(t, "+PONG", c.ask("PING"), "expected no invalidation: SWAPDB must clear the tracked keys")
 }
 
 // TestNoLoopInvalidatesExpiredKeys checks a deviation from Redis: a NOLOOP client is notified even if its own read
@@ -241,7 +241,7 @@ func TestTrackingNeedsToBeLoggedIn(t *testing.T) {
 	c.do("CLIENT TRACKING ON", "+OK\r\n")
 	c.do("GET k", "_\r\n")
 	c.do("AUTH secret", "+OK\r\n")
-	require.Contains(t, c.ask("CLIENT TRACKINGINFO"), `"on"`, "AUTH changes nothing")
+	require.Contains(t, c.ask("CLIENT TRACKINGINFO"), `"on"`, "AUTH must not turn tracking off")
 	require.Equal(t, "+RESET", c.ask("RESET"))
 	require.Contains(t, c.ask("CLIENT TRACKINGINFO"), "-NOAUTH")
 }

@@ -119,7 +119,7 @@ func TestEveryCommandWhileAnUpdateIsOpen(t *testing.T) {
 				return !slices.ContainsFunc(callers, func(c *caller) bool { return c.conn.cmd.Load() == int32(s.pingID)+1 })
 			})
 			for _, c := range callers {
-				assert.False(t, c.writes && c.answered(), "%s does not wait", c.name)
+				assert.False(t, c.writes && c.answered(), "%s must wait for the open Update", c.name)
 			}
 			then()
 		}), end)

@@ -54,7 +54,7 @@ func (e *repeatingConn) SetWriteDeadline(time.Time) error { return nil }
 // reply.
 func TestWireAllocatesNothing(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("the checked build allocates")
+		t.Skip("the invariants tag adds allocations")
 	}
 	for _, c := range []struct{ command, reply string }{
 		{wireCommand("SET", "key", "some value"), "+OK\r\n"},

@@ -35,5 +35,6 @@ func TestMaxClientsRespectsFileLimit(t *testing.T) {
 
 	few.Cur = 10
 	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &few))
-	require.Equal(t, 1, New(s.eng, nil, Options{}).MaxClients(), "nobody could say what is wrong to none")
+	require.Equal(t, 1, New(s.eng, nil, Options{}).MaxClients(),
+		"MaxClients must be at least 1, so that a client can diagnose the problem")
 }

@@ -51,10 +51,10 @@ func TestHookAnswersInsteadOfTheCommand(t *testing.T) {
 	const moved = "MOVED 1 127.0.0.1:1"
 	for _, c := range []struct{ name, answered, verdict, lines, replies string }{
 		{"a plain command", "SET k v", busy, "SET k v|GET k", "-" + busy + "|$-1"},
-		{"a queued command spoils the transaction", "SET k v", busy, "MULTI|SET k v|EXEC|GET k", "+OK|-" + busy + "|-EXECABORT Transaction discarded because of previous errors.|$-1"},
+		{"a refused queued command aborts the transaction", "SET k v", busy, "MULTI|SET k v|EXEC|GET k", "+OK|-" + busy + "|-EXECABORT Transaction discarded because of previous errors.|$-1"},
 		{"EXEC says why it aborts", "EXEC", busy, "MULTI|SET k v|EXEC|GET k|DISCARD", "+OK|+QUEUED|-EXECABORT Transaction discarded because of: " + busy + "|$-1|-ERR DISCARD without MULTI"},
 		{"EXEC is sent to another node", "EXEC", moved, "MULTI|SET k v|EXEC|GET k", "+OK|+QUEUED|-" + moved + "|$-1"},
-		{"the server's own refusal stands", "SET k", busy, "SET k", "-ERR wrong number of arguments for 'set' command"},
+		{"the server's own error takes precedence", "SET k", busy, "SET k", "-ERR wrong number of arguments for 'set' command"},
 		{"an error without a code", "PING", "no", "PING", "-no "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -121,7 +121,7 @@ func TestHookDelaysOnTheEnginesClock(t *testing.T) {
 	require.Equal(t, time.Hour, clock.wait(t))
 	pong := make([]byte, 7)
 	_, err = client.Read(pong)
-	require.NoError(t, err, "what was answered before is sent")
+	require.NoError(t, err, "earlier replies must be sent before the delay")
 	require.Equal(t, "+PONG\r\n", string(pong))
 	require.NoError(t, client.Close())
 	require.Zero(t, e.Len(0))
@@ -144,7 +144,7 @@ func TestCloseEndsADelay(t *testing.T) {
 	case err := <-closed:
 		require.NoError(t, err)
 	case <-time.After(testTimeout):
-		require.Fail(t, "the server does not close")
+		require.Fail(t, "Close did not return")
 	}
 	require.Zero(t, e.Len(0))
 	e.Close()
@@ -173,7 +173,7 @@ func (c *manualClock) wait(t *testing.T) time.Duration {
 	case d := <-c.armed:
 		return d
 	case <-time.After(testTimeout):
-		require.Fail(t, "no timer is set")
+		require.Fail(t, "timed out waiting for a timer to be set")
 		return 0
 	}
 }
@@ -201,7 +201,7 @@ func TestHookReceivesClientAndCommand(t *testing.T) {
 	p := dial(t, addr)
 	p.do("client SetName worker", "+OK\r\n")
 	require.Equal(t, "client|setname", j.last().Name)
-	require.Empty(t, j.last().ClientName, "it has none yet")
+	require.Empty(t, j.last().ClientName, "the client must have no name before SETNAME runs")
 	p.do("SELECT 3", "+OK\r\n")
 	p.do("SINTERCARD 2 a b", ":0\r\n")
 	c := j.last()
@@ -216,7 +216,7 @@ func TestHookReceivesClientAndCommand(t *testing.T) {
 	require.Contains(t, j.last().Refused, "ERR unknown command")
 	j.keys = nil
 	p.do("MULTI\r\nSET c 1\r\nHSET d e f\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:1\r\n")
-	require.Len(t, j.keys, 4, "of each command and of both for EXEC")
+	require.Len(t, j.keys, 4, "expected four keys: one for each queued command and two for EXEC")
 	require.Equal(t, "d", string(j.keys[3]))
 }
 

@@ -67,7 +67,7 @@ func TestTimeoutOfSlowSenders(t *testing.T) {
 		dribble(t, []*peer{goes}, command, func(int) { <-ticker.C })
 		require.Greater(t, time.Since(began), 2*timeout)
 		goes.want("$20\r\n" + strings.Repeat("x", 20) + "\r\n")
-		require.Empty(t, goes.readUntilClosed(), "now it is idle")
+		require.Empty(t, goes.readUntilClosed(), "the client must time out once it stops sending")
 	})
 }
 

@@ -74,7 +74,7 @@ func TestReaderDoesNotWaitForWriterSync(t *testing.T) {
 	reader.send("PING\r\n")
 	h.release <- struct{}{}
 	reader.want("+PONG\r\n")
-	writer.requireNoReply("who writes")
+	writer.requireNoReply("the writer")
 	release()
 	writer.want("+OK\r\n")
 	blocker.want("$1\r\nx\r\n")

@@ -171,7 +171,7 @@ func TestLimitsChangeAtRunTime(t *testing.T) {
 			require.Equal(t, "-ERR max number of clients reached\r\n", dial(t, addr).readUntilClosed())
 
 			admin.do("CONFIG SET timeout 1", "+OK\r\n")
-			require.Empty(t, second.readUntilClosed(), "it was idle before")
+			require.Empty(t, second.readUntilClosed(), "the new timeout must apply to an existing idle client")
 			blocked := dial(t, addr)
 			blocked.send("BLPOP k 1.2\r\n")
 			blocked.want("*-1\r\n")

@@ -115,7 +115,7 @@ func TestDisconnectWhileReplyAwaitsSync(t *testing.T) {
 		killer := dial(t, addr)
 		killer.send("CLIENT KILL ADDR " + cut.LocalAddr().String() + "\r\n") // locks all keys, so its reply also waits
 		require.Empty(t, cut.readUntilClosed())
-		stays.requireNoReply("who waits")
+		stays.requireNoReply("a client that awaits the sync")
 		release()
 		killer.want(":1\r\n")
 		stays.want("+OK\r\n")

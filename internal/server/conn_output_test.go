@@ -19,7 +19,7 @@ func (p *peer) requireNoReply(why string) {
 	p.t.Helper()
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(2*time.Millisecond)))
 	b, err := p.r.Peek(1)
-	require.ErrorIs(p.t, err, os.ErrDeadlineExceeded, "%s got %q", why, b)
+	require.ErrorIs(p.t, err, os.ErrDeadlineExceeded, "expected no reply yet (%s), got %q", why, b)
 	require.NoError(p.t, p.SetReadDeadline(time.Now().Add(testTimeout)))
 }
 
@@ -32,7 +32,7 @@ func durableKey(t testing.TB, e *engine.Engine) string {
 			return name
 		}
 	}
-	require.Fail(t, "all keys wait")
+	require.Fail(t, "found no key that is readable without waiting for a sync")
 	return ""
 }
 
@@ -65,12 +65,12 @@ func TestRepliesWaitForDurability(t *testing.T) {
 		for range 200 {
 			other.do("GET "+free+"\r\nPING", "$-1\r\n+PONG\r\n")
 		}
-		writer.requireNoReply("who writes")
-		reader.requireNoReply("who reads")
-		pusher.requireNoReply("who serves another")
-		blocked.requireNoReply("who was served")
+		writer.requireNoReply("the writer")
+		reader.requireNoReply("the reader")
+		pusher.requireNoReply("the client that served a waiter")
+		blocked.requireNoReply("the served waiter")
 		multi.requireNoReply("a transaction")
-		watcher.requireNoReply("who is told")
+		watcher.requireNoReply("the notified client")
 		stale.requireNoReply("a transaction that does not run")
 
 		release()
@@ -106,7 +106,7 @@ func TestFullLogBufferBlocksWriters(t *testing.T) {
 		for range 200 {
 			reader.do("GET k", "$1\r\nv\r\n")
 		}
-		writer.requireNoReply("who writes")
+		writer.requireNoReply("the writer")
 		multi.send("EXEC\r\n")
 		for range 20 {
 			reader.do("GET k", "$1\r\nv\r\n")
@@ -190,7 +190,7 @@ func TestWaitaofTimesOut(t *testing.T) {
 		c.do("WAITAOF 1 0 5\r\nPING", "*2\r\n:0\r\n:0\r\n+PONG\r\n")
 		gone.do("SET j v", "+OK\r\n")
 		gone.send("WAITAOF 1 0 0\r\n")
-		gone.requireNoReply("who waits")
+		gone.requireNoReply("a client that awaits the sync")
 		require.NoError(t, gone.CloseWrite())
 		require.Empty(t, gone.readUntilClosed())
 		c.send("WAITAOF 1 0 0\r\nPING\r\n")
@@ -212,7 +212,7 @@ func TestWaitaofOutlastsAFailingDisk(t *testing.T) {
 		waits.send("WAITAOF 1 0 0\r\n")
 		until(t, func() bool { return s.eng.DiskError() != nil })
 		hurries.do("WAITAOF 1 0 5", "*2\r\n:0\r\n:0\r\n")
-		waits.requireNoReply("who waits")
+		waits.requireNoReply("a client that awaits the sync")
 		d.fail(nil)
 		waits.want("*2\r\n:1\r\n:0\r\n")
 	})

@@ -90,9 +90,9 @@ func TestPanicEndsOnlyItsConnection(t *testing.T) {
 			require.Contains(t, other.query("INFO stats"), "reside_panics:1\r\n")
 			require.Equal(t, 1, s.connected())
 			require.Equal(t, 1, log().Count("panic contained"))
-			require.Positive(t, log().Count("panic_test.go"), "the stack")
+			require.Positive(t, log().Count("panic_test.go"), "the log must contain the stack trace")
 			require.Zero(t, log().Count("secret"))
-			require.Zero(t, log().Count("(0x"), "arguments in the stack")
+			require.Zero(t, log().Count("(0x"), "the logged stack trace must not contain arguments")
 		})
 	}
 }

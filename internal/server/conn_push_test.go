@@ -67,7 +67,7 @@ func TestPushesDoNotSplitReplies(t *testing.T) {
 				continue
 			}
 			want := []string{strconv.Quote(big), "+OK", "+QUEUED", "+QUEUED", "[" + strconv.Quote(big) + " +PONG]"}[at]
-			require.True(t, v == want, "%.100s instead of %.100s", v, want)
+			require.True(t, v == want, "got %.100s, want %.100s", v, want)
 			at++
 			replies++
 		}

@@ -55,7 +55,7 @@ func TestInvalidationsPrecedeWriteReply(t *testing.T) {
 	told := func(what string) {
 		t.Helper()
 		for i, r := range readers {
-			require.True(t, r.hasInput(), "reader %d has not heard of %s", i, what)
+			require.True(t, r.hasInput(), "reader %d has not received the invalidation for %s", i, what)
 			require.Equal(t, pushOf("k"), r.read())
 		}
 	}
@@ -81,7 +81,7 @@ func TestInvalidationsPrecedeWriteReply(t *testing.T) {
 	close(hook.release)
 	for _, r := range readers {
 		r.want("$4\r\n1000\r\n$5\r\nlater\r\n")
-		require.True(t, r.hasInput(), "the old value came after the news of the change")
+		require.True(t, r.hasInput(), "expected an invalidation after the reply with the old value")
 		require.Equal(t, pushOf("k"), r.read())
 	}
 	reads(`"v"`)

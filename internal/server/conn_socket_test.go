@@ -81,7 +81,7 @@ func TestShutdownBeforeConnectionStarts(t *testing.T) {
 		require.NoError(t, err)
 	case <-time.After(testTimeout):
 		require.NoError(t, s.Close())
-		require.Fail(t, "it rests for ever", <-ended)
+		require.Fail(t, "Shutdown did not return", <-ended)
 	}
 	require.Empty(t, p.readUntilClosed())
 }
@@ -157,7 +157,7 @@ func TestIdleTimeoutStartsAfterCommand(t *testing.T) {
 		})
 		release()
 		p.do("PING", "$1\r\nx\r\n+PONG\r\n")
-		require.Empty(t, p.readUntilClosed(), "now it is silent")
+		require.Empty(t, p.readUntilClosed(), "the client must time out once it is idle")
 	})
 }
 

@@ -26,7 +26,7 @@ func FuzzServer(f *testing.F) {
 		// A short command can legally request a value of several gigabytes.
 		for _, word := range []string{"setrange", "setbit", "pause", "randfield", "randmember"} {
 			if bytes.Contains(bytes.ToLower(input), []byte(word)) {
-				t.Skip("a value of gigabytes may be asked for, or a long pause: ", word)
+				t.Skip("the input may request a huge value or a long pause: ", word)
 			}
 		}
 		e := engine.New(engine.Options{})

@@ -115,7 +115,7 @@ func (p *peer) want(reply string) {
 func (p *peer) readUntilClosed() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.r)
-	require.NotErrorIs(p.t, err, os.ErrDeadlineExceeded, "the server keeps the connection; it said %.200q", b)
+	require.NotErrorIs(p.t, err, os.ErrDeadlineExceeded, "expected the server to close the connection; received %.200q", b)
 	return string(b)
 }
 
@@ -126,7 +126,7 @@ func until(t testing.TB, cond func() bool) {
 	for !cond() {
 		select {
 		case <-end:
-			require.Fail(t, "it never became true")
+			require.Fail(t, "timed out waiting for the condition")
 		case <-time.After(time.Millisecond):
 		}
 	}

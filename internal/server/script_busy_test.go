@@ -110,7 +110,7 @@ func TestBusyScriptLocksMoreKeys(t *testing.T) {
 	lease, _ := s.eng.Lease(t.Context())
 	defer lease.End()
 	held := engine.KeyOf([]byte("k100"))
-	require.NotZero(t, held.Hash>>60, "a script without keys begins in the first stripe")
+	require.NotZero(t, held.Hash>>60, "the key must not be in the first stripe, where a script without keys starts")
 	require.NoError(t, lease.Begin([]engine.Key{held}, false))
 	slow.send(`EVAL "for i = 1, 5e6 do end for i = 1, 200 do redis.call('INCR', 'k' .. i) end return 1" 0` + "\r\n")
 	until(t, func() bool { return strings.Contains(other.ask("PING"), "BUSY") })
@@ -159,7 +159,7 @@ func TestConcurrentSlowScriptsAreAtomic(t *testing.T) {
 				}
 				reply := c.ask(`EVAL "return (redis.call('GET', KEYS[1]) or 0) + (redis.call('GET', KEYS[2]) or 0)" 2 from` + k + " to" + k)
 				if reply != ":0" && !strings.HasPrefix(reply, "-BUSY") {
-					t.Error("half of a script is seen:", reply)
+					t.Error("a reader saw a partially applied script:", reply)
 				}
 			}
 		})

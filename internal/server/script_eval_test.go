@@ -133,7 +133,8 @@ func TestScriptsAreCompiledOnce(t *testing.T) {
 	again, err := s.scripts.Cache.Compile([]byte(source), false, s.eng.ScriptMemory())
 	require.NoError(t, err)
 	require.Same(t, first, again)
-	require.Less(t, s.scripts.Interpreters(), runs*3/4, "with the race detector a pool drops one of four")
+	require.Less(t, s.scripts.Interpreters(), runs*3/4,
+		"interpreters must be reused (under the race detector, sync.Pool drops one in four)")
 }
 
 func TestRandomSequenceAsRedis(t *testing.T) {

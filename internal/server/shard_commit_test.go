@@ -36,7 +36,8 @@ func TestShardedDeposedForkShowsNothing(t *testing.T) {
 			got := c.read() + "\r\n"
 			require.Contains(t, []string{unknownReply, tryAgainReply}, got, call.words)
 			if got == tryAgainReply && f.eng.Stats().Expired == 0 && name != "pfcount" { // PFCOUNT only caches its result
-				require.Equal(t, before, f.eng.Position(), "a write may be retried: %q", call.words)
+				require.Equal(t, before, f.eng.Position(),
+					"a command that returns TRYAGAIN must have no effect: %q", call.words)
 			}
 		}
 		n.lead(0)

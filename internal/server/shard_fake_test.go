@@ -138,7 +138,7 @@ func newFakeNode(t testing.TB, shards int, o Options) *fakeNode {
 			f.eng.Close()
 		}
 		n.front.Close()
-		require.Zero(t, n.front.PeakMemory(), "data was written to the front")
+		require.Zero(t, n.front.PeakMemory(), "no data may be written to the front engine")
 		require.Empty(t, n.front.Libraries())
 	})
 	return n
