@@ -118,14 +118,15 @@ func TestBlockingStress(t *testing.T) {
 		takers.Go(func() { s.consume(ctx, rand.New(rand.NewPCG(i, 1))) })
 	}
 	busy.Wait()
-	require.Eventually(t, func() bool { return s.taken() == total }, testenv.HangTimeout, time.Millisecond, "an element was lost")
+	require.Eventually(t, func() bool { return s.taken() == total }, testenv.HangTimeout, time.Millisecond,
+		"timed out waiting for all elements to be popped")
 	stop()
 	takers.Wait()
 	require.Empty(t, s.wrong)
 	require.Len(t, s.seen, total)
 	require.Zero(t, e.Len(0))
 	require.Zero(t, e.Stats().Waiting)
-	require.Positive(t, s.late, "some waited in vain")
+	require.Positive(t, s.late, "expected some waits to end without an element")
 	require.Zero(t, e.Memory())
 	log.check(t, e, newLeapClock())
 }
@@ -246,7 +247,8 @@ func TestBLMoveRing(t *testing.T) {
 	for i := range total {
 		push(t, e, s.keys[r.IntN(ring)], strconv.Itoa(i))
 	}
-	require.Eventually(t, func() bool { return s.taken() == total }, testenv.HangTimeout, time.Millisecond, "an element was lost")
+	require.Eventually(t, func() bool { return s.taken() == total }, testenv.HangTimeout, time.Millisecond,
+		"timed out waiting for all elements to be popped")
 	stop()
 	movers.Wait()
 	takers.Wait()

@@ -13,11 +13,11 @@ import (
 
 // notCompared maps the commands that are excluded from the random comparison with Redis to the reason.
 var notCompared = map[string]string{
-	"memory":          "what a value weighs is each server's own",
-	"memory|usage":    "what a value weighs is each server's own",
-	"dbsize":          "a key whose time has come is counted until somebody looks; state looks first",
-	"object|idletime": "the clocks of access tick for themselves",
-	"pfselftest":      "it takes a real server seconds",
+	"memory":          "memory usage differs between implementations",
+	"memory|usage":    "memory usage differs between implementations",
+	"dbsize":          "expired keys are counted until they are accessed, and comparing the state accesses them",
+	"object|idletime": "the servers' access clocks are independent",
+	"pfselftest":      "takes seconds on a real server",
 	"object|refcount": "Redis shares small integers",
 }
 
@@ -184,21 +184,21 @@ func skipReason(line []string) string {
 	name := strings.ToLower(line[0])
 	switch at := slices.Index([]string{"scan", "hscan", "sscan", "zscan"}, name); {
 	case setsShortTTL(line):
-		return "a time to live that ends while the test runs"
+		return "a TTL that expires during the test"
 	case hasArg(line, "STORE") && unsorted(line):
-		return "what is alike by the pattern is in no order"
+		return "the order of elements with equal sort weights is unspecified"
 	case name == "lpos" && slices.Contains(line, "-9223372036854775808"):
 		return "7.0 takes a rank that cannot be negated"
 	case (name == "zrank" || name == "zrevrank") && len(line) > 3:
 		return "7.2 has WITHSCORE"
 	case strings.HasPrefix(name, "bitfield") && slices.ContainsFunc(line, overflows):
-		return "an offset whose product with the width does not fit is any other one"
+		return "an offset that overflows when multiplied by the width"
 	case name == "xadd" && slices.Contains(line, "*"):
-		return "an ID that may be the time"
+		return "an ID that may depend on the current time"
 	case (name == "xadd" || name == "xtrim" || strings.HasPrefix(name, "xread")) && slices.ContainsFunc(line, isNewerStreamOption):
 		return "a stream option of Redis 8"
 	case name == "xautoclaim" && hasArg(line, "4294967296"):
-		return "Redis asks for memory for so many IDs"
+		return "Redis allocates memory for that many IDs"
 	case name == "hscan" && hasArg(line, "NOVALUES"):
 		return "an option of 7.4"
 	case name == "set" && (hasArg(line, "IFNE") || hasArg(line, "IFDEQ") || hasArg(line, "IFDNE")),

@@ -14,6 +14,6 @@ func TestSharedReadCommands(t *testing.T) {
 	require.True(t, SIsMember.Base().needs.Has(runner.SharedRead))
 	require.True(t, ZScore.Base().needs.Has(runner.SharedRead))
 	require.True(t, LRange.Base().needs.Has(runner.SharedRead))
-	require.False(t, Get.Base().needs.Has(runner.SharedRead), "a string is read alone")
-	require.False(t, HSet.Base().needs.Has(runner.SharedRead), "it writes")
+	require.False(t, Get.Base().needs.Has(runner.SharedRead), "GET must not take a shared lock: only collection reads do")
+	require.False(t, HSet.Base().needs.Has(runner.SharedRead), "a write command must not take a shared lock")
 }

@@ -91,7 +91,7 @@ var deviations = map[string]string{
 
 func compareEvents(t *testing.T, name string, want, got []string, seen map[string]bool) {
 	if reason, ok := deviations[name]; ok {
-		require.NotEqual(t, want, got, "%s is no deviation any more: %s", name, reason)
+		require.NotEqual(t, want, got, "%s now matches Redis; remove it from deviations (%s)", name, reason)
 		return
 	}
 	require.Equal(t, strings.Join(want, "\n"), strings.Join(got, "\n"), name)

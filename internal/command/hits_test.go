@@ -112,13 +112,13 @@ var hitsLines = []string{
 
 // uncounted maps the commands that hitsLines omits to the reason.
 var uncounted = map[string]string{
-	"object": "it answers with an error",
-	"memory": "it answers with an error",
-	"xinfo":  "it answers with an error",
-	"xgroup": "it answers with an error",
-	"pubsub": "it answers with an error",
+	"object": "the command returns an error",
+	"memory": "the command returns an error",
+	"xinfo":  "the command returns an error",
+	"xgroup": "the command returns an error",
+	"pubsub": "the command returns an error",
 
-	"pfselftest": "it looks at no key, and takes a real server seconds",
+	"pfselftest": "accesses no key, and takes seconds on a real server",
 }
 
 // countedOtherwise maps the calls whose counts differ from Redis's to the reason.
@@ -136,8 +136,8 @@ var countedOtherwise = map[string]string{
 }
 
 const (
-	looksTwice = "Redis looks whether there is something to take, and then runs the form that does not block, which looks again"
-	copiesAnew = "Redis deletes the key and adds another one; here the copy takes its place, as whatever is stored does"
+	looksTwice = "Redis checks for an element and then runs the non-blocking form, which looks the key up again"
+	copiesAnew = "Redis deletes the key and adds a new one; Reside replaces the value, as for any other write"
 )
 
 // TestHitsAndFrequenciesMatchRedis checks that each command counts the same keyspace hits, misses and per-key
@@ -174,7 +174,8 @@ func compareAccessCounts(t *testing.T, addr string, lines []string) {
 		t.Run(line, func(t *testing.T) {
 			want, got := accessCounts(t, redis, line), accessCounts(t, subject, line)
 			if reason := countedOtherwise[line]; reason != "" {
-				require.NotEqual(t, want, got, "is not so any more: %s", reason)
+				require.NotEqual(t, want, got,
+					"the command now matches Redis; remove it from countedOtherwise (%s)", reason)
 				return
 			}
 			require.Equal(t, want, got)

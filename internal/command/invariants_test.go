@@ -17,7 +17,7 @@ import (
 // change. The scripts and random commands also run in that build, so the rule is enforced for all of them.
 func TestFailureAfterChangePanics(t *testing.T) {
 	if !invariants.Enabled {
-		t.Skip("only the checked build looks: -tags invariants")
+		t.Skip("needs -tags invariants")
 	}
 	broken := define(Info{Name: "broken", Group: "string", Since: "1.0.0", Flags: Write}, (*KeyArgs).take,
 		func(tx *engine.Tx, a KeyArgs) (r reply.None, err error) {

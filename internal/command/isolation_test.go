@@ -38,15 +38,15 @@ func TestSnapshotAndForkIsolation(t *testing.T) {
 				got, err := cut.Digest(t.Context())
 				require.NoError(t, err)
 				cut.Close()
-				require.Equal(t, was, got, "the cut")
+				require.Equal(t, was, got, "later writes must not change the snapshot")
 
 				was = digestOf(t, e)
 				fork := e.Fork(clock)
 				l.change(t, e, rows)
-				require.Equal(t, was, digestOf(t, fork), "the fork")
+				require.Equal(t, was, digestOf(t, fork), "writes to the original must not change the fork")
 				was = digestOf(t, e)
 				l.change(t, fork, rows)
-				require.Equal(t, was, digestOf(t, e), "what it was made of")
+				require.Equal(t, was, digestOf(t, e), "writes to the fork must not change the original")
 				fork.Close()
 				e.Close()
 			}

@@ -111,7 +111,7 @@ func (l *recorder) check(t *testing.T, e *engine.Engine, clock *leapClock) {
 	defer l.mu.Unlock()
 	require.EqualValues(t, len(l.records), e.Position())
 	for i, r := range l.records {
-		require.EqualValues(t, i+1, r.Seq, "numbers are dense")
+		require.EqualValues(t, i+1, r.Seq, "sequence numbers must be consecutive")
 	}
 	for _, replica := range []bool{false, true} {
 		c := engine.New(engine.Options{Clock: clock, Replica: replica})
@@ -121,11 +121,11 @@ func (l *recorder) check(t *testing.T, e *engine.Engine, clock *leapClock) {
 		require.Equal(t, e.Dump(), c.Dump())
 		require.Equal(t, e.Position(), c.Position())
 		counted, accounted := c.Recount()
-		require.Equal(t, counted, accounted, "accounted memory of the copy")
+		require.Equal(t, counted, accounted, "the copy's accounted memory must match a recount")
 		c.Close()
 	}
 	counted, accounted := e.Recount()
-	require.Equal(t, counted, accounted, "accounted memory")
+	require.Equal(t, counted, accounted, "the accounted memory must match a recount")
 	for db := range 2 {
 		checkVisible(t, e, db)
 	}
@@ -136,7 +136,8 @@ func checkVisible(t *testing.T, e *engine.Engine, db int) {
 	tx := e.Begin(nil, true, false)
 	defer tx.Commit()
 	require.NoError(t, tx.EachEntry(db, func(ent *engine.Entry) error {
-		require.False(t, ent.Deadline() != 0 && ent.Deadline() < e.Now(), "%q has expired", ent.Key())
+		require.False(t, ent.Deadline() != 0 && ent.Deadline() < e.Now(),
+			"the expired key %q must not be visible", ent.Key())
 		return nil
 	}))
 }

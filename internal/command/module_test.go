@@ -38,7 +38,7 @@ func TestModuleCommandsRollBack(t *testing.T) {
 		tx.Rollback()
 		require.Equal(t, before, digestOf(t, e), strings.Join(lines, "\n"))
 		counted, accounted := e.Recount()
-		require.Equal(t, counted, accounted, "accounted memory")
+		require.Equal(t, counted, accounted, "the accounted memory must match a recount")
 	}
 }
 

@@ -43,7 +43,7 @@ func TestDecodeEncodeDecode(t *testing.T) {
 		}
 	}
 	for _, n := range table.All() {
-		require.True(t, n.Subs != nil || decoded[n.Meta().Name] > 0, "no line of %s decodes", n.Meta().Name)
+		require.True(t, n.Subs != nil || decoded[n.Meta().Name] > 0, "no test line decodes as %s", n.Meta().Name)
 	}
 }
 
@@ -74,8 +74,8 @@ func checkRoundTrip(t *testing.T, n *command.Named, words [][]byte) bool {
 		return false
 	}
 	again := command.Encode(new(arg.Walker), first)
-	require.NoError(t, second.Decode(new(arg.Walker), again, 0), "%s %q became %q", n.Meta().Name, words, again)
-	require.Equal(t, first, second, "%s %q became %q", n.Meta().Name, words, again)
+	require.NoError(t, second.Decode(new(arg.Walker), again, 0), "%s %q was re-encoded as %q", n.Meta().Name, words, again)
+	require.Equal(t, first, second, "%s %q was re-encoded as %q", n.Meta().Name, words, again)
 	return true
 }
 

@@ -77,7 +77,7 @@ func (s *subject) checkReplay(t *testing.T) {
 	}
 	require.Equal(t, unsigned(s.eng.Dump()), unsigned(replica.Dump()))
 	counted, accounted := s.eng.Recount()
-	require.Equal(t, counted, accounted, "accounted memory")
+	require.Equal(t, counted, accounted, "the accounted memory must match a recount")
 }
 
 // unsigned returns dump with scores of -0 replaced by 0. A sorted set loses that sign when it is packed, and a copy
