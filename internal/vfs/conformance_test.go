@@ -85,7 +85,7 @@ func TestNames(t *testing.T) {
 		require.Equal(t, "of b", content(t, d, "b"))
 
 		require.NoError(t, d.Remove("a"))
-		require.NoError(t, d.Rename("b", "c"), "it replaces")
+		require.NoError(t, d.Rename("b", "c"), "Rename must replace an existing file")
 		require.NoError(t, d.Rename("c", "c"))
 		require.NoError(t, d.Sync())
 		require.Equal(t, []string{"c"}, names(t, d))
@@ -135,20 +135,20 @@ func TestReadWrite(t *testing.T) {
 		b := make([]byte, 3)
 		_, err = io.ReadFull(f, b)
 		require.NoError(t, err)
-		require.Equal(t, "hel", string(b), "Read begins at the beginning, wherever Write is")
+		require.Equal(t, "hel", string(b), "Read must start at offset 0, regardless of writes")
 		_, err = f.ReadAt(b, 1)
 		require.NoError(t, err)
 		require.Equal(t, "ell", string(b))
 		write(t, f, " world")
 		rest, err := io.ReadAll(f)
 		require.NoError(t, err)
-		require.Equal(t, "lo world", string(rest), "Write and ReadAt leave Read where it is")
+		require.Equal(t, "lo world", string(rest), "Write and ReadAt must not move the read offset")
 		require.Equal(t, 11, size(t, f))
 		require.NoError(t, f.Close())
 
 		f = open(t, d, "a")
 		write(t, f, "!")
-		require.Equal(t, "hello world!", content(t, d, "a"), "a file that is opened is appended to")
+		require.Equal(t, "hello world!", content(t, d, "a"), "a write to a reopened file must append")
 		n, err := f.Read(nil)
 		require.NoError(t, err)
 		require.Zero(t, n)
@@ -211,7 +211,7 @@ func TestTruncate(t *testing.T) {
 func TestOpenFilesSurviveRemoval(t *testing.T) {
 	everyFS(t, func(t *testing.T, d vfs.FS) {
 		if mayNotRemoveOpenFiles {
-			t.Skip("this system does not remove open files")
+			t.Skip("this system cannot remove open files")
 		}
 		put(t, d, "a", "of a")
 		put(t, d, "b", "of b")

@@ -64,12 +64,14 @@ func TestEntriesAreIndependent(t *testing.T) {
 	m := vfs.NewMem()
 	put(t, m, "a", "1")
 	put(t, m, "b", "2")
-	require.Equal(t, set("", "a=1", "b=2", "a=1 b=2"), crashes(t, m), "created")
+	require.Equal(t, set("", "a=1", "b=2", "a=1 b=2"), crashes(t, m),
+		"each unsynced creation must survive a crash independently")
 
 	require.NoError(t, m.Sync())
 	require.NoError(t, m.Remove("a"))
 	require.NoError(t, m.Remove("b"))
-	require.Equal(t, set("", "a=1", "b=2", "a=1 b=2"), crashes(t, m), "removed")
+	require.Equal(t, set("", "a=1", "b=2", "a=1 b=2"), crashes(t, m),
+		"each unsynced removal must survive a crash independently")
 }
 
 // TestRename checks that after a crash the target name refers to the old or the new file, and is never missing.
@@ -93,7 +95,7 @@ func TestUnsyncedTailOutcomes(t *testing.T) {
 	write(t, open(t, m, "a"), more)
 	seen := map[string]int{}
 	for got := range crashes(t, m) {
-		require.True(t, strings.HasPrefix(got, "a="+synced), "what was synced is whole")
+		require.True(t, strings.HasPrefix(got, "a="+synced), "synced data must survive a crash")
 		tail := got[len("a="+synced):]
 		require.LessOrEqual(t, len(tail), len(more))
 		seen[kindOf(tail, more)]++
@@ -188,18 +190,19 @@ func TestAfterACrash(t *testing.T) {
 	for seed := range uint64(seeds) {
 		once := m.Clone().Crash(rand.New(rand.NewPCG(seed, 0)))
 		was := dump(t, once)
-		require.Equal(t, was, dump(t, once.Clone().Crash(rand.New(rand.NewPCG(seed, 1)))), "a second power cut takes nothing")
+		require.Equal(t, was, dump(t, once.Clone().Crash(rand.New(rand.NewPCG(seed, 1)))),
+			"a second crash must lose nothing")
 		again := m.Clone().Crash(rand.New(rand.NewPCG(seed, 0)))
-		require.Equal(t, was, dump(t, again), "the same random numbers")
+		require.Equal(t, was, dump(t, again), "the same seed must give the same crash")
 		write(t, open(t, once, "a"), "!")
-		require.Equal(t, was, dump(t, again), "each crash is on its own")
+		require.Equal(t, was, dump(t, again), "the results of two crashes must not share memory")
 		require.Contains(t, dump(t, once), "!")
 		put(t, once, "c", "")
 		if !slices.Contains(names(t, once.Crash(rand.New(rand.NewPCG(seed, 1)))), "c") {
 			lost++
 		}
 	}
-	require.NotZero(t, lost, "what is new is not durable by itself")
+	require.NotZero(t, lost, "expected some crashes to lose the new, unsynced file")
 }
 
 func TestKill(t *testing.T) {
@@ -213,10 +216,10 @@ func TestKill(t *testing.T) {
 	require.NoError(t, err)
 
 	after := m.Kill()
-	require.Equal(t, "LOCK= b=hello world", dump(t, after), "what was written is there")
+	require.Equal(t, "LOCK= b=hello world", dump(t, after), "written data must survive Kill")
 	_, err = after.Lock("LOCK")
-	require.NoError(t, err, "the lock is free")
-	require.Contains(t, crashes(t, after), "a=hello", "but it is not durable")
+	require.NoError(t, err, "Kill must release the lock")
+	require.Contains(t, crashes(t, after), "a=hello", "Kill must not make unsynced changes durable")
 }
 
 // TestCallsFailAfterCrash checks that a killed or crashed process cannot modify the disk.
@@ -297,12 +300,12 @@ func TestLimit(t *testing.T) {
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.Zero(t, n)
 	require.Equal(t, "a=12345 b=123", dump(t, m))
-	require.NoError(t, f.Sync(), "what had room can be synced")
+	require.NoError(t, f.Sync(), "Sync must succeed on a full disk")
 
 	m = m.Kill()
 	f = open(t, m, "b")
 	_, err = f.Write([]byte("1"))
-	require.ErrorIs(t, err, syscall.ENOSPC, "it is the same disk")
+	require.ErrorIs(t, err, syscall.ENOSPC, "the size limit must survive Kill")
 	require.NoError(t, m.Remove("a"))
 	write(t, f, "45678")
 	m.SetLimit(4)

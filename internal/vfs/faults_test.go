@@ -81,7 +81,7 @@ func TestFailAt(t *testing.T) {
 			}
 			require.ErrorIs(t, errs[n-1], syscall.EIO)
 			var path *fs.PathError
-			require.ErrorAs(t, errs[n-1], &path, "it looks like the system's")
+			require.ErrorAs(t, errs[n-1], &path, "an injected error must be a PathError, like those of package os")
 			for i, err := range errs {
 				if i != n-1 {
 					require.NotErrorIs(t, err, syscall.EIO, i)
@@ -89,7 +89,7 @@ func TestFailAt(t *testing.T) {
 			}
 			faults.Inject(nil)
 			l, err := faults.Lock("LOCK")
-			require.NoError(t, err, "it was given back, whatever Close said")
+			require.NoError(t, err, "the lock must be released even if Close fails")
 			require.NoError(t, l.Close())
 			for _, name := range names(t, faults) {
 				require.NoError(t, faults.Remove(name))
@@ -106,7 +106,7 @@ func TestFailFrom(t *testing.T) {
 	}
 	require.Greater(t, faults.Calls(), 4)
 	faults.Inject(nil)
-	require.Equal(t, []string{"LOCK", "a"}, names(t, faults), "the disk is well again")
+	require.Equal(t, []string{"LOCK", "a"}, names(t, faults), "calls must succeed once the fault is removed")
 }
 
 func TestFailOps(t *testing.T) {
@@ -136,7 +136,8 @@ func TestShortWrite(t *testing.T) {
 			require.Equal(t, before+"hello"[:want], content(t, d, "a"))
 		}
 		faults.Inject(vfs.Fail(&vfs.ShortError{Bytes: 1, Err: syscall.EIO}, vfs.OpSync))
-		require.EqualError(t, f.Sync(), "sync a: "+syscall.EIO.Error(), "a part is a matter of writes")
+		require.EqualError(t, f.Sync(), "sync a: "+syscall.EIO.Error(),
+			"a ShortError must act as a plain error for calls other than Write")
 		require.NoError(t, f.Close())
 	})
 }
@@ -168,19 +169,19 @@ func TestFailedSync(t *testing.T) {
 	require.ErrorIs(t, f.Sync(), syscall.EIO)
 	faults.Inject(nil)
 	require.NoError(t, f.Sync())
-	require.Equal(t, "111222333", content(t, m, "a"), "a process sees what it wrote")
+	require.Equal(t, "111222333", content(t, m, "a"), "written data must be readable after a failed Sync")
 	require.Equal(t, "a=111222333", dump(t, m.Clone().Kill()))
 	found := crashes(t, m)
 	require.Contains(t, found, "a=111222333")
 	require.Contains(t, found, "a=111\x00\x00\x00\x00\x00\x00")
-	require.Contains(t, found, "a=1112", "the length may not have reached the disk either")
+	require.Contains(t, found, "a=1112", "a crash after a failed Sync must be able to lose the file's length")
 
 	write(t, f, "444")
 	require.NoError(t, f.Sync())
 	found = crashes(t, m)
 	require.Greater(t, len(found), 10)
 	for got := range found {
-		require.Len(t, got, len("a=111222333444"), "later bytes are sure, and so is the length")
+		require.Len(t, got, len("a=111222333444"), "a successful Sync must make the file's length durable")
 		require.True(t, strings.HasPrefix(got, "a=111"), got)
 		require.True(t, strings.HasSuffix(got, "444"), got)
 	}
@@ -189,7 +190,7 @@ func TestFailedSync(t *testing.T) {
 	write(t, f, "555")
 	require.NoError(t, f.Sync())
 	for got := range crashes(t, m) {
-		require.True(t, strings.HasSuffix(got, "555"), "what took the place of doubtful bytes is sure: %q", got)
+		require.True(t, strings.HasSuffix(got, "555"), "rewritten and synced bytes must survive a crash: %q", got)
 	}
 	require.NoError(t, f.Truncate(3))
 	write(t, f, "666")
@@ -212,12 +213,12 @@ func TestFailedDirectorySync(t *testing.T) {
 	require.Equal(t, set("b=3 old=1", "a=2 b=3 old=1"), crashes(t, m))
 	require.NoError(t, faults.Rename("a", "c"))
 	require.NoError(t, faults.Sync())
-	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "made again, it is sure")
+	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "an entry must be durable after it is renamed and synced")
 
 	faults.Inject(vfs.FailAt(1, syscall.EIO))
 	require.ErrorIs(t, faults.Sync(), syscall.EIO)
 	require.NoError(t, faults.Sync())
-	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "what is sure stays so")
+	require.Equal(t, set("b=3 c=2 old=1"), crashes(t, m), "a failed Sync must not affect entries that are already durable")
 }
 
 // TestCrashAtEveryCall checks that a fault function can clone the file system during a call.

@@ -27,7 +27,7 @@ func TestGate(t *testing.T) {
 	require.Equal(t, []string{"a"}, names(t, faults))
 	select {
 	case err := <-done:
-		t.Fatal("Sync has returned: ", err)
+		t.Fatal("Sync returned while the gate was closed: ", err)
 	default:
 	}
 	held.Release(nil)
@@ -41,7 +41,7 @@ func TestGate(t *testing.T) {
 	gate.Next()
 	gate.Open()
 	require.NoError(t, <-done)
-	require.NoError(t, f.Sync(), "the gate stays open")
+	require.NoError(t, f.Sync(), "the gate must stay open")
 }
 
 // TestGateReleaseWinsOverOpen checks that a call gets the error passed to Release, even if the gate is opened

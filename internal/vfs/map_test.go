@@ -21,7 +21,7 @@ func mapFile(t *testing.T, size int) (memory []byte, path string) {
 	require.NoError(t, err)
 	m, ok := d.(vfs.Mapper)
 	if !ok {
-		t.Skip("this system maps no files")
+		t.Skip("this system does not support memory-mapped files")
 	}
 	memory, done, err := m.Map("mapped", 0, size)
 	require.NoError(t, err)

@@ -46,7 +46,7 @@ func TestFullDisk(t *testing.T) {
 		total += n
 	}
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	require.NotZero(t, total%len(block), "a write was short")
+	require.NotZero(t, total%len(block), "expected a short write")
 	require.Equal(t, total, size(t, f))
 	require.NoError(t, f.Sync())
 	require.Len(t, content(t, d, "a"), total)
@@ -89,7 +89,7 @@ func TestReadOnlyMount(t *testing.T) {
 	_, err = f.Write([]byte("x"))
 	require.ErrorIs(t, err, syscall.EROFS)
 	require.ErrorIs(t, f.Truncate(1), syscall.EROFS)
-	require.NoError(t, f.Sync(), "nothing was written")
+	require.NoError(t, f.Sync(), "Sync without writes must succeed on a read-only mount")
 	require.NoError(t, d.Sync())
 	require.Equal(t, 5, size(t, f))
 
@@ -145,7 +145,7 @@ func (d disk) afterPowerCut(t *testing.T) vfs.FS {
 	require.NoError(t, from.Close())
 	require.NoError(t, to.Close())
 	dir := filepath.Join(mountDisk(t, image).dir, "x")
-	require.DirExists(t, dir, "OS made it, durably")
+	require.DirExists(t, dir, "the directory that vfs.OS created must survive a power cut")
 	found, err := vfs.OS(dir)
 	require.NoError(t, err)
 	return found

@@ -25,12 +25,13 @@ func TestOSMakesTheDirectory(t *testing.T) {
 		for path, mode := range map[string]fs.FileMode{"x": 0o750, dir: 0o750, filepath.Join(dir, "a"): 0o640} {
 			info, err := os.Stat(path)
 			require.NoError(t, err)
-			require.Equal(t, mode, info.Mode().Perm()|mode&0o077, "but for what a umask takes away")
+			require.Equal(t, mode, info.Mode().Perm()|mode&0o077,
+				"the permissions must match, apart from bits that a umask clears")
 			require.Zero(t, info.Mode().Perm()&^mode)
 		}
 	}
 	t.Chdir(t.TempDir())
-	require.Equal(t, "hello", content(t, d, "a"), "the process went elsewhere")
+	require.Equal(t, "hello", content(t, d, "a"), "the FS must keep working after the working directory changes")
 }
 
 func TestOSRejectsFilePath(t *testing.T) {

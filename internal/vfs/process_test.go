@@ -50,7 +50,7 @@ func TestLockOfAnotherProcess(t *testing.T) {
 	_, err = d.Lock("LOCK")
 	require.ErrorIs(t, err, vfs.ErrLocked)
 	require.NoError(t, other.Process.Kill())
-	require.Error(t, other.Wait(), "killed")
+	require.Error(t, other.Wait(), "expected an error from the killed process")
 	l, err := d.Lock("LOCK")
 	require.NoError(t, err)
 	require.NoError(t, l.Close())
@@ -71,7 +71,7 @@ func TestLockWhileProgramsStart(t *testing.T) {
 	}()
 	for n := 0; n < programs; {
 		l, err := d.Lock("LOCK")
-		require.NoError(t, err, "after %d programs", n)
+		require.NoError(t, err, "after starting %d child processes", n)
 		require.NoError(t, l.Close())
 		select {
 		case err := <-started:

@@ -112,12 +112,12 @@ func losses(t *testing.T, s saver) (lost []string) {
 func TestProtocols(t *testing.T) {
 	require.Empty(t, losses(t, saver{}))
 	for name, s := range map[string]saver{
-		"no sync":                {noSync: true},
-		"no directory sync":      {noDirSync: true},
-		"in place":               {inPlace: true},
-		"second sync":            {secondSync: true},
-		"second directory sync":  {secondDir: true},
-		"errors of write unseen": {ignoreWrite: true},
+		"no sync":               {noSync: true},
+		"no directory sync":     {noDirSync: true},
+		"in place":              {inPlace: true},
+		"second sync":           {secondSync: true},
+		"second directory sync": {secondDir: true},
+		"write errors ignored":  {ignoreWrite: true},
 	} {
 		require.NotEmpty(t, losses(t, s), name)
 	}

@@ -133,7 +133,7 @@ func (a *actor) close() {
 // for the same random calls.
 func TestRandomHistories(t *testing.T) {
 	if mayNotRemoveOpenFiles {
-		t.Skip("this system does not remove open files")
+		t.Skip("this system cannot remove open files")
 	}
 	first := testenv.Seed(t)
 	for i := range uint64(30) {

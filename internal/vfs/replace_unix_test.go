@@ -119,7 +119,7 @@ func TestReplaceFileWritesToUnlinkedFile(t *testing.T) {
 		require.NoError(t, os.Remove(f.Name()))
 		name := filepath.Join("/proc/self/fd", strconv.Itoa(int(f.Fd())))
 		if _, err := os.Stat(name); err != nil {
-			t.Skip("this system has no names for descriptors: ", err)
+			t.Skip("this system has no /proc/self/fd: ", err)
 		}
 		require.NoError(t, replace(name, writeString("hello")))
 		b := make([]byte, 5)
