@@ -140,13 +140,14 @@ func (f formats) useQueue(t *testing.T) {
 func (f formats) useLock(t *testing.T) {
 	_, ok, err := f.lock.Try(t.Context())
 	require.NoError(t, err)
-	require.False(t, ok, "the lock is still held")
+	require.False(t, ok, "the stored lock must still be held")
 	_, err = f.store.Delete(t.Context(), "report")
 	require.NoError(t, err)
 	lease, ok, err := f.lock.Try(t.Context())
 	require.NoError(t, err)
 	require.True(t, ok)
-	require.Greater(t, lease.Token(), sampleTime.UnixMicro(), "the clock has not moved, so this needs the stored token")
+	require.Greater(t, lease.Token(), sampleTime.UnixMicro(),
+		"the new token must be greater than the stored one although the clock has not moved")
 	require.NoError(t, lease.Release(t.Context()))
 }
 

@@ -95,7 +95,7 @@ func (k release) flags(t *testing.T) {
 		now, err := exec.Command(filepath.Join(k.bin, args[0]), args[1:]...).CombinedOutput()
 		if args[0] == "reside" { // some of the examples fail after -h
 			require.NoError(t, err, command)
-			require.Contains(t, string(now), strings.TrimSuffix(command, "-h")+"- ", "the command is gone")
+			require.Contains(t, string(now), strings.TrimSuffix(command, "-h")+"- ", "a released command must still exist")
 		}
 		require.NotEmpty(t, flagsIn(then), command)
 		require.Subset(t, flagsIn(string(now)), flagsIn(then), command)

@@ -173,7 +173,7 @@ func (k release) past(t *testing.T) {
 	v, err := store.Verify(t.Context(), dir)
 	require.NoError(t, err)
 	require.Len(t, v.Snapshots, 1)
-	require.Greater(t, v.Position, v.Snapshots[0].About.Position, "there is a log behind the snapshot")
+	require.Greater(t, v.Position, v.Snapshots[0].About.Position, "the sample must have log records after its snapshot")
 
 	for position, want := range map[int64]string{v.Position: k.content, v.Position - 1: k.beforeLast()} {
 		base := open(t, filepath.Join(dir, v.Snapshots[0].Name))

@@ -116,7 +116,7 @@ func digest(t testing.TB, s *store.Store) string {
 func TestLoadFromRedis(t *testing.T) {
 	testenv.Slow(t)
 	for name, args := range map[string][]string{
-		"as it is":         {},
+		"default options":  {},
 		"idle times":       {"--maxmemory-policy", "allkeys-lru"},
 		"use counts":       {"--maxmemory-policy", "allkeys-lfu"},
 		"without checksum": {"--rdbchecksum", "no"},

@@ -136,7 +136,7 @@ func TestEmptyAndExpired(t *testing.T) {
 	require.EqualValues(t, 1, report.Expired)
 	report, err = read(b, rdb.Options{Now: 1751792339236})
 	require.NoError(t, err)
-	require.EqualValues(t, 2, report.Keys, "it is there in that millisecond still")
+	require.EqualValues(t, 2, report.Keys, "a key must still be loaded exactly at its expiration time")
 }
 
 // TestEveryFlippedBitIsFound checks bit flips and truncations of files with a checksum (version 5 and later).
@@ -160,7 +160,7 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		}
 		for i := range b {
 			_, err := read(b[:i], rdb.Options{Skip: true})
-			require.Error(t, err, "%s: cut after %d", path, i)
+			require.Error(t, err, "%s: truncated to %d bytes", path, i)
 		}
 		_, err = read(append(b, 1), rdb.Options{Skip: true})
 		require.ErrorIs(t, err, persist.ErrCorrupt)

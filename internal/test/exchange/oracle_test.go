@@ -22,7 +22,7 @@ func realFiles(t testing.TB) string {
 		dir = filepath.Join("..", "..", "..", "shared", "rdb")
 	}
 	if _, err := os.Stat(dir); err != nil {
-		t.Skip("the folder shared/rdb beside the project is absent: there are no files of real servers to read")
+		t.Skip("needs the RDB files of real servers in ../shared/rdb")
 	}
 	return dir
 }

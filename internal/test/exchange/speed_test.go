@@ -34,7 +34,7 @@ var (
 //	go test ./internal/test/exchange -run TestSpeed -v -megabytes 1000
 func TestSpeed(t *testing.T) {
 	if *megabytes == 0 {
-		t.Skip("-megabytes says how large the file should be")
+		t.Skip("needs the flag -megabytes")
 	}
 	for _, values := range []string{"strings", "mixed"} {
 		s := store.New(store.Options{})
@@ -88,7 +88,7 @@ func measureLoad(t *testing.T, path string, env ...string) (seconds float64, pea
 // TestLoad is the child process of TestSpeed.
 func TestLoad(t *testing.T) {
 	if *loads == "" {
-		t.Skip("-loads says which file")
+		t.Skip("needs the flag -loads")
 	}
 	s := store.New(store.Options{})
 	in, err := os.Open(*loads)

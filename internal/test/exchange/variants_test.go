@@ -25,16 +25,16 @@ func TestOpenAcceptsRealWorldVariants(t *testing.T) {
 	zeros := strings.Repeat("\x00", 8)
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
 	for name, file := range map[string]string{
-		"zeros up to a page":          "REDIS0010" + pair + zeros + strings.Repeat("\x00", 4096),
-		"zeros, without checksum":     "REDIS0003" + pair + strings.Repeat("\x00", 500),
-		"mark of a transfer":          "REDIS0010" + pair + zeros + mark,
-		"mark and zeros":              "REDIS0010" + pair + zeros + mark + strings.Repeat("\x00", 512),
-		"newline":                     "REDIS0010" + pair + zeros + "\n",
-		"mark and CRLF":               "REDIS0010" + pair + zeros + mark + "\r\n",
-		"Redis Enterprise with slots": "REDIS0012\xfe\x00\xfb\x01\x00y\x7c\x87" + pair[2:] + zeros,
-		"Valkey 9":                    "VALKEY080\xfa\x0avalkey-ver\x059.0.1" + pair + zeros,
-		"Redis Enterprise":            "REDIS0012\xfe\x00\xfb\x01\x00k\x40\x43" + pair + zeros,
-		"deadline in the year 57971":  "REDIS0010\xfc\x00\x40\x20\x46\x48\x47\x06\x00" + pair[2:] + zeros,
+		"zeros up to a page":           "REDIS0010" + pair + zeros + strings.Repeat("\x00", 4096),
+		"zeros, without checksum":      "REDIS0003" + pair + strings.Repeat("\x00", 500),
+		"mark of a transfer":           "REDIS0010" + pair + zeros + mark,
+		"mark and zeros":               "REDIS0010" + pair + zeros + mark + strings.Repeat("\x00", 512),
+		"newline":                      "REDIS0010" + pair + zeros + "\n",
+		"mark and CRLF":                "REDIS0010" + pair + zeros + mark + "\r\n",
+		"Redis Enterprise with slots":  "REDIS0012\xfe\x00\xfb\x01\x00y\x7c\x87" + pair[2:] + zeros,
+		"Valkey 9":                     "VALKEY080\xfa\x0avalkey-ver\x059.0.1" + pair + zeros,
+		"Redis Enterprise":             "REDIS0012\xfe\x00\xfb\x01\x00k\x40\x43" + pair + zeros,
+		"expiration in the year 57971": "REDIS0010\xfc\x00\x40\x20\x46\x48\x47\x06\x00" + pair[2:] + zeros,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := openFile(t, []byte(file))
@@ -52,20 +52,20 @@ func TestOpenAcceptsRealWorldVariants(t *testing.T) {
 func TestOpenDiagnosesNonRDBFile(t *testing.T) {
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]
 	for name, c := range map[string]struct{ file, says string }{
-		"empty":            {"", "file is empty"},
-		"gzip":             {"\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03", "compressed with gzip"},
-		"commands":         {"*1\r\n$4\r\nPING\r\n", "append-only file"},
-		"commands behind":  {"REDIS0010" + pair + "\x00\x00\x00\x00\x00\x00\x00\x00*1\r\n$4\r\nPING\r\n", "append-only file"},
-		"timestamp behind": {"REDIS0010" + pair + strings.Repeat("\x00", 8) + "#TS:1\r\n", "append-only file"},
-		"unknown opcode":   {"REDIS0010\x70\x7c\x87" + pair, "offset 9: unknown value type 112"},
-		"zeros":            {strings.Repeat("\x00", 100), "zero-filled"},
-		"anything":         {"anything else", "not an RDB file"},
-		"version 0":        {"REDIS0000\xff", "invalid format version 0"},
-		"Valkey 8":         {"VALKEY011\xff", "invalid format version 11"},
-		"no version":       {"REDIS00x0\xff", "not an RDB file"},
-		"cut in the head":  {"REDIS", "unexpected end of file"},
-		"more behind":      {"REDIS0010" + pair + strings.Repeat("\x00", 100) + "x", "unexpected data after the end of the RDB file"},
-		"half a mark":      {"REDIS0010" + pair + strings.Repeat("\x00", 8) + mark[:20], "unexpected data after the end of the RDB file"},
+		"empty":              {"", "file is empty"},
+		"gzip":               {"\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03", "compressed with gzip"},
+		"commands":           {"*1\r\n$4\r\nPING\r\n", "append-only file"},
+		"trailing commands":  {"REDIS0010" + pair + "\x00\x00\x00\x00\x00\x00\x00\x00*1\r\n$4\r\nPING\r\n", "append-only file"},
+		"trailing timestamp": {"REDIS0010" + pair + strings.Repeat("\x00", 8) + "#TS:1\r\n", "append-only file"},
+		"unknown opcode":     {"REDIS0010\x70\x7c\x87" + pair, "offset 9: unknown value type 112"},
+		"zeros":              {strings.Repeat("\x00", 100), "zero-filled"},
+		"anything":           {"anything else", "not an RDB file"},
+		"version 0":          {"REDIS0000\xff", "invalid format version 0"},
+		"Valkey 8":           {"VALKEY011\xff", "invalid format version 11"},
+		"no version":         {"REDIS00x0\xff", "not an RDB file"},
+		"truncated header":   {"REDIS", "unexpected end of file"},
+		"trailing data":      {"REDIS0010" + pair + strings.Repeat("\x00", 100) + "x", "unexpected data after the end of the RDB file"},
+		"half a mark":        {"REDIS0010" + pair + strings.Repeat("\x00", 8) + mark[:20], "unexpected data after the end of the RDB file"},
 	} {
 		_, err := openFile(t, []byte(c.file))
 		require.ErrorIs(t, err, persist.ErrCorrupt, name)
@@ -99,6 +99,6 @@ func TestStoreWarnsOfNewerVersion(t *testing.T) {
 	require.True(t, report.Newer)
 	require.NoError(t, s.RestoreKey(t.Context(), "new", []byte("\x00\x01v\x0f\x00\x00\x00\x00\x00\x00\x00\x00\x00"), store.RestoreOptions{}))
 	require.NoError(t, s.Close())
-	require.Equal(t, 2, log.Count("version=99"), "once for each load")
+	require.Equal(t, 2, log.Count("version=99"), "expected one warning for each load")
 	require.Equal(t, 1, log.Count("DUMP payload has a newer RDB version"))
 }

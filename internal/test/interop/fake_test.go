@@ -107,7 +107,7 @@ func TestRedigoTimesOutInMemory(t *testing.T) {
 		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 		require.Equal(t, time.Minute, time.Since(began))
 		synctest.Wait()
-		require.Zero(t, fake.Store().Stats().Waiting, "the server knows that the client has left")
+		require.Zero(t, fake.Store().Stats().Waiting, "the server must unblock a client that has disconnected")
 	})
 }
 

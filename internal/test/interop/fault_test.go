@@ -91,7 +91,7 @@ func (c client) retry(t *testing.T, words ...string) (reply string, failures int
 		}
 		failures++
 	}
-	require.Fail(t, "it never went well")
+	require.Fail(t, "every retry failed")
 	return "", 0
 }
 
@@ -136,11 +136,12 @@ func TestFaultAfterAWrite(t *testing.T) {
 		v, err := c.do("INCR", "n")
 		if c.retriesWrites {
 			require.NoError(t, err)
-			require.Equal(t, "2", v, "it counted twice")
+			require.Equal(t, "2", v, "the client's retry must increment the counter a second time")
 			return
 		}
 		require.Error(t, err)
-		require.Equal(t, "SET n 1\n", redistest.Dump(fake.Store()), "it counted, and the client does not know")
+		require.Equal(t, "SET n 1\n", redistest.Dump(fake.Store()),
+			"the increment must take effect although the client got an error")
 	})
 }
 
@@ -153,7 +154,7 @@ func TestFaultWithProbability(t *testing.T) {
 			failures += n
 		}
 		require.Equal(t, 100+rule.Fired(), fake.Count("SET"))
-		require.Equal(t, 29, rule.Fired(), "the same in every run and with every client")
+		require.Equal(t, 29, rule.Fired(), "the fault must fire equally often in every run and with every client")
 		if !c.retriesLoading {
 			require.Equal(t, rule.Fired(), failures)
 		}
@@ -174,7 +175,7 @@ func TestFaultRefusesConnections(t *testing.T) {
 	fake.Fault(redistest.Fault{Refuse: true, First: 2})
 	c := faultyGoRedis(t, fake)
 	_, err := c.do("SET", "k", "v")
-	require.NoError(t, err, "it dials again")
+	require.NoError(t, err, "the client must redial after a refused connection")
 }
 
 // TestFaultTimesOut checks that a delayed write still takes effect after the client has timed out.

@@ -197,7 +197,7 @@ func goRedisPool(t *testing.T, c *redis.Client) {
 	list, err := pool.ClientList(ctx).Result()
 	require.NoError(t, err)
 	n := strings.Count(list, " name=pool ")
-	require.True(t, 1 <= n && n <= 3, "%d connections", n)
+	require.True(t, 1 <= n && n <= 3, "got %d connections, want 1 to 3", n)
 }
 
 func goRedisDatabase(t *testing.T, c *redis.Client) {

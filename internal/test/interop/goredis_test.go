@@ -24,7 +24,7 @@ func goRedisCases() map[string]func(t *testing.T, c *redis.Client) {
 		"ranges of sorted sets":   goRedisZRanges,
 		"algebra of sorted sets":  goRedisZAlgebra,
 		"places":                  goRedisGeo,
-		"places by radius":        goRedisGeoRadius,
+		"geo search by radius":    goRedisGeoRadius,
 		"hashes":                  goRedisHashes,
 		"streams":                 goRedisStreams,
 		"groups of streams":       goRedisGroups,

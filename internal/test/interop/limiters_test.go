@@ -31,7 +31,7 @@ func ululeLimiter(t *testing.T, c *redis.Client) {
 
 	require.NoError(t, c.ScriptFlush(ctx).Err())
 	now, err = l.Peek(ctx, "user")
-	require.NoError(t, err, "scripts that were forgotten are loaded again")
+	require.NoError(t, err, "the limiter must reload its scripts after SCRIPT FLUSH")
 	require.True(t, now.Reached)
 	now, err = l.Reset(ctx, "user")
 	require.NoError(t, err)

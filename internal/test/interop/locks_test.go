@@ -18,17 +18,17 @@ import (
 // scriptCases returns test cases for libraries built on Lua scripts: locks, rate limiters and queues.
 func scriptCases() map[string]func(t *testing.T, c *redis.Client) {
 	return map[string]func(t *testing.T, c *redis.Client){
-		"redsync":               redsyncLock,
-		"redsync in company":    redsyncConcurrent,
-		"redislock":             redislockLock,
-		"redislock in company":  redislockConcurrent,
-		"ulule/limiter":         ululeLimiter,
-		"redis_rate":            redisRate,
-		"redis_rate in company": redisRateConcurrent,
-		"as asynq":              taskLifecycle,
-		"as asynq in company":   taskConcurrent,
-		"as asynq, cancelled":   taskCancelled,
-		"as taskq":              streamQueue,
+		"redsync":                redsyncLock,
+		"redsync, concurrent":    redsyncConcurrent,
+		"redislock":              redislockLock,
+		"redislock, concurrent":  redislockConcurrent,
+		"ulule/limiter":          ululeLimiter,
+		"redis_rate":             redisRate,
+		"redis_rate, concurrent": redisRateConcurrent,
+		"as asynq":               taskLifecycle,
+		"like asynq, concurrent": taskConcurrent,
+		"as asynq, cancelled":    taskCancelled,
+		"as taskq":               streamQueue,
 	}
 }
 
@@ -97,7 +97,7 @@ func redislockLock(t *testing.T, c *redis.Client) {
 	_, err = locks.Obtain(ctx, "lock", time.Minute, nil)
 	require.ErrorIs(t, err, redislock.ErrNotObtained)
 	again, err := locks.Obtain(ctx, "lock", time.Minute, &redislock.Options{Token: mine.Token(), Metadata: everyByte()})
-	require.NoError(t, err, "by the token, as it is the same owner")
+	require.NoError(t, err, "the owner must be able to obtain the lock again with its token")
 
 	require.NoError(t, again.Refresh(ctx, time.Hour, nil))
 	left, err := mine.TTL(ctx)

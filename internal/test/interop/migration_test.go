@@ -46,7 +46,7 @@ func rows(t *testing.T) (here map[string][]string) {
 			continue
 		}
 		for _, name := range code.FindAllStringSubmatch(cells[0], -1) {
-			require.NotContains(t, here, name[1], "there are two rows")
+			require.NotContains(t, here, name[1], "a name must not appear in two rows")
 			here[name[1]] = []string{}
 			for _, c := range code.FindAllStringSubmatch(cells[1], -1) {
 				here[name[1]] = append(here[name[1]], c[1])

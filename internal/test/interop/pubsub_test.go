@@ -67,7 +67,7 @@ func rueidisPubSub(t *testing.T, c rueidis.Client) {
 	publish("places", "here")
 	require.Equal(t, rueidis.PubSubMessage{Pattern: "p*", Channel: "places", Message: "here"}, <-heard)
 	require.NoError(t, c.Do(ctx, c.B().Unsubscribe().Channel("news").Build()).Error())
-	require.NoError(t, <-ended, "Receive ends with the subscription")
+	require.NoError(t, <-ended, "Receive must return nil after Unsubscribe")
 	stop()
 	require.ErrorIs(t, <-ended, context.Canceled)
 }
@@ -85,7 +85,7 @@ func redigoPubSub(t *testing.T, p *redigo.Pool) {
 	require.Equal(t, redigo.Pong{Data: "there?"}, sub.Receive())
 	require.NoError(t, sub.Unsubscribe())
 	require.Equal(t, redigo.Subscription{Kind: "unsubscribe", Channel: "news", Count: 1}, sub.Receive())
-	require.NoError(t, sub.Conn.Close(), "which ends the other subscription, for whoever has the connection next")
+	require.NoError(t, sub.Conn.Close()) // also ends the other subscription before the connection is reused
 	expect(t, 0)(redigo.Int(c.Do("PUBLISH", "news", "late")))
 	expect(t, "PONG")(redigo.String(redigoConn(t, p).Do("PING")))
 }

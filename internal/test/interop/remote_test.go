@@ -31,7 +31,7 @@ type caller struct {
 // hits with reads of an in-process store.
 func TestSpeedOfRemote(t *testing.T) {
 	if *remoteTurns == 0 {
-		t.Skip("it measures: give -remote.turns")
+		t.Skip("needs the flag -remote.turns")
 	}
 	const value = "sixteen bytes ok"
 	ctx, at := context.Background(), []string{oracle.StartRedis(t)}
@@ -96,7 +96,7 @@ func compareRates(t *testing.T, what string, goroutines, calls int, peers ...cal
 	for i, p := range peers {
 		t.Logf("%s, %2d goroutines, %-18s %9.0f a second, the first %.2f times that", what, goroutines, p.name, median(rates[i]), median(ratios[i]))
 		if floor := remoteFloors[goroutines][p.name]; median(ratios[i]) < floor {
-			t.Errorf("%s by %d goroutines is below %.2f of %s", what, goroutines, floor, p.name)
+			t.Errorf("%s with %d goroutines is slower than %.2f times the rate of %s", what, goroutines, floor, p.name)
 		}
 	}
 }

@@ -100,7 +100,7 @@ func rueidisAddr(t *testing.T, c rueidis.Client) string {
 	for addr := range c.Nodes() {
 		return addr
 	}
-	require.Fail(t, "the client knows no server")
+	require.Fail(t, "the client has no nodes")
 	return ""
 }
 

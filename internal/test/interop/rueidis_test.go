@@ -18,7 +18,7 @@ func rueidisCases() map[string]func(t *testing.T, c rueidis.Client) {
 		"sorted sets":             rueidisZSets,
 		"places":                  rueidisGeo,
 		"rare commands":           rueidisRare,
-		"places by radius":        rueidisGeoRadius,
+		"geo search by radius":    rueidisGeoRadius,
 		"streams":                 rueidisStreams,
 		"groups of consumers":     rueidisGroups,
 		"hashes":                  rueidisHashes,

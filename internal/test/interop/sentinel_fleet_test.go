@@ -71,7 +71,7 @@ func (f *fleet) start(n *member) {
 	require.NoError(f.t, os.MkdirAll(n.dir, 0o700))
 	n.start(f.t)
 	n.running = true
-	n.Until("it has loaded its data", func() bool { return n.info()["loading"] == "0" })
+	n.Until("the node has loaded its data", func() bool { return n.info()["loading"] == "0" })
 }
 
 // stop sends signal to n and waits for it to exit. A node without persistence also loses the RDB file of its last

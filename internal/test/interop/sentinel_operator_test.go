@@ -249,7 +249,7 @@ func (c *comparison) link() (holds bool) {
 func (c *comparison) checkHold(n *member) {
 	c.t.Logf("the guard holds on %s", n.name)
 	witness := slices.ContainsFunc(c.reside.nodes, func(r *member) bool { return c.models[r].source == n })
-	require.True(c.t, c.models[n].suspect && witness, "the guard holds on %s, which has lost nothing\n%s", n.name, c.reside)
+	require.True(c.t, c.models[n].suspect && witness, "the guard blocks %s, which has lost no data\n%s", n.name, c.reside)
 	c.excused = append(c.excused, c.models[n].accepted...)
 }
 

@@ -55,7 +55,7 @@ func (w *writer) members() []string {
 
 func (w *writer) awaitProgress(at *oracle.Node) {
 	before := len(w.members())
-	at.Until(w.key+" goes on", func() bool { return len(w.members()) > before+10 })
+	at.Until(w.key+" receives more writes", func() bool { return len(w.members()) > before+10 })
 }
 
 // lost waits until the writer makes progress, then returns the number of acknowledged members that the server at

@@ -95,7 +95,7 @@ func awaitBlocked(t *testing.T, addr string, n int) {
 func requireEqualLarge(t *testing.T, want, got string) {
 	t.Helper()
 	if got != want {
-		t.Fatalf("%d bytes came back as %d others", len(want), len(got))
+		t.Fatalf("sent %d bytes, received %d bytes that differ", len(want), len(got))
 	}
 }
 

@@ -228,7 +228,7 @@ func TestSoak(t *testing.T) {
 			return status.Phase == psync.Following && status.Offset >= offset
 		}, testTimeout, time.Millisecond)
 		want = digestOf(t, primary)
-		require.Equal(t, want, digestOf(t, replica), "digest of the replica")
+		require.Equal(t, want, digestOf(t, replica), "the replica must match the primary")
 	})
 	require.NoError(t, primary.Close())
 	require.Zero(t, log.Count("level=ERROR"), "%s", &log)
@@ -238,9 +238,9 @@ func TestSoak(t *testing.T) {
 
 	reopened, err := store.Open(dir, store.Options{Logger: log.Logger()})
 	require.NoError(t, err)
-	require.Equal(t, want, digestOf(t, reopened), "digest of the reopened directory")
+	require.Equal(t, want, digestOf(t, reopened), "the reopened store must match the original")
 	require.NoError(t, reopened.Close())
 	require.Zero(t, log.Count("level=ERROR"), "%s", &log)
 	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= goroutines+1 }, // Eventually starts one
-		testTimeout, 10*time.Millisecond, "goroutines are left")
+		testTimeout, 10*time.Millisecond, "goroutines leaked")
 }

@@ -124,7 +124,7 @@ var withAsynq = flag.Bool("asynq", false, "fetch asynq and run its tests, which 
 // it has started no server. Many of the tests sleep and depend on the wall clock.
 func TestSuiteOfAsynq(t *testing.T) {
 	if !*withAsynq {
-		t.Skip("only with -asynq")
+		t.Skip("needs the flag -asynq")
 	}
 	var module struct{ Dir string }
 	require.NoError(t, json.Unmarshal([]byte(runGo(t, t.TempDir(), "mod", "download", "-json", "github.com/hibiken/asynq@v0.26.0")), &module))

@@ -60,7 +60,7 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 		}
 		if (want != got || kindOf(err) != kindOf(failed)) && !differ[a.name] {
 			differ[a.name] = true
-			t.Errorf("call %d, %s of %s%v:\nhere %s %v\nfar  %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)
+			t.Errorf("call %d, %s of %s%v:\nlocal  %s %v\nremote %s %v", i, a.name, a.key, a.args[1:], want, err, got, failed)
 			_, _ = here.FlushAll(t.Context()), far.FlushAll(t.Context())
 		}
 		if diverging.MatchString(a.name) {
@@ -69,7 +69,7 @@ func CompareCalls(t *testing.T, here, far *store.Store, calls int, redis8 bool) 
 		}
 	}
 	require.Greater(t, len(called), 250)
-	require.Empty(t, neverSucceeded(called), "have never succeeded")
+	require.Empty(t, neverSucceeded(called), "every method must succeed at least once")
 }
 
 // RandomCall returns the name of a random method, such as "Hash.Get", and a function that calls it on s and returns

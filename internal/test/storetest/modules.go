@@ -31,5 +31,5 @@ func CompareModules(t *testing.T, here, far *store.Store, n int) {
 			require.Equal(t, Contents(t, here), Contents(t, far), strings.Join(want, "\n"))
 		}
 	}
-	require.Empty(t, neverSucceeded(called), "have never succeeded")
+	require.Empty(t, neverSucceeded(called), "every method must succeed at least once")
 }

@@ -102,7 +102,7 @@ var scenarios = map[string]Scenario{
 		note(z.AddMany(ctx, types.Scored[string]{Member: "a"}, types.Scored[string]{Member: "b"}))
 		note(z.Range(ctx, types.ByMember(types.ExclMember("a"), types.InclMember("c"))))
 	},
-	"payloads and deadlines": func(ctx context.Context, s *store.Store, note func(...any)) {
+	"payloads and TTLs": func(ctx context.Context, s *store.Store, note func(...any)) {
 		must(types.NewList[string](s, "from").PushBack(ctx, "a"))
 		payload := value(s.DumpKey(ctx, "from"))
 		note(s.RestoreKey(ctx, "to", payload, store.RestoreOptions{Deadline: later}))

@@ -134,6 +134,6 @@ func checkFiles(t *testing.T, dir string) {
 		}
 		s, err := store.Open(data, options(t))
 		require.NoError(t, err)
-		require.Equal(t, read(want).String(), digest(t, closeAtEnd(t, s)), "with the tail: %v", keepTail)
+		require.Equal(t, read(want).String(), digest(t, closeAtEnd(t, s)), "tail buffer retained: %v", keepTail)
 	}
 }

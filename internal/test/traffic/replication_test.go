@@ -44,7 +44,7 @@ func TestReplication(t *testing.T) {
 				if digest(t, primary) != digest(t, replica) { // unlike Contents, it includes the times of stream consumers
 					require.Equal(t, oracle.Contents(t, admin.Client), oracle.Contents(t, copied.Client))
 				}
-				require.EqualValues(t, 1, dials.Load(), "the replica reconnected")
+				require.EqualValues(t, 1, dials.Load(), "the replica must not reconnect")
 			}
 			require.Eventually(t, func() bool { return psync.StatusOf(replica).Phase == psync.Following }, hangTimeout, time.Millisecond)
 			check()

@@ -132,7 +132,7 @@ func (o *orchestrator) terminate(i int) {
 func (o *orchestrator) awaitTerminated() {
 	for _, done := range o.terminating {
 		result := <-done
-		require.NoError(o.t, result.err, "Close")
+		require.NoError(o.t, result.err, "Close must succeed within the grace period")
 		o.longestClose = max(o.longestClose, result.took)
 	}
 	o.terminating = nil

@@ -96,7 +96,7 @@ func TestUserWithKeyPattern(t *testing.T) {
 		denials, err := admin.ACLLog(t.Context(), 10).Result()
 		require.NoError(t, err)
 		for _, d := range denials {
-			t.Errorf("denied: %s %s", d.Reason, d.Object)
+			t.Errorf("the ACL denied access: %s %s", d.Reason, d.Object)
 		}
 	})
 }

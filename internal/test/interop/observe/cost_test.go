@@ -57,7 +57,7 @@ var operations = []struct {
 
 func TestUntracedAllocations(t *testing.T) {
 	if invariants.Enabled {
-		t.Skip("this build allocates more")
+		t.Skip("the invariants tag adds allocations")
 	}
 	for _, op := range operations {
 		_, run := op.prepare(t)

@@ -87,7 +87,7 @@ func TestPageExplainsDeadLetterOfAnotherProcess(t *testing.T) {
 		c := clustertest.Start(t, 3, nil)
 		checkDeadLetter(t, c.Node(0).Store(), c.Node(1).Local())
 		require.Contains(t, newPage(t, c.Node(0).Local(), debug.Options{})(""), "Queue emails.",
-			"the two stores of a node share the names of their queues")
+			"the two stores of a node must share the names of their queues")
 	})
 }
 

@@ -25,7 +25,7 @@ func TestAttemptsAreLinkedToRequest(t *testing.T) {
 		headers := map[string]string{"tenant": secret}
 		direct, err := q.AddWith(ctx, secret, queue.JobOptions{Headers: headers, UniqueID: secret})
 		require.NoError(t, err)
-		require.Len(t, headers, 1, "the caller's map is unchanged")
+		require.Len(t, headers, 1, "AddWith must not modify the caller's map")
 		var inTx string
 		require.NoError(t, s.Update(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
 			inTx, err = q.In(tx).Add(ctx, secret)
@@ -89,7 +89,7 @@ func TestOutcomesOfAttempts(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		want := []string{"process q: panic", "process q: queue.ErrTimeout", "process q"}
-		require.Equal(t, want, r.tree(), "the span of a handler that has not returned ends too")
+		require.Equal(t, want, r.tree(), "the span of a handler that has not returned must also end")
 		close(release)
 		synctest.Wait()
 		require.Equal(t, want, r.tree())

@@ -24,7 +24,7 @@ func TestCallSpans(t *testing.T) {
 	eachRemote(t, func(t *testing.T, s *store.Store) {
 		v := types.NewString[string](s, secret) // a handle that is older than the tracer
 		ctx, r := record(t, s)
-		require.NoError(t, v.Set(t.Context(), secret), "a call outside a trace")
+		require.NoError(t, v.Set(t.Context(), secret), "a call outside a trace must succeed")
 		require.NoError(t, v.Set(ctx, secret))
 		_, ok, err := types.NewString[string](s, "missing").Get(ctx)
 		require.NoError(t, err)
@@ -100,7 +100,8 @@ func TestEndOfWaitIsNoFailure(t *testing.T) {
 		require.Equal(t, []string{"request > BLPOP"}, r.tree())
 		fake.Fault(redistest.Fault{Command: "blpop", Error: "LOADING Redis is loading the dataset in memory"})
 		wait()
-		require.Equal(t, "request > BLPOP: context.DeadlineExceeded", r.tree()[1], "an outage is a failure")
+		require.Equal(t, "request > BLPOP: context.DeadlineExceeded", r.tree()[1],
+			"a timeout during an outage must be recorded as a failure")
 	})
 }
 
@@ -130,7 +131,7 @@ func TestRenewalsAndSubscriptionsHaveNoSpans(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Equal(t, before, r.tree())
 		require.NoError(t, types.NewString[int](s, "k").Set(lease.Context(), 1))
-		require.Equal(t, append(before, "request > SET"), r.tree(), "the holder's own calls are traced")
+		require.Equal(t, append(before, "request > SET"), r.tree(), "the lock holder's own calls must be traced")
 		require.NoError(t, lease.Release(ctx))
 	})
 }

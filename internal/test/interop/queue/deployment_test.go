@@ -69,7 +69,7 @@ func testDeployment(t *testing.T, kind string) {
 			t.Fatalf("job %d is lost", n)
 		}
 	}
-	require.Less(t, d.peakHeap.Load(), int64(256), "MiB of heap in one process")
+	require.Less(t, d.peakHeap.Load(), int64(256), "the peak heap of a process, in MiB, is too large")
 	d.requireExplained(status.Dead)
 	log := d.log()
 	require.Contains(t, log, "cannot decode", "an old worker should have claimed a new job")

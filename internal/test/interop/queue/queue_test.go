@@ -90,7 +90,7 @@ func requireNoKeys(t *testing.T, s *store.Store, name string) {
 	t.Helper()
 	for key, err := range s.Scan(t.Context(), store.ScanOptions{Match: "queue:{" + name + "}:*"}) {
 		require.NoError(t, err)
-		t.Errorf("key %s exists", key)
+		t.Errorf("the key %s must not exist", key)
 	}
 }
 
