@@ -41,7 +41,7 @@ func selectedDepths(t *testing.T) []int {
 	if *depthFlag == 0 {
 		return []int{1, 16}
 	}
-	require.Contains(t, []int{1, 16}, *depthFlag, "-pipeline")
+	require.Contains(t, []int{1, 16}, *depthFlag, "-pipeline must be 1 or 16")
 	return []int{*depthFlag}
 }
 
@@ -52,13 +52,14 @@ func TestWorkloads(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, workers := range []int{1, 4} {
 				m := measure(c, runConfig{newData(smokeSize), workers, wallClock()}, 1)
-				require.Equal(t, reside, c.impls[0].name, "the others are compared with the first")
+				require.Equal(t, reside, c.impls[0].name, "Reside must be the first implementation, which is the baseline")
 				for i, e := range c.impls {
 					require.Contains(t, columns(), strings.TrimSuffix(e.name, noCopy("")))
 					require.Len(t, m.runs[i][0].ns, len(m.steps))
 					for step := range m.steps {
 						require.False(t, m.ns(i, step) <= 0)
-						require.True(t, i > 0 || m.ns(i, step) > 0, "the others are compared with the first")
+						require.True(t, i > 0 || m.ns(i, step) > 0,
+							"the baseline implementation must have a time for every step")
 					}
 				}
 				require.Equal(t, len(m.steps)+2, strings.Count(table([]measurement{m}), "\n"))
@@ -107,9 +108,10 @@ func TestFloors(t *testing.T) {
 		runs: [][]result{turn(100, 100), turn(1, 1), turn(90, 81), turn(1, 1), turn(1, 1), turn(101, 101)}}
 	require.Empty(t, floors([]measurement{m}))
 	m.runs[5] = turn(99, 101)
-	require.Len(t, floors([]measurement{m}), 1, "slower than buntdb")
+	require.Len(t, floors([]measurement{m}), 1, "expected a violation when Reside is slower than buntdb")
 	m.runs[2] = turn(30, 79)
-	require.Len(t, floors([]measurement{m}), 2, "and Get slower than maps with locks allow")
+	require.Len(t, floors([]measurement{m}), 2,
+		"expected a second violation when Get is too slow relative to maps with locks")
 	m.runs[0] = turn(50, 50)
 	require.Empty(t, floors([]measurement{m}))
 
@@ -117,15 +119,16 @@ func TestFloors(t *testing.T) {
 		runs: [][]result{turn(100, 100), turn(101, 201), turn(101, math.NaN())}}
 	require.Empty(t, floors([]measurement{z}))
 	z.runs[2] = turn(64, math.NaN())
-	require.Len(t, floors([]measurement{z}), 1, "adds to google/btree have to take longer")
+	require.Len(t, floors([]measurement{z}), 1, "expected a violation when adds are too slow relative to google/btree")
 	z.runs[1] = turn(64, 199)
-	require.Len(t, floors([]measurement{z}), 3, "and adds and ranks of tidwall/btree")
+	require.Len(t, floors([]measurement{z}), 3, "expected two more violations for adds and ranks relative to tidwall/btree")
 
 	l := measurement{workload: oneListWorkload(), workers: 1, steps: []string{"push back", "range of 100, copied"},
 		runs: [][]result{turn(100, 100), turn(66, 171)}}
 	require.Empty(t, floors([]measurement{l}))
 	l.runs[1] = turn(64, 169)
-	require.Len(t, floors([]measurement{l}), 2, "pushes and ranges of a slice have to take longer")
+	require.Len(t, floors([]measurement{l}), 2,
+		"expected violations when pushes and ranges are too slow relative to a slice")
 }
 
 // BenchmarkHandles measures each step of each workload for each implementation, which appears as "peer" in the

@@ -60,7 +60,7 @@ const lineTurns = 3 // the minimum counts, because a call occasionally allocates
 // TestLineCalls is the body of the traced child process.
 func TestLineCalls(t *testing.T) {
 	if os.Getenv("RESIDE_LINES") == "" {
-		t.Skip("TestNoCacheLineContention runs it in a process of its own")
+		t.Skip("runs only as a child process of TestNoCacheLineContention")
 	}
 	calls := lineCalls()
 	over := make(chan struct{}) // keeps both goroutines alive, so that they do not share a stack
@@ -231,7 +231,7 @@ func countLines(t testing.TB, calls int) []int {
 			_, _ = fmt.Sscanf(lines.Text(), "thread %d", &tr.tid)
 		}
 		if err := syscall.PtraceAttach(tr.tid); err != nil {
-			t.Skipf("no thread may be looked at here: %v", err)
+			t.Skipf("ptrace is not permitted here: %v", err)
 		}
 		tr.wait()
 		_, err = in.Write([]byte("x"))

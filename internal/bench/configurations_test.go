@@ -21,10 +21,10 @@ func TestConfigurations(t *testing.T) {
 	for _, op := range storeOps() {
 		require.Contains(t, configurationTimes(r), "| "+op.name+" | 4 | ")
 	}
-	require.NotContains(t, configurationTables(r), "|  |", "empty cell")
+	require.NotContains(t, configurationTables(r), "|  |", "the tables must have no empty cell")
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	require.Empty(t, left, "temporary directories")
+	require.Empty(t, left, "the temporary directories must be removed")
 }
 
 // TestConfigurationRatios checks the tables with synthetic timings, in which the median of the ratios differs from

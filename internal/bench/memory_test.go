@@ -22,7 +22,7 @@ func TestMemory(t *testing.T) {
 	for _, w := range memoryWorkloads() {
 		for _, peer := range []string{reside, oneMap, redisPeer} {
 			for _, bytes := range r.pick("B/key", memoryKeys(w.name, peer)...) {
-				require.Greater(t, bytes, 16.0, "%s in %s: there are values of 16 bytes", w.name, peer)
+				require.Greater(t, bytes, 16.0, "%s in %s: a key must take more than its 16-byte value", w.name, peer)
 				require.Less(t, bytes, 2000.0, "%s in %s", w.name, peer)
 			}
 		}

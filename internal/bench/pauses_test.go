@@ -20,7 +20,7 @@ func TestPauseCases(t *testing.T) {
 		r := roundTrip(t, []sample{c.measure(p)})
 		require.Contains(t, pausesTable(r), "| "+c.name+" | ")
 		if c.limit > 0 {
-			require.Len(t, r.pick(c.unit), 1, "%s: the limited figure is missing", c.name)
+			require.Len(t, r.pick(c.unit), 1, "%s: expected one sample of the metric that has a limit", c.name)
 		}
 	}
 }

@@ -140,7 +140,8 @@ func TestServers(t *testing.T) {
 			}
 		}
 		own := server{pid: os.Getpid()}
-		require.InDelta(t, processorTime(), own.cpuTime(), float64(200*time.Millisecond), "what the system says in another way")
+		require.InDelta(t, processorTime(), own.cpuTime(), float64(200*time.Millisecond),
+			"the CPU time of the test process must agree between the two ways of measuring it")
 	}
 	require.Equal(t, len(d.tests)+2, strings.Count(serverTable([]serverComparison{d}), "\n"))
 	r := roundTrip(t, d.samples())
@@ -162,7 +163,8 @@ func TestServers(t *testing.T) {
 		v, err = c.Do("XPENDING", "stream", "group")
 		require.NoError(t, err)
 		left := number(t, v.Elems[0].Text)
-		require.InDelta(t, d.requests, left+d.requests*63/100, float64(d.requests)/20, "XACK took two thirds of what XREADGROUP had read of XADD's")
+		require.InDelta(t, d.requests, left+d.requests*63/100, float64(d.requests)/20,
+			"expected XACK to acknowledge about two thirds of the entries that XREADGROUP read")
 		require.NoError(t, s.flush())
 		v, err = c.Do("DBSIZE")
 		require.NoError(t, err)
@@ -199,11 +201,11 @@ func TestServerFloors(t *testing.T) {
 	speed := func(turns ...float64) map[string][]float64 { return map[string][]float64{"GET": turns} }
 	d := serverComparison{serverRun: serverRun{pipeline: 1}, tests: []string{"GET"},
 		speed: [servers]map[string][]float64{redisServer: speed(100, 200, 100), resideServer: speed(76, 150, 10), bareServer: speed(100, 200, 100)}}
-	require.Empty(t, d.slow(), "the median of the ratios counts")
+	require.Empty(t, d.slow(), "the floor must apply to the median of the ratios")
 	d.pipeline = 16
 	require.Len(t, d.slow(), 1)
 	d.speed[bareServer] = speed(80, 160, 80)
-	require.Empty(t, d.slow(), "the bare server is no faster")
+	require.Empty(t, d.slow(), "expected no violation when the bare server is no faster")
 }
 
 // TestServerTable compares Reside's server with redis-server, prints the table, and checks the throughput floors.

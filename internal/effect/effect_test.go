@@ -60,15 +60,15 @@ func TestMalformed(t *testing.T) {
 	ends := map[int]bool{0: true, len(encodeAll(sampleEffects[1:2])): true, len(whole): true}
 	for n := range whole {
 		_, err := read(whole[:n])
-		require.Equal(t, !ends[n], err != nil, "cut after %d of %d bytes", n, len(whole))
+		require.Equal(t, !ends[n], err != nil, "truncated to %d of %d bytes", n, len(whole))
 	}
 	for name, b := range map[string][]byte{
-		"on the key of none":    Append(nil, true, Delete, 0, nil, nil, nil),
-		"unknown flag":          {byte(Delete), 2, 0, 0, 0, 0},
-		"a billion blobs":       {byte(Delete), 0, 0, 0, 0, 0x80, 0x94, 0xeb, 0xdc, 0x03},
-		"a blob beyond the end": {byte(Delete), 0, 0, 200, 1, 'k'},
-		"absurd database":       Append(nil, false, Delete, -1, nil, nil, nil),
-		"number without end":    {byte(Delete), 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
+		"SameKey without a previous key": Append(nil, true, Delete, 0, nil, nil, nil),
+		"unknown flag":                   {byte(Delete), 2, 0, 0, 0, 0},
+		"a billion blobs":                {byte(Delete), 0, 0, 0, 0, 0x80, 0x94, 0xeb, 0xdc, 0x03},
+		"a truncated blob":               {byte(Delete), 0, 0, 200, 1, 'k'},
+		"absurd database":                Append(nil, false, Delete, -1, nil, nil, nil),
+		"unterminated varint":            {byte(Delete), 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
 	} {
 		effects, err := read(b)
 		require.ErrorIs(t, err, ErrMalformed, name)

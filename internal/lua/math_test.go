@@ -110,7 +110,7 @@ func TestMathAsRedis(t *testing.T) {
 		identical, worst := s.compareMath(f, pairs)
 		t.Logf("%-18s %7.3f%% identical, at most %d ULP apart", f, 100*identical, worst)
 		if identical < 0.99 || worst > 4 {
-			t.Errorf("%s differs too much", f)
+			t.Errorf("the results of %s differ too much from those of Redis", f)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 		"coroutines":           `local t = {} while true do local c = coroutine.wrap(coroutine.yield and function() coroutine.yield() end) c() t[#t + 1] = c end`,
 		"arguments":            `local t = {} for i = 1, 7000 do t[i] = i end local function f(...) return 1 + f(unpack(t)) end f()`,
 		"locals of many calls": `local function f(n) local s = ('x'):rep(1e6) .. n return #s + f(n + 1) end f(1)`,
-		"values on the way":    `local function f(n) return ('x'):rep(1e6) .. f(n + 1) end f(1)`,
+		"temporary values":     `local function f(n) return ('x'):rep(1e6) .. f(n + 1) end f(1)`,
 		"results of gsub":      `local s = ('x'):rep(1e5) while true do s = s:gsub('.+', '%0%0') end`,
 		"results of concat":    `local t = {} for i = 1, 1e4 do t[i] = 'x' end while true do local s = table.concat(t) for i = 1, 1e4 do t[i] = s end end`,
 		"decoded data":         `local t, s = {}, '[' .. ('[],'):rep(1e5) .. '1]' while true do t[#t + 1] = cjson.decode(s) end`,
@@ -82,7 +82,7 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 			var m runtime.MemStats
 			runtime.GC()
 			runtime.ReadMemStats(&m)
-			require.Less(t, m.HeapAlloc, uint64(50<<20), "the interpreter holds on to what the script had")
+			require.Less(t, m.HeapAlloc, uint64(50<<20), "the interpreter must release the script's memory")
 		})
 	}
 }

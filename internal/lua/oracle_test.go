@@ -180,13 +180,13 @@ func TestEveryFunctionHasASnippet(t *testing.T) {
 			continue
 		}
 		if !slices.Contains(ours, name) {
-			t.Errorf("%s is missing", name)
+			t.Errorf("the function %s is not implemented", name)
 		}
 		// String functions may be called as methods, and math functions are named in lists. string.dump is exempt
 		// because the interpreter has no bytecode.
 		called := strings.NewReplacer("string.", `(string\.|:)`, "math.", `(math\.|')`).Replace(name)
 		if name != "string.dump" && !regexp.MustCompile(called+`\b`).Match(snippets) {
-			t.Errorf("%s has no snippet", name)
+			t.Errorf("no snippet calls the function %s", name)
 		}
 	}
 }

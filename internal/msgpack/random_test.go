@@ -161,7 +161,7 @@ func TestRandomTypesRoundTrip(t *testing.T) {
 		require.True(t, reflect.DeepEqual(v.Interface(), have.Interface()), "%T, seed %d: %x", v.Interface(), seed, b)
 		again, err := Append(nil, have.Interface())
 		require.NoError(t, err)
-		require.Equal(t, b, again, "equal values have equal bytes: seed %d", seed)
+		require.Equal(t, b, again, "seed %d: equal values must have equal encodings", seed)
 		sameBytes(t, v, b, seed)
 		untyped(t, v.Elem().Interface(), seed)
 	}

@@ -127,7 +127,7 @@ func TestAppendRejectsLossyValues(t *testing.T) {
 		"method that writes nothing":    {&[]garbled{{nil}}, "produced invalid MessagePack"},
 		"method that writes half":       {&garbled{[]byte("\xa5ab")}, "produced invalid MessagePack"},
 		"two values in any":             {&[]any{&two{1, 2}}, "several values"},
-		"method without a way back":     {&struct{ L onlyText }{1}, "no matching unmarshal method"},
+		"no unmarshal method":           {&struct{ L onlyText }{1}, "no matching unmarshal method"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, err := Append([]byte("before"), c.v)
@@ -204,7 +204,7 @@ func TestUnusualValuesRoundTrip(t *testing.T) {
 	l = locked{}
 	require.NoError(t, Decode(b, &l))
 	require.Equal(t, 5, l.N)
-	require.True(t, l.Mu.TryLock(), "nobody holds the lock of what is read")
+	require.True(t, l.Mu.TryLock(), "the mutex of a decoded value must be unlocked")
 }
 
 // TestErrorsWrapButHideCauses checks that errors from marshaling methods are reachable with errors.Is but do not

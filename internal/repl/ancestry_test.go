@@ -59,7 +59,7 @@ func TestAncestryLost(t *testing.T) {
 			require.Equal(t, c.lost, a.lost(c.claim))
 			sent, ok := ParseAncestry(a.String())
 			require.True(t, ok)
-			require.Equal(t, c.lost, sent.lost(c.claim), "as a replica judges its own replicas")
+			require.Equal(t, c.lost, sent.lost(c.claim), "a parsed ancestry must give the same result as the original")
 		})
 	}
 }

@@ -25,7 +25,7 @@ func TestGroup(t *testing.T) {
 	next("a", 3, 0)
 	require.Equal(t, [][]byte{[]byte("c"), []byte("k")}, r.InGroup(2))
 	next("b", 3, 1)
-	require.NoError(t, r.ReadAhead(), "what is behind a command is kept")
+	require.NoError(t, r.ReadAhead(), "ReadAhead must succeed in the middle of a group")
 	next("c", 2, 0)
 	next("ddd", 2, 1)
 	next("e", 1, 0)

@@ -69,7 +69,7 @@ func FuzzReader(f *testing.F) {
 		whole, err := read(bytes.NewReader(input), limits)
 		require.Error(t, err)
 		again, errAgain := read(&chunkedReader{input, seed}, limits)
-		require.Equal(t, whole, again, "in pieces")
+		require.Equal(t, whole, again, "reading in pieces must give the same commands")
 		require.Equal(t, err.Error(), errAgain.Error())
 
 		r := NewReader(bytes.NewReader(input))
@@ -84,7 +84,7 @@ func FuzzReader(f *testing.F) {
 		}
 		back, err := read(bytes.NewReader(written), Limits{Bulk: 1 << 20, Query: 2 << 20})
 		require.Equal(t, io.EOF, err)
-		require.Equal(t, whole, back, "written and read again")
+		require.Equal(t, whole, back, "the commands must survive a round trip")
 	})
 }
 
@@ -132,7 +132,7 @@ func TestReaderCopiesLittle(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Less(t, src.copied, 3*size)
-	require.LessOrEqual(t, src.most, 4, "the length that is announced takes no memory")
+	require.LessOrEqual(t, src.most, 4, "the buffer must grow with the bytes received, not with the declared length")
 }
 
 func TestReaderReleasesLargeBuffer(t *testing.T) {
@@ -166,7 +166,7 @@ func TestReaderReadAhead(t *testing.T) {
 	args, err := r.Next()
 	require.NoError(t, err)
 	require.Equal(t, "ECHO", string(args[0]))
-	require.Error(t, r.ReadAhead(), "the client has left")
+	require.Error(t, r.ReadAhead(), "ReadAhead must fail at the end of the input")
 }
 
 // TestReaderErrors checks the text of each protocol error.

@@ -58,7 +58,7 @@ func FuzzWords(f *testing.F) {
 		words, room, ok := Append(nil, nil, line)
 		require.LessOrEqual(t, len(room), len(line))
 		if !ok {
-			require.True(t, bytes.ContainsAny(line, `"'`), "only quotes can be unbalanced")
+			require.True(t, bytes.ContainsAny(line, `"'`), "only input with quotes may be rejected")
 			return
 		}
 		var quoted []byte
@@ -67,7 +67,8 @@ func FuzzWords(f *testing.F) {
 		}
 		back, _, ok := Append(nil, nil, quoted)
 		require.True(t, ok)
-		require.True(t, slices.EqualFunc(words, back, bytes.Equal), "%q became %q", words, back)
+		require.True(t, slices.EqualFunc(words, back, bytes.Equal),
+			"the words %q changed to %q after quoting and splitting", words, back)
 		if !bytes.ContainsAny(line, `"'`) {
 			plain, _ := Words(string(line))
 			require.Equal(t, strings.FieldsFunc(string(line), func(r rune) bool { return strings.ContainsRune(" \t\n\v\f\r", r) }), append([]string{}, plain...))

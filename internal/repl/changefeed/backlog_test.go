@@ -92,7 +92,7 @@ func TestBacklogRetention(t *testing.T) {
 	at = l.next - 1
 	l.add(engine.Record{Effects: make([]byte, 100*blockBytes)})
 	l.trim(at, 10*blockBytes, 20*blockBytes)
-	require.LessOrEqual(t, l.first(), at, "nobody is too slow because of a long record")
+	require.LessOrEqual(t, l.first(), at, "one long record must not push a reader out of the backlog")
 	l.add(engine.Record{Effects: []byte{1}})
 	l.trim(l.next-2, 10*blockBytes, 20*blockBytes)
 	require.Equal(t, l.next-2, l.first())
@@ -100,5 +100,5 @@ func TestBacklogRetention(t *testing.T) {
 		l.add(engine.Record{Effects: make([]byte, blockBytes)})
 	}
 	l.trim(0, 10*blockBytes, 20*blockBytes)
-	require.Greater(t, l.first(), at+1, "but of what has come behind it")
+	require.Greater(t, l.first(), at+1, "the records after a long one must count toward the limit")
 }

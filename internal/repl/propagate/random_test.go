@@ -44,7 +44,7 @@ func TestRandomHistories(t *testing.T) {
 	t.Log(count)
 	for op := range propagate.Ops {
 		if op := effect.Op(op); propagate.HasEncoder(op) && op.Level() == 1 { // package command tests the later ones
-			require.NotZero(t, count[op], "no %s", op)
+			require.NotZero(t, count[op], "no history produced the effect %s", op)
 		}
 	}
 }

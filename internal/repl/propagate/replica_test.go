@@ -67,7 +67,7 @@ func startReplica(t testing.TB, name string, v propagate.Version) *replica {
 		<-done
 		log, err := os.ReadFile(r.log)
 		require.NoError(t, err)
-		require.NotContains(t, string(log), "CRITICAL", "%s has answered with an error", name)
+		require.NotContains(t, string(log), "CRITICAL", "the replica %s must not log a critical error", name)
 	})
 	return r
 }
@@ -148,12 +148,12 @@ func (r *replica) awaitAck(t testing.TB) {
 	for {
 		select {
 		case n, ok := <-r.acked:
-			require.True(t, ok, "%s has gone: %s", r.name, r.logTail())
+			require.True(t, ok, "the replica %s disconnected: %s", r.name, r.logTail())
 			if n >= want {
 				return
 			}
 		case <-late:
-			require.Fail(t, "the replica is late", "%s: %s", r.name, r.logTail())
+			require.Fail(t, "timed out waiting for the replica's acknowledgment", "%s: %s", r.name, r.logTail())
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (s *source) compare(t testing.TB) {
 			r.awaitAck(t)
 			expected, got = want.forVersion(v), contents(t, r.addr, v).forVersion(v)
 		}
-		require.Equal(t, expected, got, "%s as %s", r.name, v)
+		require.Equal(t, expected, got, "replica %s, version %s", r.name, v)
 	}
 }
 

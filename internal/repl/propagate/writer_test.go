@@ -70,7 +70,7 @@ func TestAppendEncodesCommands(t *testing.T) {
 		{"nothing", 600, nil, ""},
 		{"two effects", 600, put.and(effect.Delete, 0, "l", nil), "MULTI|SET k v|UNLINK l|EXEC"},
 		{"of two databases", 600, put.and(effect.Delete, 3, "l", nil), "MULTI|SET k v|SELECT 3|UNLINK l|EXEC"},
-		{"a deadline for 6.0", 600, until, "MULTI|SET k v|PEXPIREAT k 5000|EXEC"},
+		{"a TTL for 6.0", 600, until, "MULTI|SET k v|PEXPIREAT k 5000|EXEC"},
 		{"a deadline", 602, until, "SET k v PXAT 5000"},
 		{"scores", 600, record(nil).and(effect.ZSetPut, 0, "z", pi, "a", "b"), "ZADD z 3.141592653589793 a -inf b"},
 		{"a read for 6.0", 600, given, "MULTI|XREADGROUP GROUP g c COUNT 2 NOACK STREAMS s >|XCLAIM s g c 0 1-0 2-0 TIME 99 RETRYCOUNT 1 FORCE JUSTID|EXEC"},
@@ -132,10 +132,10 @@ func TestAppendRejectsOlderVersion(t *testing.T) {
 		after, err := w.Append(b, c.rec)
 		require.ErrorIs(t, err, ErrVersion)
 		require.ErrorContains(t, err, c.wants)
-		require.Equal(t, b, after, "nothing is appended")
+		require.Equal(t, b, after, "a failed Append must not change the buffer")
 		b, err = w.Append(nil, record(nil).and(effect.Delete, 2, "k", nil))
 		require.NoError(t, err)
-		require.Equal(t, "UNLINK k", formatCommands(t, b), "the replica has not been told of another database")
+		require.Equal(t, "UNLINK k", formatCommands(t, b), "a failed Append must not change the selected database")
 	}
 }
 

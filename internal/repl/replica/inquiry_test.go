@@ -52,6 +52,6 @@ func TestInquiryFindsKeysOrFails(t *testing.T) {
 		}
 		require.ErrorContains(t, err, c.says)
 		require.NotContains(t, err.Error(), "secret")
-		require.NotErrorIs(t, err, ErrRefused, "it would end the link")
+		require.NotErrorIs(t, err, ErrRefused, "the error must not be ErrRefused, which would end replication")
 	}
 }

@@ -47,7 +47,7 @@ func TestClientWriteNeverWaits(t *testing.T) {
 	got, err := io.ReadAll(server)
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(sent, got))
-	require.LessOrEqual(t, cap(client.out.buf), maxRetained, "memory of a long pipeline is given back")
+	require.LessOrEqual(t, cap(client.out.buf), maxRetained, "the buffer of a long pipeline must be released")
 }
 
 func TestServerWriteWaitsForWindow(t *testing.T) {
@@ -77,7 +77,7 @@ func TestServerWriteWaitsForWindow(t *testing.T) {
 		require.False(t, done)
 		n, err = server.TryWrite([]byte("x"))
 		require.NoError(t, err)
-		require.Zero(t, n, "it would stand in the middle of what another writes")
+		require.Zero(t, n, "TryWrite must not interleave with a blocked Write")
 		_, err = io.ReadFull(client, b[4:])
 		require.NoError(t, err)
 		synctest.Wait()

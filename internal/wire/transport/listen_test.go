@@ -96,7 +96,7 @@ func TestCloseListenerReleasesAddress(t *testing.T) {
 	addr := "127.0.0.1:0"
 	for n := 0; n < programs; {
 		l, err := net.Listen("tcp", addr)
-		require.NoError(t, err, "after %d programs", n)
+		require.NoError(t, err, "after starting %d child processes", n)
 		addr = l.Addr().String()
 		ended := accept(l, nil)
 		require.NoError(t, CloseListener(l))

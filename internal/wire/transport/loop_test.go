@@ -36,7 +36,7 @@ func TestSocketDeadlines(t *testing.T) {
 	<-woken // the deadline wakes an idle socket
 	_, err := s.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-	require.False(t, s.setIdle(), "there is an end to be found out")
+	require.False(t, s.setIdle(), "a socket must not become idle after its deadline has passed")
 
 	require.NoError(t, s.SetDeadline(time.Now().Add(20*time.Millisecond)))
 	_, err = s.Read(make([]byte, 1))
@@ -53,7 +53,7 @@ func TestSocketDeadlines(t *testing.T) {
 	})
 	_, err = s.Read(make([]byte, 1))
 	require.EqualError(t, err, "EOF")
-	require.False(t, s.setIdle(), "it has hung up, and no news of that will come")
+	require.False(t, s.setIdle(), "a socket must not become idle after a hangup, since no further event will arrive")
 }
 
 func TestSocketWithInputIsNotIdle(t *testing.T) {
@@ -117,7 +117,7 @@ func TestSocketIgnoresStaleHangup(t *testing.T) {
 	n, err := s.tryRead(make([]byte, 10))
 	require.NoError(t, err)
 	require.Zero(t, n)
-	require.True(t, s.setIdle(), "there was nothing")
+	require.True(t, s.setIdle(), "a stale hangup must not keep the socket from becoming idle")
 	require.NoError(t, client.CloseWrite())
 	until(t, func() bool { return !s.setIdle() })
 }
@@ -189,8 +189,8 @@ func TestLoopContinuesWhileHandlerBlocks(t *testing.T) {
 		longest time.Duration
 		before  func(*Conn)
 	}{
-		"who says so":      {time.Hour, (*Conn).HandOver},
-		"who says nothing": {0, func(*Conn) {}},
+		"handler calls HandOver":          {time.Hour, (*Conn).HandOver},
+		"handler blocks without HandOver": {0, func(*Conn) {}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := Loops{MaxLoops: 1, MaxStep: c.longest}

@@ -24,7 +24,7 @@ func until(t testing.TB, cond func() bool) {
 	for !cond() {
 		select {
 		case <-end:
-			require.Fail(t, "it never became true")
+			require.Fail(t, "timed out waiting for the condition")
 		case <-time.After(time.Millisecond):
 		}
 	}
