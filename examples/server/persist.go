@@ -65,10 +65,10 @@ func printRecovery(out io.Writer, r store.Recovered, took time.Duration) {
 		keys = r.Snapshot.Keys
 	}
 	if r.Snapshot != nil || r.Log.Records > 0 {
-		fmt.Fprintf(out, "Loaded a snapshot of %d keys and %d transactions behind it in %v\n", keys, r.Log.Records, took.Round(time.Millisecond))
+		fmt.Fprintf(out, "Loaded a snapshot of %d keys and %d later transactions in %v\n", keys, r.Log.Records, took.Round(time.Millisecond))
 	}
 	if r.Log.Torn > 0 {
-		fmt.Fprintf(out, "The log's end was torn: %d bytes behind transaction %d were cut off\n", r.Log.Torn, r.Log.Position)
+		fmt.Fprintf(out, "Removed an incomplete write of %d bytes from the log, after transaction %d\n", r.Log.Torn, r.Log.Position)
 	}
 }
 

@@ -43,14 +43,14 @@ func TestDir(t *testing.T) {
 	require.Error(t, p.Wait())
 
 	p, said = launch(t, flags...)
-	require.Contains(t, said, "Loaded a snapshot of 0 keys and 1 transactions behind it in ")
+	require.Contains(t, said, "Loaded a snapshot of 0 keys and 1 later transactions in ")
 	require.Equal(t, "$1", p.do("GET k"))
 	require.Contains(t, startupError(t, flags...), "directory is in use")
 	require.Equal(t, "+OK", p.do("SAVE"))
 	p.stop(syscall.SIGTERM)
 
 	p, said = launch(t, flags...)
-	require.Contains(t, said, "Loaded a snapshot of 1 keys and 0 transactions behind it in ")
+	require.Contains(t, said, "Loaded a snapshot of 1 keys and 0 later transactions in ")
 	require.Equal(t, "$1", p.do("GET k"))
 	p.stop(syscall.SIGTERM)
 }
@@ -72,7 +72,7 @@ func TestTornLog(t *testing.T) {
 	p.stop(syscall.SIGTERM)
 	tearLogTail(t, dir)
 	_, said := launch(t, "-dir", dir)
-	require.Regexp(t, `The log's end was torn: [1-9]\d* bytes behind transaction 1 were cut off\n`, said)
+	require.Regexp(t, `Removed an incomplete write of [1-9]\d* bytes from the log, after transaction 1\n`, said)
 }
 
 // TestPersistenceFlags checks that CONFIG GET reflects the persistence flags.
@@ -132,6 +132,6 @@ func TestSignalWhileLoading(t *testing.T) {
 func TestPrintRecovery(t *testing.T) {
 	var out strings.Builder
 	printRecovery(&out, store.Recovered{Log: persist.Recovery{Position: 7, Records: 4, Torn: 30, Lost: 8}}, 1500*time.Microsecond)
-	require.Equal(t, "Loaded a snapshot of 0 keys and 4 transactions behind it in 2ms\n"+
-		"The log's end was torn: 30 bytes behind transaction 7 were cut off\n", out.String())
+	require.Equal(t, "Loaded a snapshot of 0 keys and 4 later transactions in 2ms\n"+
+		"Removed an incomplete write of 30 bytes from the log, after transaction 7\n", out.String())
 }
