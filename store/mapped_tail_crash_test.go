@@ -110,19 +110,19 @@ func TestOpenPastReadsMappedTail(t *testing.T) {
 }
 
 // past returns the digest of the store in dir as of the point p.
-func past(t *testing.T, backup []byte, p store.Point, dir string) string {
-	s, err := openPast(t, backup, p, dir)
+func past(t *testing.T, backup []byte, p store.Point, dirs ...string) string {
+	s, err := openPast(t, backup, p, dirs...)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
 	return digest(t, s)
 }
 
-func openPast(t *testing.T, backup []byte, p store.Point, dir string) (*store.Store, error) {
+func openPast(t *testing.T, backup []byte, p store.Point, dirs ...string) (*store.Store, error) {
 	o := store.Options{Clock: &stepClock{now: time.UnixMilli(1_800_000_000_000)}}
 	if backup == nil {
-		return store.OpenPast(t.Context(), nil, p, o, os.DirFS(dir))
+		return store.OpenPast(t.Context(), nil, p, o, dirFSs(dirs)...)
 	}
-	return store.OpenPast(t.Context(), bytes.NewReader(backup), p, o, os.DirFS(dir))
+	return store.OpenPast(t.Context(), bytes.NewReader(backup), p, o, dirFSs(dirs)...)
 }
 
 // contents returns the contents of the files in dir, by name.

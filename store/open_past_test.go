@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -127,5 +128,50 @@ func TestOpenPastWithoutLogReportsGap(t *testing.T) {
 	for _, from := range []io.Reader{&backup, nil} {
 		_, err = store.OpenPast(t.Context(), from, store.Point{Time: time.Now().Add(time.Hour)}, store.Options{}, os.DirFS(dir))
 		require.ErrorIs(t, err, persist.ErrGap)
+	}
+}
+
+// TestOpenPastAcrossRestore checks that a backup from before a restore does not yield the abandoned data for a time
+// after it, and still yields the data before it.
+func TestOpenPastAcrossRestore(t *testing.T) {
+	for name, want := range map[string]error{"same directory": persist.ErrGap, "new directory": persist.ErrHistory} {
+		t.Run(name, func(t *testing.T) {
+			dir, archived := t.TempDir(), t.TempDir()
+			archive, err := appendlog.ArchiveTo(archived)
+			require.NoError(t, err)
+			clock := &stepClock{now: time.UnixMilli(1_800_000_000_000)}
+			options := store.Options{Clock: clock, Durability: store.Durability{Archive: archive, Sync: store.SyncAlways}}
+			s, err := store.Open(dir, options)
+			require.NoError(t, err)
+			write := func(key string) (at time.Time, state string, backup []byte) {
+				clock.now = clock.now.Add(time.Second)
+				put(t, s, key)
+				var b bytes.Buffer
+				_, err := s.Backup(t.Context(), &b)
+				require.NoError(t, err)
+				return clock.now, digest(t, s), b.Bytes()
+			}
+			_, _, monday := write("monday")
+			before, stateBefore, _ := write("before")
+			write("mistake")
+			if errors.Is(want, persist.ErrHistory) {
+				require.NoError(t, s.Close())
+				require.NoError(t, os.RemoveAll(archived))
+				require.NoError(t, os.CopyFS(archived, os.DirFS(dir)))
+				dir, options.Durability.Archive = t.TempDir(), nil
+				s, err = store.Open(dir, options)
+				require.NoError(t, err)
+			}
+			require.NoError(t, s.Restore(t.Context(), bytes.NewReader(monday)))
+			_, _, tuesday := write("tuesday")
+			after, stateAfter, _ := write("after")
+			require.NoError(t, s.Close())
+
+			require.Equal(t, stateBefore, past(t, monday, store.Point{Time: before}, archived, dir))
+			require.Equal(t, stateAfter, past(t, tuesday, store.Point{Time: after}, archived, dir))
+			_, err = openPast(t, monday, store.Point{Time: after}, archived, dir)
+			require.ErrorIs(t, err, want)
+			require.NotErrorIs(t, err, persist.ErrCorrupt)
+		})
 	}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -34,6 +35,10 @@ type Point struct {
 //
 // OpenPast returns ErrBackupTooNew if the backup was taken after p, and persist.ErrGap if log records are missing.
 // To continue from the recovered state, call Backup on the result and Restore that in a persistent store.
+//
+// The log does not record a restore, so recovery to a time after one needs a backup that was taken after it. With an
+// older backup, OpenPast returns persist.ErrGap, or persist.ErrHistory if the store was restored into a new
+// directory. A position always refers to the history of the backup.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader
 	if backup != nil {
@@ -68,41 +73,51 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 // replayPast calls apply for each log record in the range given by the parameter want, and returns how far it got.
 //
 // If the range ends at a time, reaching the end of the log does not prove that all transactions up to that time
-// were replayed, because logging may have been disabled. replayPast therefore checks the snapshots in logs. If one
-// contains transactions after the last replayed record, the log must contain the next record, which shows that the
-// replay stopped at the requested time and not at the end of the log. If that record is missing, replayPast returns
-// an error.
+// were replayed, because logging may have been disabled, or the store may have continued under another history ID.
+// replayPast therefore checks the snapshots in logs. If one shows either case, the log must contain the next record,
+// which shows that the replay stopped at the requested time and not at the end of the log. If that record is
+// missing, replayPast returns an error.
 func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (persist.Recovery, error) {
-	saved := snapshotsIn(logs) // before the log, because the store may be running
+	var saved, newest []persist.Snapshot
+	for _, dir := range logs { // before the log, because the store may be running
+		if all := snapshotsIn(dir); len(all) > 0 {
+			saved, newest = append(saved, all...), append(newest, all[len(all)-1])
+		}
+	}
 	found, err := appendlog.ReplayRange(ctx, want, apply, logs...)
 	history := cmp.Or(want.History, found.History)
-	later := func(s persist.Snapshot) bool {
+	unlogged := slices.ContainsFunc(saved, func(s persist.Snapshot) bool {
 		return s.Position > found.Position && (history == "" || s.History == history)
-	}
-	if err != nil || want.Until == 0 || !slices.ContainsFunc(saved, later) {
+	})
+	abandoned := history != "" && slices.ContainsFunc(newest, func(s persist.Snapshot) bool { return s.History != history })
+	if err != nil || want.Until == 0 || !unlogged && !abandoned {
 		return found, err
 	}
 	next := appendlog.Range{History: history, After: found.Position, UpTo: found.Position + 1}
-	if _, err := appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, logs...); err != nil {
+	_, err = appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, logs...)
+	switch {
+	case abandoned && errors.Is(err, persist.ErrGap):
+		return found, fmt.Errorf("reside: the backup's log ends at position %d, before the requested time, and the store has "+
+			"since been restored or replaced; use a later backup, or the store's previous directory: %w", found.Position, persist.ErrHistory)
+	case err != nil:
 		return found, fmt.Errorf("reside: log ends before the requested time: %w", err)
 	}
 	return found, nil
 }
 
-// snapshotsIn returns the metadata of the readable snapshots in dirs.
-func snapshotsIn(dirs []fs.FS) (all []persist.Snapshot) {
-	for _, dir := range dirs {
-		names, _ := fs.Glob(dir, snapshot.Pattern)
-		for _, name := range names {
-			f, err := dir.Open(name)
-			if err != nil {
-				continue
-			}
-			if r, err := snapshot.NewReader(f, snapshot.Options{}); err == nil {
-				all = append(all, r.About())
-			}
-			_ = f.Close()
+// snapshotsIn returns the metadata of the readable snapshots in dir, oldest first.
+func snapshotsIn(dir fs.FS) (all []persist.Snapshot) {
+	names, _ := fs.Glob(dir, snapshot.Pattern)
+	slices.Sort(names)
+	for _, name := range names {
+		f, err := dir.Open(name)
+		if err != nil {
+			continue
 		}
+		if r, err := snapshot.NewReader(f, snapshot.Options{}); err == nil {
+			all = append(all, r.About())
+		}
+		_ = f.Close()
 	}
 	return all
 }

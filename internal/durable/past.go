@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/persist"
@@ -36,7 +37,8 @@ func loadPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in pers
 	if in != nil {
 		about = in.About()
 		if p.Position != 0 && about.Position > p.Position || p.Time != 0 && about.Clock > p.Time {
-			return from, fmt.Errorf("%w (the backup is at position %d)", ErrBackupTooNew, about.Position)
+			taken := time.UnixMilli(about.Clock).UTC().Format(time.RFC3339Nano)
+			return from, fmt.Errorf("%w (the backup is at position %d, and was taken at %s)", ErrBackupTooNew, about.Position, taken)
 		}
 		if err := load(ctx, e, r, in, func(Progress) {}); err != nil {
 			return from, err

@@ -44,6 +44,7 @@ type readResult struct {
 	durable    int64 // last position known to be durable; at most last
 	torn       int64 // length of the torn tail that may be truncated
 	corruption *persist.CorruptionError
+	gap        bool // the corruption is only that an intact segment ends before the next one starts
 
 	salt  uint64 // checksum salt of the segment
 	tip   extent // location of the last record's effects; the offset is 0 if there is no record
@@ -57,6 +58,7 @@ func (r *reader) conclude(last bool) (e readResult, err error) {
 	switch {
 	case r.last >= r.limit:
 	case !last:
+		e.gap = r.offset == r.size
 		e.corruption = r.corrupt(fmt.Sprintf("the next segment starts after position %d, but this one ends at %d", r.limit, r.last))
 	default:
 		if e.corruption, err = r.checkTornTail(); e.corruption == nil {

@@ -57,7 +57,11 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 		return nil
 	}
 	end, err := readChain(ctx, from, chain, want.After, take)
-	if err == nil && end.corruption != nil {
+	switch {
+	case err == nil && end.gap:
+		return found, fmt.Errorf("%w: the log skips from position %d to %d, as after a restore or a disk failure; "+
+			"start from a later backup, or stop at position %[2]d", persist.ErrGap, end.last, chain[end.at].limit)
+	case err == nil && end.corruption != nil:
 		return found, end.corruption
 	}
 	var kept []tailEntry
@@ -120,7 +124,8 @@ func chainIn(from files, want Range) (chain []link, err error) {
 func onlyHistory(names []fileName) (history string, err error) {
 	for _, n := range names {
 		if history != "" && n.history != history {
-			return "", fmt.Errorf("%w: the log segments have different history IDs, %s and %s: set Range.History to choose one", persist.ErrHistory, history, n.history)
+			return "", fmt.Errorf("%w: the log segments have different history IDs, %s and %s: "+
+				"start from a backup, whose ID selects one (Range.History)", persist.ErrHistory, history, n.history)
 		}
 		history = n.history
 	}
