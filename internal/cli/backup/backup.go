@@ -4,24 +4,27 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/residedb/reside/internal/cli/console"
 	"github.com/residedb/reside/internal/cli/datadir"
 	"github.com/residedb/reside/internal/cli/file"
+	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/snapshot"
 	"github.com/residedb/reside/store"
 )
 
 // Take writes a backup of the current state of the store in dir to outFile.
 func Take(ctx context.Context, c *console.Console, dir, outFile string) error {
-	return Past(ctx, c, Source{Dir: dir}, datadir.Now(), outFile)
+	return Source{Dir: dir}.save(ctx, c, datadir.Now(), outFile)
 }
 
 // Source locates the files for point-in-time recovery. Each field may be empty.
@@ -58,7 +61,26 @@ func ParseTime(s string) (time.Time, error) {
 // Past performs point-in-time recovery: it loads the store in src as it was at point, and writes a backup of that
 // state to outFile.
 func Past(ctx context.Context, c *console.Console, src Source, point store.Point, outFile string) error {
-	s, err := src.load(ctx, c, point)
+	if point.Time.After(time.Now()) {
+		c.Notef("warning: the time is in the future, so the result has all transactions")
+	}
+	err := src.save(ctx, c, point, outFile)
+	var missing []string
+	if src.Base == "" {
+		missing = append(missing, "--base with an earlier backup")
+	}
+	if src.Archive == "" {
+		missing = append(missing, "--archive with the store's log archive")
+	}
+	if len(missing) > 0 && (errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)) {
+		return fmt.Errorf("%w; to reach further back, pass %s", err, strings.Join(missing, ", and "))
+	}
+	return err
+}
+
+// save writes a backup of the source's state at point to outFile.
+func (from Source) save(ctx context.Context, c *console.Console, point store.Point, outFile string) error {
+	s, err := from.load(ctx, c, point)
 	if err != nil {
 		return err
 	}
@@ -82,7 +104,7 @@ type backupResult struct {
 // String returns the backup's file name and position.
 func (t backupResult) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
 
-// load returns an in-memory store with the state of the source at the given point.
+// load returns an in-memory follower with the state of the source at the given point; see datadir.View.LoadAt.
 func (from Source) load(ctx context.Context, c *console.Console, at store.Point) (*store.Store, error) {
 	var logs []fs.FS
 	if from.Archive != "" {
@@ -101,9 +123,12 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 		}
 		defer v.Close()
 		if from.Base == "" {
-			return v.Load(ctx, at, logs...)
+			return v.LoadAt(ctx, at, logs...)
 		}
 		logs = append(logs, v)
+		if at.Position != 0 && !from.sameHistory(c, v) {
+			c.Notef("warning: %s was restored or replaced after %s was taken, so the position refers to the earlier data", from.Dir, from.Base)
+		}
 	}
 	return file.OpenSized(ctx, func(databases int) (*store.Store, error) {
 		var base io.Reader
@@ -115,8 +140,25 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 			defer func() { _ = in.Close() }()
 			base = in
 		}
-		return store.OpenPast(ctx, base, at, store.Options{Databases: databases}, logs...)
+		return store.OpenPast(ctx, base, at, store.Options{Databases: databases, Follower: true}, logs...)
 	})
+}
+
+// sameHistory reports whether the base has the history ID of the newest snapshot in v. It returns true if either cannot
+// be read, or if the base is not a regular file, and so may be readable only once.
+func (from Source) sameHistory(c *console.Console, v *datadir.View) bool {
+	names := v.Names(datadir.Snapshots)
+	if info, err := os.Stat(from.Base); err != nil || !info.Mode().IsRegular() || len(names) == 0 {
+		return true
+	}
+	in, err := open(c, from.Base)
+	if err != nil {
+		return true
+	}
+	defer func() { _ = in.Close() }()
+	base, baseErr := snapshot.NewReader(in, snapshot.Options{})
+	newest, err := snapshot.NewReader(v.Reader(names[len(names)-1]), snapshot.Options{})
+	return baseErr != nil || err != nil || base.About().History == newest.About().History
 }
 
 // Write writes a backup of s to w, like Store.Backup, and shows a progress bar on a terminal.

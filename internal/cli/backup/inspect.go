@@ -35,7 +35,7 @@ type inspectResult struct {
 
 // count loads the store and counts the keys of each database. It scans them, so that expired keys are excluded.
 func (i *inspectResult) count(ctx context.Context, v *datadir.View) error {
-	s, err := v.Load(ctx, datadir.Now())
+	s, err := v.Load(ctx)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,11 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 		if err != nil {
 			return err
 		}
-		if segment.Damage != nil {
+		switch {
+		case segment.Damage == nil:
+		case last > segment.Last && segment.Damage.Offset == segment.Bytes:
+			c.Notef("the log skips from position %d to %d, as after a restore or a disk failure", segment.Last, last)
+		default:
 			corruption = errors.Join(corruption, segment.Damage)
 		}
 	}

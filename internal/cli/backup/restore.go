@@ -74,6 +74,9 @@ func (r restoreResult) String() string { return fmt.Sprintf("restored %d keys", 
 // checkEmpty returns an error if dir contains files. It ignores hidden files and those that a newly formatted
 // volume has.
 func checkEmpty(dir string) error {
+	if datadir.IsStore(dir) {
+		return fmt.Errorf("%s is not empty: it holds a store; stop the program that uses it, and move the directory away", dir)
+	}
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

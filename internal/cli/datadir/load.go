@@ -18,10 +18,18 @@ import (
 // Now returns a recovery point that is later than every transaction of a store.
 func Now() store.Point { return store.Point{Time: time.UnixMilli(math.MaxInt64)} }
 
-// Load returns an in-memory store with the data that v's files held at the given recovery point. The store has as
-// many databases as that data needs. archives may supply older log segments.
-func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*store.Store, error) {
-	name, about, later, err := v.base(at)
+// Load returns an in-memory store with the data of v's files. The store has as many databases as that data needs.
+func (v *View) Load(ctx context.Context) (*store.Store, error) { return v.load(ctx, Now(), false, nil) }
+
+// LoadAt is like Load, but returns the data at the given recovery point, as a follower. A follower does not delete
+// expired keys, which would advance its position, so a backup of it can serve as the base of a later recovery.
+// archives may supply older log segments.
+func (v *View) LoadAt(ctx context.Context, at store.Point, archives ...fs.FS) (*store.Store, error) {
+	return v.load(ctx, at, true, archives)
+}
+
+func (v *View) load(ctx context.Context, at store.Point, follower bool, archives []fs.FS) (*store.Store, error) {
+	name, about, err := v.base(at)
 	if err != nil {
 		return nil, err
 	}
@@ -32,8 +40,7 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 		if name != "" {
 			base = v.Reader(name)
 		}
-		// A follower does not expire keys, which would advance its position.
-		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: later > 0}, archives...)
+		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: follower}, archives...)
 	})
 	var corruption *persist.CorruptionError
 	if errors.As(err, &corruption) && corruption.File == "backup" { // OpenPast's name for any snapshot
@@ -44,19 +51,17 @@ func (v *View) Load(ctx context.Context, at store.Point, archives ...fs.FS) (*st
 }
 
 // base finds the snapshot from which recovery to the point at starts: the newest one that is not after that point.
-// It returns the snapshot's file name and its header, or an empty name if there is no such snapshot. The result
-// named later is the log position of the oldest snapshot that is after the point, or 0 if there is none.
-func (v *View) base(at store.Point) (name string, about persist.Snapshot, later int64, err error) {
+// It returns the snapshot's file name and its header, or an empty name if there is no such snapshot.
+func (v *View) base(at store.Point) (name string, about persist.Snapshot, err error) {
 	for _, name := range slices.Backward(v.Names(Snapshots)) {
 		r, err := snapshot.NewReader(v.Reader(name), snapshot.Options{Name: name})
 		if err != nil {
-			return "", about, 0, err
+			return "", about, err
 		}
 		a := r.About()
 		if at.Position > 0 && a.Position <= at.Position || a.Clock <= at.Time.UnixMilli() {
-			return name, a, later, nil
+			return name, a, nil
 		}
-		later = a.Position
 	}
-	return "", about, later, nil
+	return "", about, nil
 }

@@ -28,7 +28,7 @@ func (o *Options) Load(ctx context.Context, name string) (*store.Store, error) {
 			return nil, err
 		}
 		defer v.Close()
-		return v.Load(ctx, datadir.Now())
+		return v.Load(ctx)
 	}
 	if err := datadir.CheckAOF(name); err != nil {
 		return nil, err
