@@ -168,7 +168,10 @@ func (n *Node) founders() ([]protocol.NodeID, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("a new cluster needs an answer from every peer: %w", err)
 	}
-	if len(ids) < n.cfg.Size || n.now == 0 { // the seeds are read at the first tick
+	if n.now == 0 { // the seeds are read at the first tick
+		return nil, errors.New("the node is starting, and has not read the list of peers yet")
+	}
+	if len(ids) < n.cfg.Size {
 		return nil, fmt.Errorf("a new cluster needs %d nodes (Size), but the list of peers has only %d that may vote, including this one",
 			n.cfg.Size, len(ids))
 	}
