@@ -6,6 +6,7 @@
 //	seeds      tests get their random numbers from package testenv or from a constant seed
 //	time       tests set no upper bound on wall time, other than a hang guard of minutes
 //	docs       exported names and packages have doc comments
+//	examples   every public package has an Example with an Output comment
 //	size       files have at most 500 lines, and functions at most 100
 //	modules    the root module has few requirements, and all modules are in one workspace
 //	tree       the top level has only the expected entries, and no file refers to a developer's environment

@@ -104,7 +104,7 @@ func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
 		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "aliases": aliasRule,
-		"headers": headerRule, "size": sizeRule} {
+		"headers": headerRule, "size": sizeRule, "examples": examplesRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
 				t.Error(finding)
@@ -115,7 +115,7 @@ func TestRules(t *testing.T) {
 
 // TestRulesFind checks that each rule reports violations and accepts similar valid code.
 func TestRulesFind(t *testing.T) {
-	for _, c := range brokenRules() {
+	for _, c := range append(brokenRules(), brokenExamples()...) {
 		t.Run(c.name, func(t *testing.T) {
 			fset := token.NewFileSet()
 			var all []*file
