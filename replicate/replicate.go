@@ -43,9 +43,9 @@
 // # Slow followers
 //
 // Writers never wait for a follower. The backlog retains the records that a follower has not received, up to
-// Backlog.Lag bytes. A follower is too slow if it falls further behind, or if one call takes longer than
-// Options.Patience. The context of its call is then canceled, and Replicate returns ErrTooSlow or, if Options.Again
-// is set, restarts with a snapshot.
+// [Backlog.Lag] bytes. A follower is too slow if it falls further behind, or if one call takes longer than
+// [Options.Patience]. The context of its call is then canceled, and Replicate returns [ErrTooSlow] or, if
+// [Options.Again] is set, restarts with a snapshot.
 //
 // # Durability
 //

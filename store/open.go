@@ -29,9 +29,9 @@ type Durability struct {
 	// NoLog disables the append log, so that a restart recovers only the last snapshot (Redis: appendonly no). The
 	// default is false.
 	NoLog bool
-	// NoMappedTail makes SyncEverySecond hand each write to the operating system by a system call, and
-	// not through a memory-mapped file. That is slower and as durable. Set it on network file systems and
-	// on disks that may stall; see the README of package persist. The default is false.
+	// NoMappedTail makes SyncEverySecond pass each write to the operating system with a system call instead of
+	// through a memory-mapped file. That is slower, and equally durable. Set it on network file systems and on disks
+	// that may stall; see the README of package persist. The default is false.
 	NoMappedTail bool
 	// Save lists the rules that trigger automatic snapshots (Redis: save). An empty, non-nil list disables them.
 	// The default is DefaultSave() if the log is disabled, and no rules otherwise.

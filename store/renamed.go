@@ -6,7 +6,7 @@ import "context"
 
 // Former names of errors.
 //
-// Deprecated: Use the names that they are set to.
+// Deprecated: Use the replacement that the comment of each variable names.
 var (
 	// Deprecated: Use [ErrKeyExists].
 	ErrKeyTaken = ErrKeyExists

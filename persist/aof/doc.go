@@ -45,19 +45,19 @@
 //
 // If the server was killed or lost power, the last file may end in the middle of a command or between MULTI and
 // EXEC. Like redis-server with its default of aof-load-truncated yes, the Reader then stops after the last complete
-// command or transaction. Report.Cut describes the ignored tail:
+// command or transaction. [Report.Cut] describes the ignored tail:
 //
 //	*2 $4 INCR $1 a | *1 $5 MULTI | *2 $4 INCR $1 b | *2 $4 IN
 //	                ↑ reading stops here
 //
-// Zero bytes after the last command are also ignored. With Options.Strict, either kind of tail is an error. Such a
+// Zero bytes after the last command are also ignored. With [Options.Strict], either kind of tail is an error. Such a
 // tail in any file but the last is always corruption, as is any other departure from the format above. Corruption
-// is reported as a *persist.CorruptionError with the file and offset. Commands that were already returned are not
+// is reported as a [*persist.CorruptionError] with the file and offset. Commands that were already returned are not
 // rolled back, so a caller that needs all or nothing must wait for io.EOF.
 //
 // # Memory
 //
 // Declared lengths are not trusted: buffers grow only as the bytes arrive. The Reader holds the longest command or
 // transaction in memory, and never more than a small multiple of the bytes read. An argument longer than 512 MiB,
-// the limit of a store, causes persist.ErrTooLong.
+// the limit of a store, causes [persist.ErrTooLong].
 package aof

@@ -172,6 +172,7 @@ func ArchiveTo(path string) (persist.Archive, error) {
 }
 
 // DirectoryArchive returns an archive that stores segments in the directory d. Each file is written atomically.
+// The type of d is internal to Reside, so programs call [ArchiveTo] instead.
 func DirectoryArchive(d vfs.FS) persist.Archive { return directoryArchive{d} }
 
 type directoryArchive struct{ fs vfs.FS }

@@ -1,11 +1,11 @@
-// Package appendlog implements a segmented write-ahead log. It is the persist.Log of a store that was opened with a
+// Package appendlog implements a segmented write-ahead log. It is the [persist.Log] of a store that was opened with a
 // directory. The package also archives segments, replays a range of an archive for point-in-time recovery, and
 // verifies and lists log files.
 //
 // # Segments
 //
 // A log is a sequence of files called segments. Each segment starts after a given position. A new segment is
-// started when the current one is full, and by Begin, which is called when a snapshot is taken, when the process
+// started when the current one is full, and by [Log.Begin], which is called when a snapshot is taken, when the process
 // starts and after an error. Only the last segment is written to.
 //
 //	log-<number>-<position>-<history>.rlog
@@ -18,7 +18,7 @@
 // Segment numbers increase and are never reused. Records after the start position of a higher-numbered segment are
 // superseded and ignored.
 //
-// A segment is created under a temporary name, synced and renamed, and the directory is synced, before Append
+// A segment is created under a temporary name, synced and renamed, and the directory is synced, before [Log.Append]
 // writes to it. A segment with its final name therefore always has a complete header.
 //
 // # Segment header
@@ -57,9 +57,9 @@
 //
 // # The tail buffer
 //
-// Writing a record takes a system call, which is too expensive to make for every change to a store. Keep therefore
-// copies records into a small memory-mapped file, the tail buffer, where they survive a process crash until Append
-// writes them. Keep reports false if files cannot be mapped or the buffer is full. Segments are never mapped.
+// Writing a record takes a system call, which is too expensive to make for every change to a store. [Log.Keep]
+// therefore copies records into a small memory-mapped file, the tail buffer, where they survive a process crash until
+// Append writes them. Keep reports false if files cannot be mapped or the buffer is full. Segments are never mapped.
 //
 //	log-...0000-0123....rlog.tmp
 //
@@ -93,10 +93,10 @@
 //
 // Records that were durable, however, must be present. Every record and every segment header stores the position up
 // to which the log was durable when it was written. If a record is invalid and a later intact record or segment
-// shows that it had been durable, the log is corrupt, and Replay returns a *persist.CorruptionError with the
+// shows that it had been durable, the log is corrupt, and [Log.Replay] returns a [*persist.CorruptionError] with the
 // location. With an fsync after each batch, this detects corruption in every batch but the last.
 //
-// With Options.Repair, the log is instead opened with the records that precede the corruption. The remaining data
+// With [Options.Repair], the log is instead opened with the records that precede the corruption. The remaining data
 // is renamed or copied to *.damaged files and is never deleted.
 //
 // # I/O errors

@@ -8,7 +8,7 @@ import (
 )
 
 // FS returns d as a read-only fs.FS for use with Verify, Dump and ReplayRange. Its files report only their name and
-// size.
+// size. The type of d is internal to Reside, so programs call [os.DirFS] instead.
 func FS(d vfs.FS) fs.FS { return readOnlyFS{d} }
 
 type readOnlyFS struct{ d vfs.FS }

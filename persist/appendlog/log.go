@@ -50,7 +50,8 @@ type position struct {
 	at      int64
 }
 
-// Open returns the log stored in the directory d. It does no I/O.
+// Open returns the log stored in the directory d. It does no I/O. The type of d is internal to Reside: a program
+// gets a log by opening a store with a directory, and reads its files with [Verify], [Dump] and [ReplayRange].
 func Open(d vfs.FS, o Options) *Log {
 	l := &Log{fs: d, o: o.withDefaults()}
 	l.archive.init(l)

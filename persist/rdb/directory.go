@@ -41,7 +41,8 @@ func At(path string, o Options) (*Directory, error) {
 	return Dir(d, o), nil
 }
 
-// Dir returns a Directory backed by the file system d. It does no I/O.
+// Dir returns a Directory backed by the file system d. It does no I/O. The type of d is internal to Reside, so
+// programs call [At] instead.
 func Dir(d vfs.FS, o Options) *Directory {
 	own := &Directory{o: o, title: vfs.AtomicName{FS: d, Name: FileName}}
 	own.files = snapio.NewFiles(d, func(name string) bool { return strings.HasPrefix(name, tempPrefix) && !own.title.Needs(name) })

@@ -46,15 +46,15 @@
 // no second pass to write or read, and are loaded by every Redis since 5.0.
 //
 // The CRC covers all preceding bytes. A CRC of 0, which Redis writes with rdbchecksum no, is not verified, and
-// Report.Unchecked is set. Files before version 5 have no CRC. Only zeros may follow the end of such a file;
+// [Report.Unchecked] is set. Files before version 5 have no CRC. Only zeros may follow the end of such a file;
 // otherwise a newer file with a corrupt version number could be mistaken for one.
 //
 // # Newer versions
 //
 // Redis and Valkey add types and opcodes in new versions, but do not change existing ones. A file or DUMP payload of
-// a later version than this package knows is therefore read, and Report.Newer or Value.Newer is set. If it contains
-// data that cannot be decoded, the error is persist.ErrVersion, with the number of the type or opcode, unless the
-// checksum shows that the file is corrupt. With Options.Follows, the Reader does not look for that checksum.
+// a later version than this package knows is therefore read, and [Report.Newer] or [Value.Newer] is set. If it contains
+// data that cannot be decoded, the error is [persist.ErrVersion], with the number of the type or opcode, unless the
+// checksum shows that the file is corrupt. With [Options.Follows], the Reader does not look for that checksum.
 //
 // # Snapshot metadata
 //
@@ -65,7 +65,7 @@
 // # Memory
 //
 // Declared lengths are not trusted: buffers grow only as the bytes arrive. As in a store, a string is limited to
-// 512 MiB. A longer one causes persist.ErrTooLong, unless Options.Keep excludes its key.
+// 512 MiB. A longer one causes [persist.ErrTooLong], unless [Options.Keep] excludes its key.
 //
 // Large collections are read and written in chunks of about 64 KiB. A key must be contiguous in the file, so while
 // one part of a snapshot is in the middle of a key, the other parts wait. The Writer buffers a whole value only for
@@ -84,7 +84,7 @@
 // snapshots have no such field, so these values are counted in the Report and discarded.
 //
 // Arrays are not supported, nor is module data other than JSON documents and Bloom filters.
-// They cause an *UnsupportedError with the key and offset or, if Options.Skip is set, are skipped and listed in the
-// Report. A key that Options.Keep or Options.Now excludes may have any of these types. If a key has metadata of a
+// They cause an *UnsupportedError with the key and offset or, if [Options.Skip] is set, are skipped and listed in the
+// Report. A key that Options.Keep or [Options.Now] excludes may have any of these types. If a key has metadata of a
 // module, only the metadata is skipped; that needs no Options.Skip if the module has declared it optional.
 package rdb

@@ -36,7 +36,8 @@ func At(path string, o Options) (*Directory, error) {
 	return Dir(d, o), nil
 }
 
-// Dir returns a Directory backed by the file system d. It does no I/O.
+// Dir returns a Directory backed by the file system d. It does no I/O. The type of d is internal to Reside, so
+// programs call [At] instead.
 func Dir(d vfs.FS, o Options) *Directory {
 	refused := map[string]bool{}
 	left := func(name string) bool {

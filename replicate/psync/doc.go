@@ -4,6 +4,8 @@
 //	s := store.New(store.Options{Follower: true})
 //	go func() { done <- psync.Follow(ctx, s, psync.Options{Address: "redis:6379"}) }()
 //
+// To choose between a replica and the other deployments, see store/DEPLOYMENT.md in the repository.
+//
 // # How it works
 //
 // The store uses Redis's replication protocol, so the server treats it like any other replica:

@@ -1,4 +1,4 @@
-// Package replicatetest tests implementations of replicate.Follower, in the manner of testing/slogtest:
+// Package replicatetest tests implementations of [replicate.Follower], in the manner of testing/slogtest:
 //
 //	func TestMine(t *testing.T) {
 //		replicatetest.TestFollower(t, func(t *testing.T) replicatetest.Subject {
@@ -48,7 +48,8 @@ func TestFollower(t *testing.T, newFollower func(t *testing.T) Subject) {
 }
 
 // DigestOf returns the digest, as Store.Digest computes it, of the data that results from loading a snapshot's
-// chunks and then applying records. The chunks of each part must be in order. O(total size).
+// chunks and then applying records. The chunks of each part must be in order. about.History must be an ID from
+// [replicate.NewHistory], as it is in the snapshots that a follower receives. O(total size).
 func DigestOf(ctx context.Context, about persist.Snapshot, chunks []persist.Chunk, records []persist.Record) (string, error) {
 	s := store.New(store.Options{Follower: true, Databases: about.Databases})
 	f := s.Follower()

@@ -14,5 +14,6 @@
 // voters keep their state. Failover, the replacement of lost nodes and balancing are automatic. Redis Cluster clients
 // can connect to the same address as the peers.
 //
-// The README describes how to operate a cluster, and its costs and limits.
+// The README describes how to operate a cluster, and its costs and limits. To choose between a cluster and the other
+// deployments, see store/DEPLOYMENT.md in the repository.
 package cluster

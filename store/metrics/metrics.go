@@ -1,7 +1,8 @@
 // Package metrics defines the metrics of stores, caches and queues. Package prommetrics exports them to Prometheus,
 // and package otelmetrics to OpenTelemetry. A program compiles only the exporter that it imports.
 //
-// Nothing runs in the background: a [Source] is read when it is scraped.
+// Nothing runs in the background: a [Source] is read when it is scraped. For advice on monitoring, see
+// store/MONITORING.md in the repository.
 package metrics
 
 import (

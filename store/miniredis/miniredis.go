@@ -1,5 +1,6 @@
-// Package miniredis implements the API of github.com/alicebob/miniredis/v2 on top of Reside. Existing tests need no
-// changes, and their clients get the same replies as from Redis.
+// Package miniredis implements the API of github.com/alicebob/miniredis/v2 on top of Reside. Clients get the same
+// replies as from Redis, so an existing test needs no changes unless it relies on a reply in which miniredis differs
+// from Redis.
 //
 //	m := miniredis.RunT(t)
 //	client := redis.NewClient(&redis.Options{Addr: m.Addr()})
@@ -9,10 +10,10 @@
 //
 // Direct calls, such as Get, HSet and Push, bypass authentication, hooks and SetError, and also work while the fake
 // is closed. Each is one transaction, which wakes blocked clients and is detected by WATCH.
-//
+package miniredis
+
 // The packages and tests of this module must not import each other or Reside's internal packages, because a replace
 // directive changes their import paths.
-package miniredis
 
 import (
 	"context"

@@ -9,7 +9,7 @@
 //		...
 //	}
 //
-// The fake is a regular store.Store served by a regular resp.Server, so it has the same commands and replies as
+// The fake is a regular [store.Store] served by a regular [resp.Server], so it has the same commands and replies as
 // Reside in production. [Server.Store] gives direct access to the data, to set up and inspect keys with typed
 // handles.
 //
@@ -21,7 +21,7 @@
 //
 // A client's writes to an in-memory connection never block, so a pipeline can have any length. The connection
 // buffers 256 KiB of unread replies. The server buffers the rest, and only that part counts against limits such as
-// resp.Options.OutputHard.
+// [resp.Options.OutputHard].
 //
 // # Time
 //
@@ -63,8 +63,8 @@
 //
 // # Versions
 //
-// Options.Version makes the fake report a Redis version and reject newer commands and options, so that a test fails if
-// the code needs a newer Redis than production has.
+// [Options.Version] makes the fake report a Redis version and reject newer commands and options, so that a test fails
+// if the code needs a newer Redis than production has.
 //
 // # Clusters and Sentinel
 //

@@ -7,11 +7,13 @@
 //
 // Concurrent calls are pipelined over shared connections. Update and View are optimistic: their function runs again
 // after a conflict. Methods that need all data in the process, such as Events, Backup and Import, fail with
-// store.ErrRemote. [Copy] and [Shadow] help to migrate.
+// [store.ErrRemote]. [Copy] and [Shadow] help to migrate.
+//
+// To choose between a remote store and the other deployments, see store/DEPLOYMENT.md in the repository.
 //
 // # Failures
 //
-// A read is retried for the duration of Options.Patience, and so is a write that is known not to have run. A write
+// A read is retried for the duration of [Options.Patience], and so is a write that is known not to have run. A write
 // that may have run is never sent again: it fails with [ErrUnknown].
 package remote
 

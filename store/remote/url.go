@@ -21,11 +21,11 @@ import (
 // is 6379. The parameters are:
 //
 //	addr               another host:port of the cluster or of the sentinels; may be repeated
-//	db                 [Options.Database]
-//	timeout            [Options.Timeout], such as 3s
-//	master_set         [Options.Sentinel]; the addresses are those of sentinels then
-//	sentinel_username  [Options.SentinelUsername]
-//	sentinel_password  [Options.SentinelPassword]
+//	db                 Options.Database
+//	timeout            Options.Timeout, such as 3s
+//	master_set         Options.Sentinel; the addresses are then those of the sentinels
+//	sentinel_username  Options.SentinelUsername
+//	sentinel_password  Options.SentinelPassword
 //
 // Any other parameter is an error. Errors do not quote the URL, which may contain a password.
 func ParseURL(text string) (Options, error) {

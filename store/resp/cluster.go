@@ -6,7 +6,7 @@ import (
 )
 
 // Cluster configures a server as a node of a cluster with a static slot map. There is no failover and no slot
-// migration; use Redis or Valkey if you need them. Its fields are:
+// migration. For automatic failover, use package store/cluster; for slot migration, Redis or Valkey. Its fields are:
 //
 //	Nodes           []ClusterNode // all nodes; must be the same on every server
 //	Self            string        // the ID of this node

@@ -34,7 +34,7 @@
 //
 // The result is decoded into a T. A bool is true for a nonzero number and for a status reply such as OK. An array
 // decodes into a slice. An array of names and values, as returned by HGETALL, also decodes into a map or a struct,
-// whose fields are named as for a types.Stream. A missing result, nil or false yields the zero value, which is nil
+// whose fields are named as for a [types.Stream]. A missing result, nil or false yields the zero value, which is nil
 // for a pointer. If T is any, the result is an int64, a string, a []any and so on.
 //
 // The values of a map or struct are decoded as a handle would decode them, so a pointer or an interface must be
@@ -43,12 +43,12 @@
 // # Transactions
 //
 // A script is one transaction. If it fails, its writes are rolled back. (A script sent by a Redis client keeps the
-// writes made before the error.) Inside [store.Store.Update], run the script on the *store.Tx and return its error:
+// writes made before the error.) Inside [store.Store.Update], run the script on the [*store.Tx] and return its error:
 // the partial writes are undone only when that transaction is rolled back. When ctx is done, the script is aborted,
 // even in an infinite loop.
 //
 // While a script runs, calls on its keys, and on other keys in the same lock stripes, block until it finishes or
-// their context is done. SCRIPT KILL does not stop it. Its memory is limited by store.Options.MaxScriptMemory.
+// their context is done. SCRIPT KILL does not stop it. Its memory is limited by [store.Options.MaxScriptMemory].
 package script
 
 import (

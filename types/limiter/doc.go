@@ -19,7 +19,7 @@
 // Each call is atomic. On a server, it is one script and one round trip. The arithmetic is exact, so no rounding error
 // accumulates at any rate. The clock has a resolution of one microsecond.
 //
-// Time comes from the store: the server's clock, or store.Options.Clock in a test. If that clock goes back, each key
+// Time comes from the store: the server's clock, or [store.Options.Clock] in a test. If that clock goes back, each key
 // continues from the tokens that it had after its last write.
 //
 // # Keys

@@ -64,7 +64,7 @@
 //
 // # Tests
 //
-// Renewal and polling follow store.Options.Clock. Advancing a redistest.Clock runs each renewal that becomes due, so a
-// lease stays valid however far the clock moves. To make a lease fail, delete its key and advance by a third of the
+// Renewal and polling follow [store.Options.Clock]. Advancing a redistest.Clock runs each renewal that becomes due, so
+// a lease stays valid however far the clock moves. To make a lease fail, delete its key and advance by a third of the
 // TTL.
 package lock

@@ -72,7 +72,7 @@
 // # Time
 //
 // Due times and leases follow the store's clock, which for a remote store is the server's. In a test, set
-// store.Options.Clock to a redistest.Clock and advance it to make delayed jobs and retries due. A retry is
+// [store.Options.Clock] to a redistest.Clock and advance it to make delayed jobs and retries due. A retry is
 // scheduled shortly after its handler has returned, so wait until [Queue.Stats] counts it as delayed before you
 // advance the clock. Advancing it by a whole lease at once expires the leases of running jobs, as a stalled process
 // would.

@@ -8,7 +8,7 @@
 //	// The service's calls now wait for the next leader. Writes in flight may fail with cluster.ErrUnknown.
 //
 // The nodes are real. They listen on loopback and hold elections in real time, so they do not work with
-// testing/synctest. A failover takes about twice cluster.Options.Timeout. A shorter timeout speeds a test up, but can
+// testing/synctest. A failover takes about twice [cluster.Options.Timeout]. A shorter timeout speeds a test up, but can
 // cause further elections on a busy machine.
 package clustertest
 

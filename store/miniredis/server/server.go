@@ -11,11 +11,11 @@ import (
 )
 
 type (
-	// A Server accepts connections and dispatches each command to its handler.
+	// A Server accepts connections and dispatches each command to its handler. See [standin.Server] for its methods.
 	Server = standin.Server
-	// A Peer represents a client in hooks and command handlers.
+	// A Peer represents a client in hooks and command handlers. See [standin.Peer] for its fields and methods.
 	Peer = standin.Peer
-	// A Writer writes replies inside Peer.Block.
+	// A Writer writes replies inside Peer.Block. See [standin.Writer] for its methods.
 	Writer = standin.Writer
 	// A Cmd is a command handler. It receives the command name in upper case.
 	Cmd = standin.Cmd
