@@ -60,7 +60,7 @@ type Options struct {
 	// Backlog limits the records that the store retains in memory while it has followers. The defaults are
 	// described at replicate.Backlog.
 	Backlog replicate.Backlog
-	// Durability configures persistence for a store opened with Open. New ignores it.
+	// Durability configures persistence for a store opened with Open or OpenBackend. New ignores it.
 	Durability Durability
 	// Logger receives messages about recovery, disk failures and their end, slow transactions and replication
 	// links, including those of the store's servers. Messages never contain keys, values or passwords. The handler

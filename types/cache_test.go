@@ -281,7 +281,7 @@ func ExampleCache() {
 	users, err := types.NewCache(s, types.CacheOptions[int, *User]{
 		MaxEntries: 10_000, TTL: time.Minute,
 		Load: func(_ context.Context, id int) (*User, bool, error) {
-			fmt.Println("the database is asked for", id)
+			fmt.Println("loading user", id)
 			return &User{"Ada"}, true, nil
 		},
 	})
@@ -292,6 +292,6 @@ func ExampleCache() {
 	again, _, _ := users.Get(ctx, 1)
 	fmt.Println(first.Name, first == again)
 	// Output:
-	// the database is asked for 1
+	// loading user 1
 	// Ada true
 }
