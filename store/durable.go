@@ -178,7 +178,8 @@ func (s *Store) Backup(ctx context.Context, w io.Writer) (position int64, err er
 // Restore atomically replaces the store's contents with a backup read from r. It reads and verifies the whole
 // backup first, so the old and new contents are both in memory for a while, and an error leaves the store
 // unchanged. A persistent store saves the new contents before Restore returns; if that fails, Restore returns
-// ErrNotDurable and the new contents remain.
+// ErrNotDurable and the new contents remain. The old snapshot and log are deleted, so take a backup first if you may
+// need the old contents.
 //
 // If r stalls, Restore returns at most a second after ctx is done; one last call to r.Read may then still be in
 // progress.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -39,6 +40,9 @@ type Point struct {
 // The log does not record a restore, so recovery to a time after one needs a backup that was taken after it. With an
 // older backup, OpenPast returns persist.ErrGap, or persist.ErrHistory if the store was restored into a new
 // directory. A position always refers to the history of the backup.
+//
+// An archive lacks the newest segment, and OpenPast cannot tell a missing end of the log from an idle store. It
+// therefore logs the time of the last transaction to o.Logger, with a warning if the log ends before p.
 func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ...fs.FS) (*Store, error) {
 	var in persist.SnapshotReader
 	if backup != nil {
@@ -57,52 +61,64 @@ func OpenPast(ctx context.Context, backup io.Reader, p Point, o Options, logs ..
 		return nil, ErrOptions
 	}
 	e := newEngine(o)
-	from, err := durable.OpenPast(ctx, e, in, to, func(history string, after int64, apply func(persist.Record) error) (persist.Recovery, error) {
+	var reached bool
+	from, err := durable.OpenPast(ctx, e, in, to, func(history string, after int64, apply func(persist.Record) error) (found persist.Recovery, err error) {
 		want := appendlog.Range{History: history, After: after, UpTo: to.Position, Until: to.Time}
-		return replayPast(ctx, want, apply, logs)
+		found, reached, err = replayPast(ctx, want, apply, logs)
+		return found, err
 	})
 	if err != nil {
 		e.Close()
 		return nil, err
 	}
+	level, message := slog.LevelInfo, "past state loaded"
+	if !reached {
+		level, message = slog.LevelWarn, "log ends before the requested time: the store was idle, or later segments are missing"
+	}
+	e.Log().Emit("recovery", level, message, "position", from.Position, "as_of", time.UnixMilli(from.Clock).UTC())
 	s := newStore(e, nil, o.Backlog)
 	s.origin = &from
 	return s, nil
 }
 
+// errReached stops a replay at the first record after the requested time.
+var errReached = errors.New("reside: replay has reached the requested time")
+
 // replayPast calls apply for each log record in the range given by the parameter want, and returns how far it got.
 //
-// If the range ends at a time, reaching the end of the log does not prove that all transactions up to that time
-// were replayed, because logging may have been disabled, or the store may have continued under another history ID.
-// replayPast therefore checks the snapshots in logs. If one shows either case, the log must contain the next record,
-// which shows that the replay stopped at the requested time and not at the end of the log. If that record is
-// missing, replayPast returns an error.
-func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (persist.Recovery, error) {
+// If the range ends at a time, only a later record proves that all transactions up to that time were replayed. Without
+// one, reached is false. It is an error if the snapshots in logs show that the store continued without a log, or
+// under another history ID.
+func replayPast(ctx context.Context, want appendlog.Range, apply func(persist.Record) error, logs []fs.FS) (found persist.Recovery, reached bool, err error) {
 	var saved, newest []persist.Snapshot
 	for _, dir := range logs { // before the log, because the store may be running
 		if all := snapshotsIn(dir); len(all) > 0 {
 			saved, newest = append(saved, all...), append(newest, all[len(all)-1])
 		}
 	}
-	found, err := appendlog.ReplayRange(ctx, want, apply, logs...)
+	until := want.Until
+	want.Until = 0
+	found, err = appendlog.ReplayRange(ctx, want, func(r persist.Record) error {
+		if until != 0 && r.Clock > until {
+			return errReached
+		}
+		return apply(r)
+	}, logs...)
 	history := cmp.Or(want.History, found.History)
-	unlogged := slices.ContainsFunc(saved, func(s persist.Snapshot) bool {
-		return s.Position > found.Position && (history == "" || s.History == history)
-	})
-	abandoned := history != "" && slices.ContainsFunc(newest, func(s persist.Snapshot) bool { return s.History != history })
-	if err != nil || want.Until == 0 || !unlogged && !abandoned {
-		return found, err
-	}
-	next := appendlog.Range{History: history, After: found.Position, UpTo: found.Position + 1}
-	_, err = appendlog.ReplayRange(ctx, next, func(persist.Record) error { return nil }, logs...)
+	replaced := func(s persist.Snapshot) bool { return history != "" && s.History != history }
+	later := func(s persist.Snapshot) bool { return !replaced(s) && s.Position > found.Position }
 	switch {
-	case abandoned && errors.Is(err, persist.ErrGap):
-		return found, fmt.Errorf("reside: the backup's log ends at position %d, before the requested time, and the store has "+
-			"since been restored or replaced; use a later backup, or the store's previous directory: %w", found.Position, persist.ErrHistory)
-	case err != nil:
-		return found, fmt.Errorf("reside: log ends before the requested time: %w", err)
+	case errors.Is(err, errReached):
+		return found, true, nil
+	case err != nil || until == 0:
+		return found, err == nil, err
+	case slices.ContainsFunc(newest, replaced):
+		err = fmt.Errorf("reside: the backup's log ends at position %d, before the requested time, and the store has since "+
+			"been restored or replaced; use a later backup, or the store's previous directory: %w", found.Position, persist.ErrHistory)
+	case slices.ContainsFunc(saved, later):
+		err = fmt.Errorf("reside: log ends at position %d, before the requested time: %w", found.Position, persist.ErrGap)
 	}
-	return found, nil
+	return found, false, err
 }
 
 // snapshotsIn returns the metadata of the readable snapshots in dir, oldest first.

@@ -25,6 +25,8 @@ type Records func(history string, after int64, apply func(persist.Record) error)
 // OpenPast performs point-in-time recovery. It loads the snapshot from in, which must not be later than p, and
 // replays the records after it. If in is nil, the replay starts from an empty store.
 //
+// The result's Clock is that of the last record, or of the snapshot if no record follows it.
+//
 // The engine must be empty and not yet in use. After an error it must be discarded.
 func OpenPast(ctx context.Context, e *engine.Engine, in persist.SnapshotReader, p Point, records Records) (Origin, error) {
 	r := e.Recover()
@@ -45,8 +47,10 @@ func loadPast(ctx context.Context, e *engine.Engine, r *engine.Recovery, in pers
 		}
 		e.SetPosition(about.Position)
 	}
+	clock := about.Clock
 	found, err := records(about.History, about.Position, func(rec persist.Record) error {
+		clock = rec.Clock
 		return r.Replay(engine.Record{Seq: rec.Position, Clock: rec.Clock, Effects: rec.Effects})
 	})
-	return Origin{cmp.Or(about.History, found.History), found.Position}, err
+	return Origin{cmp.Or(about.History, found.History), found.Position, clock}, err
 }

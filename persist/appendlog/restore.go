@@ -59,8 +59,8 @@ func replayRange(ctx context.Context, want Range, apply func(persist.Record) err
 	end, err := readChain(ctx, from, chain, want.After, take)
 	switch {
 	case err == nil && end.gap:
-		return found, fmt.Errorf("%w: the log skips from position %d to %d, as after a restore or a disk failure; "+
-			"start from a later backup, or stop at position %[2]d", persist.ErrGap, end.last, chain[end.at].limit)
+		return found, fmt.Errorf("%w: the log ends at position %d and resumes at %d, as after a restore or a disk failure; "+
+			"start from a later backup, or stop at position %[2]d", persist.ErrGap, end.last, chain[end.at].limit+1)
 	case err == nil && end.corruption != nil:
 		return found, end.corruption
 	}
@@ -105,7 +105,8 @@ func chainIn(from files, want Range) (chain []link, err error) {
 		return nil, nil
 	}
 	if len(names) > 0 && len(liveSegments(names, want.History)) == 0 {
-		return nil, fmt.Errorf("%w: no log segment has the requested history ID %s", persist.ErrHistory, want.History)
+		return nil, fmt.Errorf("%w: no log segment has the requested history ID %s; "+
+			"if the store has been restored, start from a backup that was taken after that", persist.ErrHistory, want.History)
 	}
 	chain, err = chainOf(names, want.History, want.After)
 	if err != nil || want.UpTo == 0 {
@@ -125,7 +126,7 @@ func onlyHistory(names []fileName) (history string, err error) {
 	for _, n := range names {
 		if history != "" && n.history != history {
 			return "", fmt.Errorf("%w: the log segments have different history IDs, %s and %s: "+
-				"start from a backup, whose ID selects one (Range.History)", persist.ErrHistory, history, n.history)
+				"start from a backup, whose ID selects one", persist.ErrHistory, history, n.history)
 		}
 		history = n.history
 	}

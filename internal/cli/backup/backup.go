@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"strconv"
 	"strings"
@@ -24,7 +25,7 @@ import (
 
 // Take writes a backup of the current state of the store in dir to outFile.
 func Take(ctx context.Context, c *console.Console, dir, outFile string) error {
-	return Source{Dir: dir}.save(ctx, c, datadir.Now(), outFile)
+	return Source{Dir: dir}.save(ctx, c, datadir.Now(), nil, outFile)
 }
 
 // Source locates the files for point-in-time recovery. Each field may be empty.
@@ -64,13 +65,13 @@ func Past(ctx context.Context, c *console.Console, src Source, point store.Point
 	if point.Time.After(time.Now()) {
 		c.Notef("warning: the time is in the future, so the result has all transactions")
 	}
-	err := src.save(ctx, c, point, outFile)
+	err := src.save(ctx, c, point, c.Logger(), outFile)
 	var missing []string
 	if src.Base == "" {
 		missing = append(missing, "--base with an earlier backup")
 	}
 	if src.Archive == "" {
-		missing = append(missing, "--archive with the store's log archive")
+		missing = append(missing, "--archive if the store has a log archive")
 	}
 	if len(missing) > 0 && (errors.Is(err, persist.ErrGap) || errors.Is(err, persist.ErrHistory)) {
 		return fmt.Errorf("%w; to reach further back, pass %s", err, strings.Join(missing, ", and "))
@@ -78,9 +79,9 @@ func Past(ctx context.Context, c *console.Console, src Source, point store.Point
 	return err
 }
 
-// save writes a backup of the source's state at point to outFile.
-func (from Source) save(ctx context.Context, c *console.Console, point store.Point, outFile string) error {
-	s, err := from.load(ctx, c, point)
+// save writes a backup of the source's state at point to outFile. log may be nil.
+func (from Source) save(ctx context.Context, c *console.Console, point store.Point, log *slog.Logger, outFile string) error {
+	s, err := from.load(ctx, c, point, log)
 	if err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ type backupResult struct {
 func (t backupResult) String() string { return fmt.Sprintf("%s has position %d", t.File, t.Position) }
 
 // load returns an in-memory follower with the state of the source at the given point; see datadir.View.LoadAt.
-func (from Source) load(ctx context.Context, c *console.Console, at store.Point) (*store.Store, error) {
+func (from Source) load(ctx context.Context, c *console.Console, at store.Point, log *slog.Logger) (*store.Store, error) {
 	var logs []fs.FS
 	if from.Archive != "" {
 		if _, err := os.Stat(from.Archive); err != nil {
@@ -123,7 +124,7 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 		}
 		defer v.Close()
 		if from.Base == "" {
-			return v.LoadAt(ctx, at, logs...)
+			return v.LoadAt(ctx, at, log, logs...)
 		}
 		logs = append(logs, v)
 		if at.Position != 0 && !from.sameHistory(c, v) {
@@ -140,7 +141,7 @@ func (from Source) load(ctx context.Context, c *console.Console, at store.Point)
 			defer func() { _ = in.Close() }()
 			base = in
 		}
-		return store.OpenPast(ctx, base, at, store.Options{Databases: databases, Follower: true}, logs...)
+		return store.OpenPast(ctx, base, at, store.Options{Databases: databases, Follower: true, Logger: log}, logs...)
 	})
 }
 

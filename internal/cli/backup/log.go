@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +27,7 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 	if err != nil && !datadir.IsCorruption(err) { // the log need not begin at position 0
 		return err
 	}
+	sortByHistory(segments)
 	defer v.Metered("reading")()
 	var corruption error
 	for i, segment := range segments {
@@ -45,12 +48,26 @@ func Log(ctx context.Context, c *console.Console, dir string, after int64) error
 		switch {
 		case segment.Damage == nil:
 		case last > segment.Last && segment.Damage.Offset == segment.Bytes:
-			c.Notef("the log skips from position %d to %d, as after a restore or a disk failure", segment.Last, last)
+			c.Notef("the log ends at position %d and resumes at %d, as after a restore or a disk failure", segment.Last, last+1)
 		default:
 			corruption = errors.Join(corruption, segment.Damage)
 		}
 	}
 	return corruption
+}
+
+// sortByHistory groups segments by history, in the order in which the histories began. Positions, and so the numbers of
+// the segments, start again when a store is restored into a new directory.
+func sortByHistory(segments []appendlog.Report) {
+	began := map[string]int64{}
+	for _, s := range slices.Backward(segments) {
+		if s.Records > 0 {
+			began[s.History] = s.First
+		}
+	}
+	slices.SortStableFunc(segments, func(a, b appendlog.Report) int {
+		return cmp.Or(cmp.Compare(began[a.History], began[b.History]), cmp.Compare(a.History, b.History))
+	})
 }
 
 type record struct {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -19,16 +20,18 @@ import (
 func Now() store.Point { return store.Point{Time: time.UnixMilli(math.MaxInt64)} }
 
 // Load returns an in-memory store with the data of v's files. The store has as many databases as that data needs.
-func (v *View) Load(ctx context.Context) (*store.Store, error) { return v.load(ctx, Now(), false, nil) }
+func (v *View) Load(ctx context.Context) (*store.Store, error) {
+	return v.load(ctx, Now(), store.Options{}, nil)
+}
 
 // LoadAt is like Load, but returns the data at the given recovery point, as a follower. A follower does not delete
 // expired keys, which would advance its position, so a backup of it can serve as the base of a later recovery.
-// archives may supply older log segments.
-func (v *View) LoadAt(ctx context.Context, at store.Point, archives ...fs.FS) (*store.Store, error) {
-	return v.load(ctx, at, true, archives)
+// archives may supply older log segments. log, if not nil, receives the time of the result.
+func (v *View) LoadAt(ctx context.Context, at store.Point, log *slog.Logger, archives ...fs.FS) (*store.Store, error) {
+	return v.load(ctx, at, store.Options{Follower: true, Logger: log}, archives)
 }
 
-func (v *View) load(ctx context.Context, at store.Point, follower bool, archives []fs.FS) (*store.Store, error) {
+func (v *View) load(ctx context.Context, at store.Point, o store.Options, archives []fs.FS) (*store.Store, error) {
 	name, about, err := v.base(at)
 	if err != nil {
 		return nil, err
@@ -40,7 +43,8 @@ func (v *View) load(ctx context.Context, at store.Point, follower bool, archives
 		if name != "" {
 			base = v.Reader(name)
 		}
-		return store.OpenPast(ctx, base, at, store.Options{Databases: max(databases, about.Databases), Follower: follower}, archives...)
+		o.Databases = max(databases, about.Databases)
+		return store.OpenPast(ctx, base, at, o, archives...)
 	})
 	var corruption *persist.CorruptionError
 	if errors.As(err, &corruption) && corruption.File == "backup" { // OpenPast's name for any snapshot

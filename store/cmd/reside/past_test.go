@@ -102,6 +102,20 @@ func TestPastAfterRestore(t *testing.T) {
 	require.Equal(t, "second\n", sh.ok("get good k"))
 	sh.requireOutput(exitFailure, "past data good --base monday --archive archive"+second, "has since been restored")
 	sh.requireOutput(0, "past data good --base monday --archive archive --position 2", "refers to the earlier data")
+	sh.requireOutput(0, "past old good"+second, "log ends before the requested time")
+	require.Regexp(t, `(?s)"monday".*"first".*"mistake".*"second".*"mistake"`, sh.ok("log archive"))
+}
+
+// TestPastWithoutDirectory checks the warning for an archive that lacks the end of the log.
+func TestPastWithoutDirectory(t *testing.T) {
+	sh := newShell(t)
+	s := openArchived(sh, pastClock())
+	first := s.set("first")
+	s.set("archived")
+	s.rewrite()
+	last := s.set("last")
+	sh.requireOutput(0, "past archive p"+first, `INFO msg="past state loaded" position=1 as_of=2023-11-14T22:13:21.000Z`)
+	sh.requireOutput(0, "past archive p"+last, `later segments are missing" position=2 as_of=2023-11-14T22:13:22.000Z`)
 }
 
 // TestLogSkipsRestore checks that the position which Store.Restore takes is not reported as corruption.
@@ -115,6 +129,6 @@ func TestLogSkipsRestore(t *testing.T) {
 	require.NoError(t, s.Restore(t.Context(), &backup))
 	s.set("tuesday")
 	s.rewrite()
-	sh.requireOutput(0, "log archive", "the log skips from position 1 to 2")
+	sh.requireOutput(0, "log archive", "the log ends at position 1 and resumes at 3")
 	sh.requireOutput(0, "log archive", "tuesday")
 }
