@@ -14,7 +14,7 @@ import (
 func TestCartExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := store.New(store.Options{})
-		defer s.Close()
+		defer func() { _ = s.Close() }()
 		if _, err := addItem(t.Context(), s, "ada", "tea"); err != nil {
 			t.Fatal(err)
 		}
@@ -28,7 +28,7 @@ func TestCartExpires(t *testing.T) {
 func TestFullServer(t *testing.T) {
 	fake := redistest.New(t, redistest.Options{})
 	s := remote.New(remote.Options{Addresses: []string{fake.Addr()}})
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	fake.Fault(redistest.Fault{Error: redistest.OutOfMemory})
 	if _, err := addItem(t.Context(), s, "ada", "tea"); !errors.Is(err, store.ErrNoMemory) {
 		t.Errorf("addItem returned %v, want ErrNoMemory", err)

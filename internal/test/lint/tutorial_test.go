@@ -78,7 +78,7 @@ func TestTutorial(t *testing.T) {
 	dir := t.TempDir()
 	output, err := os.Create(filepath.Join(dir, "output"))
 	require.NoError(t, err)
-	defer output.Close()
+	defer func() { _ = output.Close() }()
 	shell := exec.CommandContext(ctx, "bash", "-c", script)
 	shell.Dir, shell.Stdout, shell.Stderr = dir, output, output
 	shell.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false", "PORT=")

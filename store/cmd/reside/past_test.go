@@ -77,7 +77,9 @@ func TestBackupWithExpiredKeysIsBase(t *testing.T) {
 func TestPastAfterRestore(t *testing.T) {
 	sh, clock := newShell(t), redistest.NewClock(time.Now().Add(time.Hour).Truncate(time.Second)) // after all backups
 	s := openArchived(sh, clock)
-	s.set("monday")
+	for range 9 { // so that later segments have higher numbers than those after the restore
+		s.set("monday")
+	}
 	s.rewrite()
 	sh.ok("backup data monday")
 	first := s.set("first")
@@ -89,7 +91,7 @@ func TestPastAfterRestore(t *testing.T) {
 	sh.requireOutput(0, "past data good --time 2999-01-01T00:00:00Z", "the time is in the future")
 	require.NoError(t, s.Close())
 	sh.requireOutput(exitFailure, "restore monday data", "move the directory away")
-	sh.ok("past data good --base monday --archive archive --position 2")
+	sh.ok("past data good --base monday --archive archive --position 10")
 	require.NoError(t, os.Rename(sh.path("data"), sh.path("old")))
 	sh.ok("restore good data")
 	sh.ok("backup data tuesday")
@@ -101,7 +103,7 @@ func TestPastAfterRestore(t *testing.T) {
 	sh.ok("past data good --base tuesday --archive archive" + second)
 	require.Equal(t, "second\n", sh.ok("get good k"))
 	sh.requireOutput(exitFailure, "past data good --base monday --archive archive"+second, "has since been restored")
-	sh.requireOutput(0, "past data good --base monday --archive archive --position 2", "refers to the earlier data")
+	sh.requireOutput(0, "past data good --base monday --archive archive --position 10", "refers to the earlier data")
 	sh.requireOutput(0, "past old good"+second, "log ends before the requested time")
 	require.Regexp(t, `(?s)"monday".*"first".*"mistake".*"second".*"mistake"`, sh.ok("log archive"))
 }

@@ -137,8 +137,9 @@ func TestServeRefuses(t *testing.T) {
 	for line, why := range map[string]string{
 		"rename-command GET": "rename-command: requires", "user ada on >s3cret +nothing": "user: rule",
 		"aclfile none": "aclfile: read ACL file", "tls-ciphers HIGH": "tls-ciphers: not supported",
-		"cluster-enabled yes": "cluster-enabled: joining a Redis Cluster is not supported; for shards with failover, run reside-cluster", "loadmodule a.so": "loadmodule: modules",
-		"requirepas s3cret": "requirepas: unknown directive", "requirepass s3cret # mine": "requirepass: too many arguments", `requirepass "s3cret`: "unbalanced quotes",
+		"cluster-enabled yes": "cluster-enabled: joining a Redis Cluster is not supported; for shards with failover, run reside-cluster",
+		"loadmodule a.so":     "loadmodule: modules",
+		"requirepas s3cret":   "requirepas: unknown directive", "requirepass s3cret # mine": "requirepass: too many arguments", `requirepass "s3cret`: "unbalanced quotes",
 		"maxmemory lots": "maxmemory: argument must be", "port 70000": "port: must be a number", "save 1": "save:", "replicaof a:1": "replicaof: must be a host",
 		"include redis.conf": "include: include cycle", "include none": "include: open none", "tls-port 1": "tls-port: requires",
 		"locale-collate de_DE": "locale-collate: Invalid locale", "requirepass": "requirepass: missing value",
