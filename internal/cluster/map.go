@@ -3,9 +3,9 @@ package cluster
 import (
 	"iter"
 	"maps"
-	"net"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // None is the index that means no node. Nodes are identified by their index in a Map.
@@ -24,7 +24,13 @@ type Node struct {
 func (n Node) Addr() string { return n.Host + ":" + strconv.Itoa(n.Port) }
 
 // DialAddr returns the address of the node in the form that net.Dial takes.
-func (n Node) DialAddr() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.Port)) }
+func (n Node) DialAddr() string {
+	// This is net.JoinHostPort. Package store must not depend on net, which makes programs link dynamically.
+	if strings.Contains(n.Host, ":") {
+		return "[" + n.Host + "]:" + strconv.Itoa(n.Port)
+	}
+	return n.Addr()
+}
 
 // A Map lists the nodes of a cluster and the owner of each slot. It is immutable: methods that change it return a
 // copy.
