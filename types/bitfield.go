@@ -74,7 +74,7 @@ func (f BitField) change(ctx context.Context, do command.IntOpKind, n int64) (in
 	return r, err
 }
 
-func runBitField(ctx context.Context, f BitField, row *command.Def[command.BitFieldArgs, []command.MaybeInt], do command.IntOpKind, n int64) (r int64, ok bool, err error) {
+func runBitField(ctx context.Context, f BitField, def *command.Def[command.BitFieldArgs, []command.MaybeInt], do command.IntOpKind, n int64) (r int64, ok bool, err error) {
 	switch {
 	case f.width < 1 || int64(f.width) > command.MaxWidth(f.signed):
 		return 0, false, store.ErrWidth
@@ -83,9 +83,9 @@ func runBitField(ctx context.Context, f BitField, row *command.Def[command.BitFi
 	case f.offset > command.MaxBit+1-int64(f.width):
 		return 0, false, store.ErrTooLong
 	}
-	k := f.bitmap.key()
+	k := f.bitmap.raw.key()
 	op := command.IntOp{Kind: do, Signed: f.signed, Overflow: f.rule, Width: uint8(f.width), Offset: f.offset, Value: n}
-	err = command.Do(ctx, f.bitmap.tgt, row, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(replies []command.MaybeInt) error {
+	err = command.Do(ctx, f.bitmap.raw.tgt, def, k, command.BitFieldArgs{Key: k, Ops: []command.IntOp{op}}, func(replies []command.MaybeInt) error {
 		r, ok = replies[0].N, replies[0].OK
 		return nil
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -14,10 +13,10 @@ import (
 type Bitmap struct{ handle }
 
 // NewBitmap returns a handle for the given key in db, which is a store or a transaction.
-func NewBitmap(db store.DB, key string) Bitmap { return Bitmap{open(db, key, codecBits[[]byte]())} }
+func NewBitmap(db store.DB, key string) Bitmap { return Bitmap{open(db, key, describe[[]byte]())} }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (b Bitmap) In(tx store.DB) Bitmap { return Bitmap{b.in(tx)} }
+func (b Bitmap) In(tx store.DB) Bitmap { return Bitmap{b.raw.in(tx)} }
 
 // Bit reports whether bit i is set. It returns ErrOffset if i is negative. O(1).
 //
@@ -29,7 +28,7 @@ func (b Bitmap) Bit(ctx context.Context, i int64) (set bool, err error) {
 	case i > command.MaxBit:
 		return false, ctx.Err()
 	}
-	return command.Value(ctx, b.tgt, command.GetBit, b.key(), command.GetBitArgs{Key: b.key(), Offset: i})
+	return command.Value(ctx, b.raw.tgt, command.GetBit, b.raw.key(), command.GetBitArgs{Key: b.raw.key(), Offset: i})
 }
 
 // SetBit sets or clears bit i and returns its previous value. It returns ErrOffset if i is negative, and ErrTooLong
@@ -37,14 +36,14 @@ func (b Bitmap) Bit(ctx context.Context, i int64) (set bool, err error) {
 //
 // Redis: SETBIT
 func (b Bitmap) SetBit(ctx context.Context, i int64, set bool) (was bool, err error) {
-	return String[[]byte](b).SetBit(ctx, i, set)
+	return setbit(ctx, &b.raw, i, set)
 }
 
 // Count returns the number of set bits. O(n) in the size of the bitmap.
 //
 // Redis: BITCOUNT
 func (b Bitmap) Count(ctx context.Context) (int64, error) {
-	return command.Value(ctx, b.tgt, command.BitCount, b.key(), command.BitCountArgs{Key: b.key()})
+	return command.Value(ctx, b.raw.tgt, command.BitCount, b.raw.key(), command.BitCountArgs{Key: b.raw.key()})
 }
 
 // CountRange returns the number of set bits from first to last, inclusive. Negative offsets count from the end: -1
@@ -52,7 +51,7 @@ func (b Bitmap) Count(ctx context.Context) (int64, error) {
 //
 // Redis: BITCOUNT with BIT
 func (b Bitmap) CountRange(ctx context.Context, first, last int64) (int64, error) {
-	return String[[]byte](b).CountBits(ctx, first, last)
+	return bitcount(ctx, &b.raw, first, last, command.Bits)
 }
 
 // NextSet returns the offset of the first set bit at or after i. ok is false if there is none. This loop visits all
@@ -84,8 +83,8 @@ func (b Bitmap) next(ctx context.Context, i, bit int64) (at int64, err error) {
 	if i < 0 {
 		return 0, store.ErrOffset
 	}
-	a := command.BitPosArgs{Key: b.key(), Bit: bit, Ranged: true, Start: i, Unit: command.Bits}
-	return command.Value(ctx, b.tgt, command.BitPos, b.key(), a)
+	a := command.BitPosArgs{Key: b.raw.key(), Bit: bit, Ranged: true, Start: i, Unit: command.Bits}
+	return command.Value(ctx, b.raw.tgt, command.BitPos, b.raw.key(), a)
 }
 
 // The following methods read the source bitmaps atomically and store the result at the receiver's key, overwriting
@@ -126,11 +125,7 @@ func (b Bitmap) combine(ctx context.Context, op command.Bitwise, srcs []Bitmap) 
 	if len(srcs) == 0 {
 		return store.ErrNoKeys
 	}
-	keys := make([]engine.Key, 1, len(srcs)+1)
-	keys[0] = b.key()
-	for _, x := range srcs {
-		keys = append(keys, x.key())
-	}
-	_, err := command.ValueKeys(ctx, b.tgt, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: b.key(), Keys: keys[1:]})
+	keys := keysOf(&b.raw, srcs)
+	_, err := command.ValueKeys(ctx, b.raw.tgt, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: keys[0], Keys: keys[1:]})
 	return err
 }

@@ -27,7 +27,7 @@ var ErrInvalidation = errors.New("reside: the cache was changed, but other cache
 type cachePeers[K comparable] struct {
 	local localCache[K]
 	eng   *engine.Engine
-	topic Topic[[]byte]
+	topic rawHandle
 	keys  cache.KeyCodec[K]
 	id    [16]byte
 
@@ -63,9 +63,9 @@ func joinPeers[K comparable](s *store.Store, topic string, local localCache[K]) 
 		return nil, fmt.Errorf("%w: CacheOptions: InvalidationTopic: %w", store.ErrOptions, err)
 	}
 	eng, _ := bridge.Target(s).Client()
-	p := &cachePeers[K]{local: local, eng: eng, topic: NewTopic[[]byte](s, topic), keys: keys}
+	p := &cachePeers[K]{local: local, eng: eng, topic: open(s, topic, describe[[]byte]()).raw, keys: keys}
 	_, _ = rand.Read(p.id[:]) // never fails
-	messages := subscribe(local.Context(), &p.topic.h, pubsub.Channel)
+	messages := subscribe(local.Context(), &p.topic, pubsub.Channel)
 	if messages.err != nil {
 		return nil, fmt.Errorf("reside: cannot subscribe to the cache's invalidation topic: %w", messages.err)
 	}
@@ -84,7 +84,7 @@ func (p *cachePeers[K]) listen(messages *subscriber) {
 		if !p.pause() {
 			return
 		}
-		if messages = subscribe(p.local.Context(), &p.topic.h, pubsub.Channel); messages.err == nil {
+		if messages = subscribe(p.local.Context(), &p.topic, pubsub.Channel); messages.err == nil {
 			p.local.Clear()
 		}
 	}
@@ -157,7 +157,7 @@ func (p *cachePeers[K]) publish(ctx context.Context, message []byte) error {
 		}
 		ctx, cancel := context.WithTimeout(p.eng.WithoutTx(ctx), invalidationWait)
 		defer cancel()
-		if _, err = p.topic.Publish(ctx, message); err == nil {
+		if _, err = publish(ctx, &p.topic, operand{data: message}); err == nil {
 			return nil
 		}
 		p.warnUnpublished(err)
@@ -206,7 +206,7 @@ func (p *cachePeers[K]) retry() {
 	ctx := p.local.Context()
 	for batch := p.takeUnsent(); len(batch) > 0; batch = p.takeUnsent() {
 		for len(batch) > 0 {
-			if _, err := p.topic.Publish(ctx, batch[0]); err == nil {
+			if _, err := publish(ctx, &p.topic, operand{data: batch[0]}); err == nil {
 				batch = batch[1:]
 			} else if p.warnUnpublished(err); !p.pause() {
 				p.warnDropped()

@@ -62,8 +62,9 @@ func (c *Cache[K, V]) encoding(ctx context.Context) (enc cache.Encoding[K, V], e
 	if part := cache.LossyPart(reflect.TypeFor[V]()); part != "" && c.codec == nil {
 		return enc, fmt.Errorf("%w: %s would not be restored; set CacheOptions.Codec", store.ErrOptions, part)
 	}
-	values := codecOr(c.codec)
-	enc.Append, enc.Decode = values.append, values.decode
+	values := codecFor(c.codec)
+	enc.Append = func(dst []byte, v V) ([]byte, error) { return appendValue(values, dst, v) }
+	enc.Decode = func(b []byte) (V, error) { return decodeValue[V](values, b) }
 	return enc, nil
 }
 

@@ -25,14 +25,14 @@ func (c Counter) In(tx store.DB) Counter { return Counter{c.String.In(tx)} }
 //
 // Redis: INCRBY, DECRBY
 func (c Counter) Add(ctx context.Context, n int64) (int64, error) {
-	k := c.keyAt(new(engine.Key))
-	if c.tgt.Tx == nil {
-		call := c.tgt.Engine.StartFastWrite()
-		if sum, m, ok := c.tgt.Engine.IncrByFast(ctx, k, n, 0); ok {
-			return sum, c.finishWrite(ctx, call, m)
+	k := c.raw.keyAt(new(engine.Key))
+	if c.raw.tgt.Tx == nil {
+		call := c.raw.tgt.Engine.StartFastWrite()
+		if sum, m, ok := c.raw.tgt.Engine.IncrByFast(ctx, k, n, 0); ok {
+			return sum, c.raw.finishWrite(ctx, call, m)
 		}
 	}
-	return command.Value(ctx, c.tgt, command.IncrBy, *k, command.AddArgs{Key: *k, By: n})
+	return command.Value(ctx, c.raw.tgt, command.IncrBy, *k, command.AddArgs{Key: *k, By: n})
 }
 
 // Incr adds 1 to the counter, as Add does. O(1).
@@ -54,7 +54,7 @@ func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err erro
 		return 0, store.ErrInfinite
 	}
 	by := strconv.AppendFloat(make([]byte, 0, 32), f, 'g', -1, 64)
-	err = command.Do(ctx, c.tgt, command.IncrByFloat, c.key(), command.AddFloatArgs{Key: c.key(), By: by}, func(b []byte) error {
+	err = command.Do(ctx, c.raw.tgt, command.IncrByFloat, c.raw.key(), command.AddFloatArgs{Key: c.raw.key(), By: by}, func(b []byte) error {
 		sum, err = strconv.ParseFloat(string(b), 64)
 		return err
 	})
@@ -65,5 +65,5 @@ func (c Counter) AddFloat(ctx context.Context, f float64) (sum float64, err erro
 //
 // Redis: GET
 func (c Counter) GetFloat(ctx context.Context) (f float64, ok bool, err error) {
-	return String[float64]{c.as(codecBits[float64]())}.Get(ctx)
+	return String[float64]{c.raw.withDescriptor(describe[float64]())}.Get(ctx)
 }

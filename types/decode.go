@@ -3,6 +3,9 @@ package types
 import (
 	"bytes"
 	"errors"
+	"reflect"
+	"sync"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 )
@@ -13,51 +16,71 @@ type Maybe[T any] struct {
 	OK bool // whether the value is present
 }
 
-// A decoder extracts one value from bytes that are valid only under a lock. It decodes simple formats immediately.
-// For formats that may run user code, it copies the bytes and decodes them in finish.
-type decoder[T any] struct {
-	v    T
-	ok   bool
-	copy []byte
-	buf  copyBuffer
+// A decoder receives one stored value from a command. The stored bytes are valid only under a lock, where no user code
+// may run, so take copies them, and decode converts the copy after the command has returned.
+type decoder struct {
+	codec    codec
+	found    bool
+	shortLen uint8
+	short    [maxScalarSize]byte // the copy of a scalar, if data is nil
+	data     []byte              // any other copy
+	buf      copyBuffer
 }
 
-func (r *decoder[T]) take(c *codec[T], b []byte) (err error) {
-	if b == nil {
-		return nil
+// take copies b, which is nil for a missing value. It always returns nil, so that it can be passed to command.Do.
+func (d *decoder) take(b []byte) error {
+	d.found = b != nil
+	switch {
+	case d.codec.format() == formatString:
+		d.data = unsafeBytes(string(b)) // unlike a slice, a string of one byte is not allocated
+	case d.codec.isScalar() && len(b) <= len(d.short):
+		d.data = nil
+		d.shortLen = uint8(copy(d.short[:], b))
+	default:
+		d.data = d.buf.copy(d.codec.format(), b)
 	}
-	r.ok = true
-	if c.decodesUnderLock() {
-		r.v, err = c.decode(b)
-		return err
-	}
-	r.copy = r.buf.copy(c.format, b)
 	return nil
 }
 
-// takeFirst decodes parts[0], or copies it for r.finish to decode after the key's lock is released. It does nothing
-// if parts is empty.
-func (r *decoder[T]) takeFirst(c *codec[T], parts [][]byte) error {
+// takeFirst takes parts[0], if there is one.
+func (d *decoder) takeFirst(parts [][]byte) error {
 	if len(parts) == 0 {
 		return nil
 	}
-	return r.take(c, parts[0])
+	return d.take(parts[0])
 }
 
-// finish returns the decoded value, whether there is one, and err (the command's error) joined with any decoding
-// error. For some codecs the value's bytes were only copied while the key was locked, and finish decodes them now.
-// It must therefore be called after the lock has been released.
-func (r *decoder[T]) finish(c *codec[T], err error) (T, bool, error) {
-	if failed(err) || !r.ok {
-		var zero T
-		return zero, false, err
+// storePlain is like decodePlain for the value that d has taken. It does not copy a string or byte slice again.
+func (d *decoder) storePlain(p unsafe.Pointer) bool {
+	switch {
+	case d.codec.format() == formatString:
+		*(*string)(p) = unsafeString(d.data)
+		return true
+	case d.codec.format() == formatBytes:
+		*(*[]byte)(p) = d.data
+		return true
+	case d.data == nil:
+		return decodePlain(d.codec.descriptor, d.short[:d.shortLen], p)
 	}
-	if c.decodesUnderLock() {
-		return r.v, true, err
+	return decodePlain(d.codec.descriptor, d.data, p)
+}
+
+// decode returns the value that d has taken, whether there is one, and the command's error joined with any decoding
+// error. No lock may be held.
+func decode[T any](d *decoder, commandErr error) (v T, ok bool, err error) {
+	if failed(commandErr) || !d.found {
+		return v, false, commandErr
 	}
-	v, unread := c.decode(r.copy)
-	r.buf.free()
-	return v, unread == nil, joinErrors(err, unread)
+	if !d.codec.isPlain() {
+		v, err = decodeValue[T](d.codec, d.data)
+		d.buf.free()
+	} else if !d.storePlain(unsafe.Pointer(&v)) {
+		err = d.codec.decodeError(reflect.TypeFor[T](), nil)
+	}
+	if err != nil {
+		return v, false, joinErrors(commandErr, err)
+	}
+	return v, true, commandErr
 }
 
 // failed reports whether err means that the call has no result. That is true of every error but one: a write on a
@@ -76,29 +99,32 @@ func joinErrors(a, b error) error {
 }
 
 // A copyBuffer holds copies of stored bytes between reading them under a lock and decoding them.
-type copyBuffer struct{ *scratch }
+type copyBuffer struct{ pooled *[]byte }
 
-// copy returns a copy of b, an encoded value of format f, that is valid until r.free is called. Only MessagePack
-// values are copied into r's pooled buffer. Other formats get a separate allocation, because they may pass the
+var copyPool = sync.Pool{New: func() any { return new([]byte) }}
+
+// copy returns a copy of b, an encoded value of format f, that is valid until c.free is called. Only MessagePack
+// values are copied into the pooled buffer. Other formats get a separate allocation, because they may pass the
 // bytes to user code that retains them.
-func (r *copyBuffer) copy(f format, b []byte) []byte {
+func (c *copyBuffer) copy(f format, b []byte) []byte {
 	if f != formatMsgpack || len(b) == 0 {
 		return bytes.Clone(b)
 	}
-	if r.scratch == nil {
-		r.scratch = newScratch()
+	if c.pooled == nil {
+		c.pooled = copyPool.Get().(*[]byte)
 	}
-	at := len(r.buf)
-	if at+len(b) > maxPooledScratch {
+	start := len(*c.pooled)
+	if start+len(b) > maxPooledBytes {
 		return bytes.Clone(b)
 	}
-	r.buf = append(r.buf, b...)
-	return r.buf[at:]
+	*c.pooled = append(*c.pooled, b...)
+	return (*c.pooled)[start:]
 }
 
-func (r *copyBuffer) free() {
-	if r.scratch != nil {
-		r.scratch.free()
-		r.scratch = nil
+func (c *copyBuffer) free() {
+	if c.pooled != nil {
+		*c.pooled = (*c.pooled)[:0]
+		copyPool.Put(c.pooled)
+		c.pooled = nil
 	}
 }

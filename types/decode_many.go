@@ -1,130 +1,145 @@
 package types
 
-// gaps records which values of a result are missing or undecodable. The other values are still returned, because
-// the call may have removed them from the store.
-type gaps struct {
-	indexes []int // in ascending order
-	err     error // the error of the first undecodable value
-	first   int   // the index of that value
+import (
+	"reflect"
+	"unsafe"
+)
+
+// A batchDecoder is the untyped part of the decoders for several values. Their take methods run under a lock, allocate
+// the result, and pass each stored value to add. Their finish methods run after the command has returned, and decode
+// the values that add could only copy.
+//
+// A value that cannot be decoded leaves a gap. The others are still returned, because the call may have removed them
+// from the store.
+type batchDecoder struct {
+	codec  codec
+	copies [][]byte // of all values, unless the format is plain
+	buf    copyBuffer
+	gaps   []int // the indexes of undecodable values, in ascending order
+	err    error // of the first undecodable copy
 }
 
-func (g *gaps) record(at int, err error) {
-	g.indexes = append(g.indexes, at)
-	if g.err == nil {
-		g.err, g.first = err, at
+// begin prepares d for n values.
+func (d *batchDecoder) begin(n int) {
+	if !d.codec.isPlain() {
+		d.copies = make([][]byte, n)
 	}
 }
 
-// withoutGaps returns the elements of list whose indexes are not in gaps, which must be sorted.
+// add decodes b, the value with index i, into *p if the format is plain. Otherwise it copies b for decodeCopy.
+func (d *batchDecoder) add(i int, b []byte, p unsafe.Pointer) {
+	if !d.codec.isPlain() {
+		d.copies[i] = d.buf.copy(d.codec.format(), b)
+	} else if !decodePlain(d.codec.descriptor, b, p) {
+		d.gaps = append(d.gaps, i)
+	}
+}
+
+// decodeCopy decodes d.copies[i]. No lock may be held.
+func decodeCopy[T any](d *batchDecoder, i int) T {
+	v, err := decodeValue[T](d.codec, d.copies[i])
+	if err != nil {
+		d.gaps = append(d.gaps, i)
+		if d.err == nil {
+			d.err = err
+		}
+	}
+	return v
+}
+
+// end frees the copies, and returns the command's error joined with the first decoding error. t is the values' type.
+func (d *batchDecoder) end(t reflect.Type, commandErr error) error {
+	d.buf.free()
+	if len(d.gaps) == 0 {
+		return commandErr
+	}
+	if d.codec.isPlain() {
+		d.err = d.codec.decodeError(t, nil)
+	}
+	return joinErrors(commandErr, d.err)
+}
+
+// withoutGaps removes the elements at the sorted indexes gaps from list.
 func withoutGaps[E any](list []E, gaps []int) []E {
 	if len(gaps) == 0 {
 		return list
 	}
-	rest, from := make([]E, 0, len(list)-len(gaps)), 0
-	for _, at := range gaps {
-		rest = append(rest, list[from:at]...)
-		from = at + 1
-	}
-	return append(rest, list[from:]...)
-}
-
-// untilFirstGap returns list truncated at its first missing or undecodable element. gaps holds the sorted indexes
-// of such elements.
-func untilFirstGap[E any](list []E, gaps []int) []E {
-	if len(gaps) == 0 {
-		return list
-	}
-	return list[:gaps[0]]
-}
-
-// read decodes b, the element at the given index in a list of results. If b is nil (a missing value) or cannot be
-// decoded, read records the index and any decoding error in g, and the caller must not use v.
-func (c *codec[T]) read(b []byte, index int, g *gaps) (v T) {
-	var err error
-	if b != nil {
-		if v, err = c.decode(b); err == nil {
-			return v
+	kept := 0
+	for i := range list {
+		if len(gaps) > 0 && gaps[0] == i {
+			gaps = gaps[1:]
+			continue
 		}
+		list[kept] = list[i]
+		kept++
 	}
-	g.record(index, err)
-	return v
+	return list[:kept]
 }
 
-// decodeAll decodes parts in order and stops at the first error. No lock may be held.
-func (c *codec[T]) decodeAll(parts [][]byte) (vs []T, err error) {
-	vs = make([]T, len(parts))
-	for i, b := range parts {
-		if vs[i], err = c.decode(b); err != nil {
-			return vs[:i], err
-		}
-	}
-	return vs, nil
-}
-
-// A listDecoder is like a decoder for several values.
+// A listDecoder decodes a list of values.
 type listDecoder[T any] struct {
-	vs     []T
-	copies [][]byte
-	buf    copyBuffer
-	gaps
+	batch batchDecoder
+	list  []T
 }
 
-// take decodes the values in parts, or copies them for r.finish to decode after the key's lock is released. A nil
-// part is a missing value. take always returns nil; a decoding error is recorded in r instead.
-func (r *listDecoder[T]) take(c *codec[T], parts [][]byte) error {
-	r.vs = make([]T, 0, len(parts))
-	if !c.decodesUnderLock() {
-		r.copies = make([][]byte, 0, len(parts))
-	}
-	for _, b := range parts {
-		r.add(c, b)
+func newListDecoder[T any](c codec) *listDecoder[T] {
+	return &listDecoder[T]{batch: batchDecoder{codec: c}}
+}
+
+func (d *listDecoder[T]) take(parts [][]byte) error {
+	d.list = make([]T, len(parts))
+	d.batch.begin(len(parts))
+	for i, b := range parts {
+		d.batch.add(i, b, unsafe.Pointer(&d.list[i]))
 	}
 	return nil
 }
 
-func (r *listDecoder[T]) add(c *codec[T], b []byte) {
-	var v T
-	if c.decodesUnderLock() {
-		v = c.read(b, len(r.vs), &r.gaps)
-	} else {
-		r.copies = append(r.copies, r.buf.copy(c.format, b))
+// finish returns the values that could be decoded.
+func (d *listDecoder[T]) finish(commandErr error) ([]T, error) {
+	if failed(commandErr) {
+		return nil, commandErr
 	}
-	r.vs = append(r.vs, v)
+	for i := range d.batch.copies {
+		d.list[i] = decodeCopy[T](&d.batch, i)
+	}
+	return withoutGaps(d.list, d.batch.gaps), d.batch.end(reflect.TypeFor[T](), commandErr)
 }
 
-// finish decodes the values that were only copied while the key was locked. It must be called after the lock has
-// been released.
-func (r *listDecoder[T]) finish(c *codec[T]) {
-	for i, b := range r.copies {
-		r.vs[i] = c.read(b, i, &r.gaps)
-	}
-	r.copies = nil
-	r.buf.free()
+// A maybeDecoder decodes a list of values of which some may be missing.
+type maybeDecoder[T any] struct {
+	batch batchDecoder
+	list  []Maybe[T]
 }
 
-// values finishes decoding and returns the values that could be decoded. Its error joins err, the command's error,
-// with the first decoding error.
-func (r *listDecoder[T]) values(c *codec[T], err error) ([]T, error) {
-	if failed(err) {
-		return nil, err
-	}
-	r.finish(c)
-	return withoutGaps(r.vs, r.indexes), joinErrors(err, r.err)
+func newMaybeDecoder[T any](c codec) *maybeDecoder[T] {
+	return &maybeDecoder[T]{batch: batchDecoder{codec: c}}
 }
 
-// maybes finishes decoding and returns one Maybe per value, with OK false if the value is missing or undecodable.
-// Its error joins err, the command's error, with the first decoding error.
-func (r *listDecoder[T]) maybes(c *codec[T], err error) ([]Maybe[T], error) {
-	if failed(err) {
-		return nil, err
+func (d *maybeDecoder[T]) take(parts [][]byte) error {
+	d.list = make([]Maybe[T], len(parts))
+	d.batch.begin(len(parts))
+	for i, b := range parts {
+		if b != nil {
+			d.list[i].OK = true
+			d.batch.add(i, b, unsafe.Pointer(&d.list[i].V))
+		}
 	}
-	r.finish(c)
-	list := make([]Maybe[T], len(r.vs))
-	for i, v := range r.vs {
-		list[i] = Maybe[T]{v, true}
+	return nil
+}
+
+// finish returns one Maybe per value, with OK false if the value is missing or undecodable.
+func (d *maybeDecoder[T]) finish(commandErr error) ([]Maybe[T], error) {
+	if failed(commandErr) {
+		return nil, commandErr
 	}
-	for _, i := range r.indexes {
-		list[i].OK = false
+	for i := range d.batch.copies {
+		if d.list[i].OK {
+			d.list[i].V = decodeCopy[T](&d.batch, i)
+		}
 	}
-	return list, joinErrors(err, r.err)
+	for _, i := range d.batch.gaps {
+		d.list[i].OK = false
+	}
+	return d.list, d.batch.end(reflect.TypeFor[T](), commandErr)
 }

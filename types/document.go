@@ -52,14 +52,14 @@ func newDocumentPath(path string) *documentPath {
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (d Document[T]) In(tx store.DB) Document[T] { return Document[T]{d.in(tx), d.path} }
+func (d Document[T]) In(tx store.DB) Document[T] { return Document[T]{d.raw.in(tx), d.path} }
 
 // Get returns the first value at the path. ok is false if the key does not exist or the path has no match.
 //
 // Redis: JSON.GET
 func (d Document[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	var first [1]T
-	if ok, err = d.path.get(ctx, &d.handle, &first); err != nil {
+	if ok, err = d.path.get(ctx, &d.raw, &first); err != nil {
 		return v, false, err
 	}
 	return first[0], ok, nil
@@ -69,7 +69,7 @@ func (d Document[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 //
 // Redis: JSON.GET
 func (d Document[T]) Values(ctx context.Context) (vs []T, err error) {
-	if _, err = d.path.get(ctx, &d.handle, &vs); err != nil {
+	if _, err = d.path.get(ctx, &d.raw, &vs); err != nil {
 		return nil, err
 	}
 	return vs, nil
@@ -79,7 +79,7 @@ func (d Document[T]) Values(ctx context.Context) (vs []T, err error) {
 //
 // Redis: JSON.TYPE
 func (d Document[T]) Exists(ctx context.Context) (bool, error) {
-	r, err := d.path.run(ctx, &d.handle, command.JSONType, command.JSONArgs{HasPath: true})
+	r, err := d.path.run(ctx, &d.raw, command.JSONType, command.JSONArgs{HasPath: true})
 	return len(r.Items) > 0, err
 }
 
@@ -88,7 +88,7 @@ func (d Document[T]) Exists(ctx context.Context) (bool, error) {
 //
 // Redis: JSON.SET
 func (d Document[T]) Set(ctx context.Context, v T) error {
-	return d.path.store(ctx, &d.handle, command.JSONSet, &v)
+	return d.path.store(ctx, &d.raw, command.JSONSet, &v)
 }
 
 // Merge is like Set, but applies patch as a JSON merge patch (RFC 7396): it merges objects recursively, and removes
@@ -97,7 +97,7 @@ func (d Document[T]) Set(ctx context.Context, v T) error {
 //
 // Redis: JSON.MERGE
 func (d Document[T]) Merge(ctx context.Context, patch T) error {
-	return d.path.store(ctx, &d.handle, command.JSONMerge, &patch)
+	return d.path.store(ctx, &d.raw, command.JSONMerge, &patch)
 }
 
 // Append appends the elements of more, which must be a slice or an array, to the arrays at the path. It returns the
@@ -106,7 +106,7 @@ func (d Document[T]) Merge(ctx context.Context, patch T) error {
 //
 // Redis: JSON.ARRAPPEND
 func (d Document[T]) Append(ctx context.Context, more T) (length int64, err error) {
-	return d.path.append(ctx, &d.handle, &more)
+	return d.path.append(ctx, &d.raw, &more)
 }
 
 // Add adds delta to the numbers at the path, regardless of T. It returns the first sum, or [store.ErrJSONPath] if there
@@ -115,7 +115,7 @@ func (d Document[T]) Append(ctx context.Context, more T) (length int64, err erro
 //
 // Redis: JSON.NUMINCRBY
 func (d Document[T]) Add(ctx context.Context, delta float64) (sum float64, err error) {
-	return d.path.add(ctx, &d.handle, delta)
+	return d.path.add(ctx, &d.raw, delta)
 }
 
 // Delete deletes the values at the path, and reports whether there were any. As in Redis, it deletes the key if the
@@ -123,7 +123,7 @@ func (d Document[T]) Add(ctx context.Context, delta float64) (sum float64, err e
 //
 // Redis: JSON.DEL
 func (d Document[T]) Delete(ctx context.Context) (bool, error) {
-	r, err := d.path.run(ctx, &d.handle, command.JSONDel, command.JSONArgs{HasPath: true})
+	r, err := d.path.run(ctx, &d.raw, command.JSONDel, command.JSONArgs{HasPath: true})
 	return r.N > 0, err
 }
 
@@ -132,7 +132,7 @@ func (d Document[T]) Delete(ctx context.Context) (bool, error) {
 type jsonCommand = *command.Def[command.JSONArgs, command.JSONResult]
 
 // run runs c on the values at p. Of the items in the result, the caller may use only numbers.
-func (p *documentPath) run(ctx context.Context, h *handle, c jsonCommand, a command.JSONArgs) (command.JSONResult, error) {
+func (p *documentPath) run(ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs) (command.JSONResult, error) {
 	if a.Key, a.Path = h.key(), p.text; p.err != nil {
 		return command.JSONResult{}, command.WithKeys(p.err, a.Key)
 	}
@@ -140,28 +140,28 @@ func (p *documentPath) run(ctx context.Context, h *handle, c jsonCommand, a comm
 }
 
 // get decodes the matches into the array or slice that to points to, and reports whether there are any.
-func (p *documentPath) get(ctx context.Context, h *handle, to any) (ok bool, err error) {
+func (p *documentPath) get(ctx context.Context, h *rawHandle, to any) (ok bool, err error) {
 	r, err := p.run(ctx, h, command.JSONGet, command.JSONArgs{Values: [][]byte{p.text}})
 	if err != nil || !r.Exists || string(r.Text) == "[]" {
 		return false, err
 	}
 	if err := decodeJSON(r.Text, to); err != nil {
-		return false, &valueError{kind: ErrDecode, key: h.Key(), t: reflect.TypeOf(to).Elem().Elem(), cause: err}
+		return false, &valueError{kind: ErrDecode, key: h.name(), t: reflect.TypeOf(to).Elem().Elem(), cause: err}
 	}
 	return true, nil
 }
 
 // errUnencodable returns the ErrEncode for the value that v points to.
-func errUnencodable(h *handle, v any, cause error) error {
-	return &valueError{kind: ErrEncode, key: h.Key(), t: reflect.TypeOf(v).Elem(), cause: cause}
+func errUnencodable(h *rawHandle, v any, cause error) error {
+	return &valueError{kind: ErrEncode, key: h.name(), t: reflect.TypeOf(v).Elem(), cause: cause}
 }
 
 // errNoTarget returns the error for a write whose path leads to nothing that it can change.
-func errNoTarget(h *handle, missing string) error {
+func errNoTarget(h *rawHandle, missing string) error {
 	return command.WithKeys(arg.Error{Kind: store.ErrJSONPath, Message: "JSON path " + missing}, h.key())
 }
 
-func (p *documentPath) store(ctx context.Context, h *handle, c jsonCommand, v any) error {
+func (p *documentPath) store(ctx context.Context, h *rawHandle, c jsonCommand, v any) error {
 	text, err := appendJSON(nil, v)
 	if err != nil {
 		return errUnencodable(h, v, err)
@@ -174,7 +174,7 @@ func (p *documentPath) store(ctx context.Context, h *handle, c jsonCommand, v an
 }
 
 // first runs c and returns the result for the first match that has the type that c needs, which is named want.
-func (p *documentPath) first(ctx context.Context, h *handle, c jsonCommand, a command.JSONArgs, want string) (command.JSONItem, error) {
+func (p *documentPath) first(ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs, want string) (command.JSONItem, error) {
 	r, err := p.run(ctx, h, c, a)
 	if failed(err) {
 		return command.JSONItem{}, err
@@ -187,7 +187,7 @@ func (p *documentPath) first(ctx context.Context, h *handle, c jsonCommand, a co
 	return command.JSONItem{}, errNoTarget(h, "matches no "+want)
 }
 
-func (p *documentPath) append(ctx context.Context, h *handle, more any) (length int64, err error) {
+func (p *documentPath) append(ctx context.Context, h *rawHandle, more any) (length int64, err error) {
 	var elements []json.RawMessage
 	text, err := appendJSON(nil, more)
 	if err == nil && json.Unmarshal(text, &elements) != nil {
@@ -204,7 +204,7 @@ func (p *documentPath) append(ctx context.Context, h *handle, more any) (length 
 	return n.Int(), err
 }
 
-func (p *documentPath) add(ctx context.Context, h *handle, delta float64) (sum float64, err error) {
+func (p *documentPath) add(ctx context.Context, h *rawHandle, delta float64) (sum float64, err error) {
 	if math.IsNaN(delta) || math.IsInf(delta, 0) {
 		return 0, command.WithKeys(store.ErrInfinite, h.key())
 	}

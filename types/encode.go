@@ -1,149 +1,157 @@
 package types
 
 import (
+	"context"
 	"math"
 	"sync"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
-// maxPooledScratch is the size of the largest scratch buffer that is returned to the pool.
-const maxPooledScratch = 64 << 10
+// maxPooledBytes is the size of the largest buffer that is returned to a pool.
+const maxPooledBytes = 64 << 10
 
-// scratch holds reusable buffers for encoding.
-type scratch struct {
-	buf    []byte
+// operands holds the encoded values that are passed to a command, or the first error in encoding them. It is pooled:
+// the function that runs the command must free it.
+type operands struct {
 	parts  [][]byte
-	scored []command.Scored
+	scored []command.Scored // the parts with their scores; set only by encodeScored
+	err    error
+	buf    []byte // the memory of the parts that are not verbatim
 }
 
-var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
+var operandsPool = sync.Pool{New: func() any { return new(operands) }}
 
-// newScratch takes an empty scratch from the pool. The caller must call free.
-func newScratch() *scratch { return scratchPool.Get().(*scratch) }
+func newOperands() *operands { return operandsPool.Get().(*operands) }
 
-func (s *scratch) free() {
-	if s.buf = s.buf[:0]; cap(s.buf) > maxPooledScratch {
-		s.buf = nil
-	}
-	clear(s.parts)
-	if s.parts = s.parts[:0]; cap(s.parts) > maxPooledScratch/24 {
-		s.parts = nil
-	}
-	clear(s.scored)
-	if s.scored = s.scored[:0]; cap(s.scored) > maxPooledScratch/32 {
-		s.scored = nil
-	}
-	scratchPool.Put(s)
+func (o *operands) free() {
+	clear(o.parts) // they may refer to the caller's values
+	clear(o.scored)
+	o.parts = emptyForReuse(o.parts)
+	o.scored = emptyForReuse(o.scored)
+	o.buf = emptyForReuse(o.buf)
+	o.err = nil
+	operandsPool.Put(o)
 }
 
-// add encodes v and appends the encoding to s.parts. Earlier parts stay valid when the buffer grows, because they
-// refer to the old buffer.
-func add[T any](s *scratch, c *codec[T], v T) error {
-	if c.isVerbatim() {
-		b, err := c.append(nil, v)
-		s.parts = append(s.parts, b)
-		return tooLong(b, err)
+// emptyForReuse returns s[:0], or nil if s is too large to be pooled.
+func emptyForReuse[E any](s []E) []E {
+	if uintptr(cap(s))*unsafe.Sizeof(s[0]) > maxPooledBytes {
+		return nil
 	}
-	at := len(s.buf)
-	b, err := c.append(s.buf, v)
+	return s[:0]
+}
+
+// ready reports whether there are values to run a command with. Otherwise err is the result of the call.
+func (o *operands) ready(ctx context.Context) (ok bool, err error) {
+	if o.err != nil {
+		return false, o.err
+	}
+	if len(o.parts) == 0 {
+		return false, ctx.Err()
+	}
+	return true, nil
+}
+
+// addPart adds the encoded value b, without copying it.
+func (o *operands) addPart(b []byte) {
+	if len(b) > engine.MaxString {
+		o.err = store.ErrTooLong
+	}
+	o.parts = append(o.parts, b)
+}
+
+// addAppended takes the results of appending an encoded value to o.buf, and adds that value. Earlier parts stay valid
+// when the buffer grows, because they refer to the old buffer.
+func (o *operands) addAppended(buf []byte, err error) {
 	if err != nil {
-		return err
+		o.err = err
+		return
 	}
-	s.buf = b
-	s.parts = append(s.parts, b[at:len(b):len(b)])
-	return tooLong(b[at:], nil)
+	o.addPart(buf[len(o.buf):len(buf):len(buf)])
+	o.buf = buf
 }
 
-func tooLong(b []byte, err error) error {
-	if err == nil && len(b) > engine.MaxString {
-		return store.ErrTooLong
+// addValue encodes v and adds it to o. It does nothing after an error.
+func addValue[T any](o *operands, c codec, v T) {
+	if o.err != nil {
+		return
 	}
-	return err
-}
-
-// encode calls fn with the encoding of v, which is valid only during the call.
-func (c *codec[T]) encode(v T, fn func(b []byte) error) error {
 	if c.isVerbatim() {
-		b, _ := c.append(nil, v)
-		if len(b) > engine.MaxString {
-			return store.ErrTooLong
-		}
-		return fn(b)
+		o.addPart(verbatim(c.descriptor, unsafe.Pointer(&v)))
+	} else {
+		o.addAppended(appendValue(c, o.buf, v))
 	}
-	s := newScratch()
-	err := add(s, c, v)
-	if err == nil {
-		err = fn(s.parts[0])
-	}
-	s.free()
-	return err
 }
 
-// encodeAll calls fn with the encodings of vs, which are valid only during the call.
-func (c *codec[T]) encodeAll(vs []T, fn func(parts [][]byte) error) error {
-	s := newScratch()
-	var err error
+func encodeAll[T any](c codec, vs ...T) *operands {
+	o := newOperands()
 	for _, v := range vs {
-		if err = add(s, c, v); err != nil {
+		addValue(o, c, v)
+	}
+	return o
+}
+
+// encodePairs encodes the fields and values of a hash as alternating parts.
+func encodePairs[F, V any](h *rawHandle, pairs ...Pair[F, V]) *operands {
+	o := newOperands()
+	fields, values := h.codec(), h.valueCodec()
+	for i := range pairs {
+		addValue(o, fields, pairs[i].Key)
+		addValue(o, values, pairs[i].Value)
+	}
+	return o
+}
+
+// encodeScored encodes the members of a sorted set. It rejects a NaN score.
+func encodeScored[T any](c codec, members ...Scored[T]) *operands {
+	o := newOperands()
+	for i, m := range members {
+		if math.IsNaN(m.Score) {
+			o.err = store.ErrNaN
 			break
 		}
+		addValue(o, c, m.Member)
+		if o.err != nil {
+			break
+		}
+		o.scored = append(o.scored, command.Scored{Score: m.Score, Member: o.parts[i]})
 	}
-	if err == nil {
-		err = fn(s.parts)
-	}
-	s.free()
-	return err
+	return o
 }
 
-// encodePair calls fn with the encodings of a and b, which are valid only during the call.
-func encodePair[A, B any](ca *codec[A], a A, cb *codec[B], b B, fn func(parts [][]byte) error) error {
-	s := newScratch()
-	err := add(s, ca, a)
-	if err == nil {
-		err = add(s, cb, b)
-	}
-	if err == nil {
-		err = fn(s.parts)
-	}
-	s.free()
-	return err
+// An operand is like operands for a single value. It saves the cost of the pool for strings and byte slices.
+type operand struct {
+	data   []byte
+	pooled *operands // holds the memory of data, or the error; nil if data is the caller's value
 }
 
-// encodePairs calls fn with the alternating encodings of the keys and values in ps, which are valid only during the
-// call.
-func encodePairs[K, V any](ck *codec[K], cv *codec[V], ps []Pair[K, V], fn func(parts [][]byte) error) error {
-	s := newScratch()
-	var err error
-	for i := 0; err == nil && i < len(ps); i++ {
-		if err = add(s, ck, ps[i].Key); err == nil {
-			err = add(s, cv, ps[i].Value)
+func encode[T any](c codec, v T) operand {
+	if c.isVerbatim() {
+		if b := verbatim(c.descriptor, unsafe.Pointer(&v)); len(b) <= engine.MaxString {
+			return operand{data: b}
 		}
 	}
-	if err == nil {
-		err = fn(s.parts)
+	o := newOperands()
+	addValue(o, c, v)
+	if o.err != nil {
+		return operand{pooled: o}
 	}
-	s.free()
-	return err
+	return operand{o.parts[0], o}
 }
 
-// encodeScored calls fn with the encoded members and their scores, which are valid only during the call. It rejects
-// a NaN score.
-func (c *codec[T]) encodeScored(ms []Scored[T], fn func([]command.Scored) error) error {
-	s := newScratch()
-	var err error
-	for i := 0; err == nil && i < len(ms); i++ {
-		if math.IsNaN(ms[i].Score) {
-			err = store.ErrNaN
-		} else if err = add(s, c, ms[i].Member); err == nil {
-			s.scored = append(s.scored, command.Scored{Score: ms[i].Score, Member: s.parts[i]})
-		}
+func (o operand) err() error {
+	if o.pooled == nil {
+		return nil
 	}
-	if err == nil {
-		err = fn(s.scored)
+	return o.pooled.err
+}
+
+func (o operand) free() {
+	if o.pooled != nil {
+		o.pooled.free()
 	}
-	s.free()
-	return err
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/residedb/reside/internal/msgpack"
+	"github.com/residedb/reside/store"
 )
 
 // Encoding errors. Test for them with [errors.Is], which also finds an error returned by a custom codec or
@@ -74,12 +75,15 @@ func withErrorKey(err error, key string) error {
 	return err
 }
 
-// decodeError returns the error for stored bytes that cannot be decoded as a T.
-func (c *codec[T]) decodeError(cause error) error {
-	return &valueError{kind: ErrDecode, key: c.key, t: reflect.TypeFor[T](), cause: cause}
+// decodeError returns the error for stored bytes that cannot be decoded as a value of type t.
+func (c codec) decodeError(t reflect.Type, cause error) error {
+	return &valueError{kind: ErrDecode, key: c.key, t: t, cause: cause}
 }
 
-// encodeError returns the error for a T that cannot be encoded.
-func (c *codec[T]) encodeError(cause error) error {
-	return &valueError{kind: ErrEncode, key: c.key, t: reflect.TypeFor[T](), cause: cause}
+// encodeError returns the error for a value of type t that cannot be encoded.
+func (c codec) encodeError(t reflect.Type, cause error) error {
+	if cause == msgpack.ErrTooLong {
+		return store.ErrTooLong
+	}
+	return &valueError{kind: ErrEncode, key: c.key, t: t, cause: cause}
 }

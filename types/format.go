@@ -1,175 +1,109 @@
 package types
 
 import (
+	"encoding"
+	"reflect"
 	"strconv"
 	"time"
-	"unsafe"
-
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/msgpack"
-	"github.com/residedb/reside/store"
 )
 
-// append appends the encoding of v to dst. For a verbatim format it ignores dst and returns v's own bytes.
-func (c *codec[T]) append(dst []byte, v T) ([]byte, error) {
-	switch c.format {
-	case formatString:
-		s := as[string](v)
-		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
-	case formatBytes:
-		return as[[]byte](v), nil
-	case formatBool:
-		if as[bool](v) {
-			return append(dst, '1'), nil
+// A format identifies the encoding of a type's values.
+type format uint8
+
+const (
+	_             format = iota // the unused second codec of a handle
+	formatCustom                // a custom Codec
+	formatBinary                // encoding.BinaryMarshaler
+	formatMsgpack               // MessagePack
+	formatText                  // that of Text; only for the fields of a stream entry
+
+	// The following formats are plain.
+
+	formatString // strings and byte slices are stored verbatim
+	formatBytes
+	formatBool // "1" or "0"
+	formatInt
+	formatUint
+	formatFloat
+	formatTime // time.Time
+)
+
+// A descriptor has the format of a Go type in its low four bits, and the size of a number in its high four bits.
+type descriptor uint8
+
+const customDescriptor = descriptor(formatCustom)
+
+func (f format) withSize(size uintptr) descriptor { return descriptor(f) | descriptor(size<<4) }
+
+func (d descriptor) format() format { return format(d & 0xf) }
+
+// width returns the size of a number or bool in bits.
+func (d descriptor) width() int { return 8 * int(d>>4) }
+
+// isPlain reports whether d determines the type's memory layout. Such values can be converted without knowing their
+// type, and run no user code, so they may be decoded under a lock.
+func (d descriptor) isPlain() bool { return d.format() >= formatString }
+
+// isVerbatim reports whether a value's own bytes are its encoding.
+func (d descriptor) isVerbatim() bool { return d.format() == formatString || d.format() == formatBytes }
+
+// isScalar reports whether the values are numbers, bools or times.
+func (d descriptor) isScalar() bool { return d.format() >= formatBool }
+
+// describe returns the descriptor of T's built-in encoding. Strings, bytes, numbers and bools use Redis's text forms,
+// types with encoding.BinaryMarshaler use that, and all others use MessagePack.
+func describe[T any]() descriptor {
+	if _, ok := any((*T)(nil)).(*string); ok {
+		return descriptor(formatString)
+	}
+	return describeElem((*T)(nil))
+}
+
+// describeElem returns the descriptor of the type that p points to.
+func describeElem(p any) descriptor {
+	switch p.(type) { // the common types avoid reflection
+	case *[]byte:
+		return descriptor(formatBytes)
+	case *int:
+		return formatInt.withSize(strconv.IntSize / 8)
+	case *int64:
+		return formatInt.withSize(8)
+	case *float64:
+		return formatFloat.withSize(8)
+	case *bool:
+		return formatBool.withSize(1)
+	case *time.Time:
+		return descriptor(formatTime)
+	}
+	return describeType(reflect.TypeOf(p).Elem())
+}
+
+func describeType(t reflect.Type) descriptor {
+	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) &&
+		reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]()) {
+		if t == reflect.TypeFor[time.Time]() {
+			return descriptor(formatTime)
 		}
-		return append(dst, '0'), nil
-	case formatInt:
-		return strconv.AppendInt(dst, widen(v, c.bits), 10), nil
-	case formatUint:
-		return strconv.AppendUint(dst, uint64(widen(v, c.bits))&(^uint64(0)>>(64-c.bits)), 10), nil
-	case formatFloat:
-		return strconv.AppendFloat(dst, widenFloat(v, c.bits), 'g', -1, int(c.bits)), nil
+		return descriptor(formatBinary)
 	}
-	return c.appendMarshaled(dst, v)
+	return describeKind(t)
 }
 
-// appendMarshaled appends the encoding of v for the formats that use a custom codec, a marshaling method or
-// MessagePack.
-func (c *codec[T]) appendMarshaled(dst []byte, v T) (b []byte, err error) {
-	switch c.format {
-	case formatCustom:
-		b, err = c.appendCustom(dst, v)
-	case formatBinary:
-		escaping := v // so that the other formats do not allocate
-		b, err = msgpack.AppendBinary(dst, &escaping)
-	case formatTime:
-		b, err = as[time.Time](v).AppendBinary(dst)
-	default:
-		b, err = msgpack.AppendValue(dst, v)
+// describeKind returns the descriptor of t if its methods are ignored.
+func describeKind(t reflect.Type) descriptor {
+	switch k := t.Kind(); {
+	case k == reflect.String:
+		return descriptor(formatString)
+	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+		return descriptor(formatBytes)
+	case k == reflect.Bool:
+		return formatBool.withSize(1)
+	case reflect.Int <= k && k <= reflect.Int64:
+		return formatInt.withSize(t.Size())
+	case reflect.Uint <= k && k <= reflect.Uint64:
+		return formatUint.withSize(t.Size())
+	case k == reflect.Float32 || k == reflect.Float64:
+		return formatFloat.withSize(t.Size())
 	}
-	switch err {
-	case nil:
-		return b, nil
-	case msgpack.ErrTooLong:
-		return dst, store.ErrTooLong
-	}
-	return dst, c.encodeError(err)
-}
-
-func (c *codec[T]) appendCustom(dst []byte, v T) (b []byte, err error) {
-	defer msgpack.Recover(&err)
-	return c.user.Append(dst, v)
-}
-
-// decode decodes a value from b. The result does not alias b, unless a user-defined unmarshal method retains b.
-func (c *codec[T]) decode(b []byte) (T, error) {
-	switch c.format {
-	case formatString:
-		return as[T](string(b)), nil
-	case formatBytes:
-		return as[T](append([]byte{}, b...)), nil
-	case formatCustom, formatBinary, formatMsgpack:
-		return c.decodeMarshaled(b)
-	}
-	return c.scalar(b)
-}
-
-// decodeMarshaled decodes a value with a custom codec, an unmarshaling method or MessagePack. No lock may be held.
-func (c *codec[T]) decodeMarshaled(b []byte) (v T, err error) {
-	switch c.format {
-	case formatCustom:
-		v, err = c.decodeCustom(b)
-	case formatBinary:
-		v, err = decodeBinary[T](b)
-	default:
-		v, err = msgpack.Value[T](b)
-	}
-	if err != nil {
-		var zero T
-		return zero, c.decodeError(err)
-	}
-	return v, nil
-}
-
-// decodeBinary decodes b with UnmarshalBinary. It is a separate function because its value escapes to the heap.
-func decodeBinary[T any](b []byte) (v T, err error) {
-	err = msgpack.DecodeBinary(b, &v)
-	return v, err
-}
-
-func (c *codec[T]) decodeCustom(b []byte) (v T, err error) {
-	defer msgpack.Recover(&err)
-	return c.user.Decode(b)
-}
-
-// scalar decodes a number, a bool or a time.
-func (c *codec[T]) scalar(b []byte) (v T, err error) {
-	text := unsafe.String(unsafe.SliceData(b), len(b))
-	var n int64
-	var u uint64
-	var f float64
-	switch bits := int(c.bits); c.format {
-	case formatInt:
-		if n, ok := engine.ParseShortInt(b); ok && n>>(bits-1) == n>>63 {
-			return narrow[T](n, c.bits), nil
-		}
-		n, err = strconv.ParseInt(text, 10, bits)
-		v = narrow[T](n, c.bits)
-	case formatUint:
-		u, err = strconv.ParseUint(text, 10, bits)
-		v = narrow[T](int64(u), c.bits)
-	case formatBool:
-		var is bool
-		is, err = strconv.ParseBool(text)
-		v = as[T](is)
-	case formatTime:
-		var t time.Time
-		err = t.UnmarshalBinary(b)
-		v = as[T](t.UTC())
-	default:
-		if f, err = strconv.ParseFloat(text, bits); bits == 32 {
-			v = as[T](float32(f))
-		} else {
-			v = as[T](f)
-		}
-	}
-	if err != nil {
-		var zero T
-		return zero, c.decodeError(nil) // the cause would reveal the stored bytes
-	}
-	return v, nil
-}
-
-// as reinterprets v as a value of type To, which must have the same memory layout.
-func as[To, From any](v From) To { return *(*To)(unsafe.Pointer(&v)) }
-
-func widen[T any](v T, bits uint8) int64 {
-	switch bits {
-	case 8:
-		return int64(as[int8](v))
-	case 16:
-		return int64(as[int16](v))
-	case 32:
-		return int64(as[int32](v))
-	}
-	return as[int64](v)
-}
-
-func narrow[T any](n int64, bits uint8) T {
-	switch bits {
-	case 8:
-		return as[T](int8(n))
-	case 16:
-		return as[T](int16(n))
-	case 32:
-		return as[T](int32(n))
-	}
-	return as[T](n)
-}
-
-func widenFloat[T any](v T, bits uint8) float64 {
-	if bits == 32 {
-		return float64(as[float32](v))
-	}
-	return as[float64](v)
+	return descriptor(formatMsgpack)
 }

@@ -12,10 +12,8 @@ import (
 // its last member is removed.
 type Geo[T any] struct{ handle }
 
-func (g *Geo[T]) c() *codec[T] { return codecAt(&g.handle, 0, new(codec[T])) }
-
 // NewGeo returns a handle for the given key in db, which is a store or a transaction.
-func NewGeo[T any](db store.DB, key string) Geo[T] { return Geo[T]{open(db, key, codecBits[T]())} }
+func NewGeo[T any](db store.DB, key string) Geo[T] { return Geo[T]{open(db, key, describe[T]())} }
 
 // NewGeoCodec is like NewGeo, but uses a custom codec. Members are compared by their encodings, so the codec must
 // be deterministic.
@@ -24,7 +22,7 @@ func NewGeoCodec[T any](db store.DB, key string, c Codec[T]) Geo[T] {
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (g Geo[T]) In(tx store.DB) Geo[T] { return Geo[T]{g.in(tx)} }
+func (g Geo[T]) In(tx store.DB) Geo[T] { return Geo[T]{g.raw.in(tx)} }
 
 // ZSet returns a handle for the same key as a sorted set, for counting or iterating over the members. Their scores
 // are geohashes.
@@ -65,26 +63,30 @@ func (g Geo[T]) Add(ctx context.Context, locations ...Location[T]) (added int64,
 //
 // Redis: GEOADD with NX, XX, CH
 func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Location[T]) (added, moved int64, err error) {
-	if len(locations) == 0 {
-		return 0, 0, ctx.Err()
+	members := make([]command.GeoMember, len(locations))
+	names := newOperands()
+	for i, l := range locations {
+		members[i].At = command.Point(l.At)
+		addValue(names, g.raw.codec(), l.Member)
 	}
-	members := make([]T, len(locations))
-	a := command.GeoAddArgs{Key: g.key(), NX: when == IfAbsent, XX: when == IfPresent, Members: make([]command.GeoMember, len(locations))}
-	for i, p := range locations {
-		if a.Members[i].At = command.Point(p.At); !a.Members[i].At.Valid() {
+	return geoadd(ctx, &g.raw, when, members, names)
+}
+
+// geoadd completes members, which have only positions, with their names, and runs GEOADD.
+func geoadd(ctx context.Context, h *rawHandle, when Condition, members []command.GeoMember, names *operands) (added, moved int64, err error) {
+	defer names.free()
+	if ok, err := names.ready(ctx); !ok {
+		return 0, 0, err
+	}
+	for i := range members {
+		if !members[i].At.Valid() {
 			return 0, 0, store.ErrInvalidLocation
 		}
-		members[i] = p.Member
+		members[i].Member = names.parts[i]
 	}
-	err = g.c().encodeAll(members, func(parts [][]byte) error {
-		for i, b := range parts {
-			a.Members[i].Member = b
-		}
-		r, err := command.Value(ctx, g.tgt, command.GeoAdd, g.key(), a)
-		added, moved = r.Added, r.Updated
-		return err
-	})
-	return added, moved, err
+	a := command.GeoAddArgs{Key: h.key(), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
+	r, err := command.Value(ctx, h.tgt, command.GeoAdd, h.key(), a)
+	return r.Added, r.Updated, err
 }
 
 // Remove removes members and returns the number that existed. O(log n) per member.
@@ -110,16 +112,18 @@ func (g Geo[T]) Position(ctx context.Context, member T) (at Point, ok bool, err 
 //
 // Redis: GEOPOS
 func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point], err error) {
-	if len(members) == 0 {
-		return nil, ctx.Err()
+	return geopos(ctx, &g.raw, encodeAll(g.raw.codec(), members...))
+}
+
+func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[Point], err error) {
+	defer members.free()
+	if ok, err := members.ready(ctx); !ok {
+		return nil, err
 	}
-	err = g.c().encodeAll(members, func(parts [][]byte) error {
-		r, err := command.Value(ctx, g.tgt, command.GeoPos, g.key(), command.MembersArgs{Key: g.key(), Members: parts})
-		for _, p := range r {
-			list = append(list, Maybe[Point]{Point(p.At), p.OK})
-		}
-		return err
-	})
+	r, err := command.Value(ctx, h.tgt, command.GeoPos, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
+	for _, p := range r {
+		list = append(list, Maybe[Point]{Point(p.At), p.OK})
+	}
 	return list, err
 }
 
@@ -127,14 +131,19 @@ func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point
 //
 // Redis: GEOHASH
 func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err error) {
-	err = g.c().encode(member, func(b []byte) error {
-		r, err := command.Value(ctx, g.tgt, command.GeoHash, g.key(), command.MembersArgs{Key: g.key(), Members: [][]byte{b}})
-		if err == nil && r[0] != nil {
-			hash, ok = string(r[0]), true
-		}
-		return err
-	})
-	return hash, ok, err
+	return geohash(ctx, &g.raw, encodeAll(g.raw.codec(), member))
+}
+
+func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, ok bool, err error) {
+	defer member.free()
+	if member.err != nil {
+		return "", false, member.err
+	}
+	r, err := command.Value(ctx, h.tgt, command.GeoHash, h.key(), command.MembersArgs{Key: h.key(), Members: member.parts})
+	if err != nil {
+		return "", false, err
+	}
+	return string(r[0]), r[0] != nil, nil
 }
 
 // Distance returns the distance between two members, in meters. ok is false if either does not exist. The earth is
@@ -142,10 +151,15 @@ func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err e
 //
 // Redis: GEODIST
 func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, err error) {
-	err = encodePair(g.c(), a, g.c(), b, func(parts [][]byte) error {
-		r, err := command.Value(ctx, g.tgt, command.GeoDist, g.key(), command.GeoDistArgs{Key: g.key(), A: parts[0], B: parts[1]})
-		meters, ok = r.F, r.OK
-		return err
-	})
-	return meters, ok, err
+	return geodist(ctx, &g.raw, encodeAll(g.raw.codec(), a, b))
+}
+
+func geodist(ctx context.Context, h *rawHandle, pair *operands) (meters float64, ok bool, err error) {
+	defer pair.free()
+	if pair.err != nil {
+		return 0, false, pair.err
+	}
+	a := command.GeoDistArgs{Key: h.key(), A: pair.parts[0], B: pair.parts[1]}
+	r, err := command.Value(ctx, h.tgt, command.GeoDist, h.key(), a)
+	return r.F, r.OK, err
 }

@@ -3,6 +3,8 @@ package types
 import (
 	"context"
 	"errors"
+	"reflect"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -93,11 +95,16 @@ type Nearby[T any] struct {
 //
 // Redis: GEOSEARCH, GEORADIUS, GEORADIUS_RO
 func (g Geo[T]) Search(ctx context.Context, center Point, in Area) ([]Nearby[T], error) {
-	a, err := in.argsAround(center, g.key())
+	d := nearbyDecoder[T]{batch: batchDecoder{codec: g.raw.codec()}}
+	return d.finish(geosearch(ctx, &g.raw, center, in, d.take))
+}
+
+func geosearch(ctx context.Context, h *rawHandle, center Point, in Area, take func(command.GeoResult) error) error {
+	a, err := in.argsAround(center, h.key())
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return g.search(ctx, a)
+	return command.Do(ctx, h.tgt, command.GeoSearch, h.key(), a, take)
 }
 
 // SearchAround is like Search, but uses the position of a member as the center. That member is itself within the
@@ -105,29 +112,26 @@ func (g Geo[T]) Search(ctx context.Context, center Point, in Area) ([]Nearby[T],
 //
 // Redis: GEOSEARCH with FROMMEMBER; GEORADIUSBYMEMBER, GEORADIUSBYMEMBER_RO
 func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nearby[T], err error) {
-	a, err := in.args(g.key())
-	if err != nil {
-		return nil, err
-	}
-	err = g.c().encode(member, func(b []byte) error {
-		a.FromMember, a.Member = true, b
-		list, err = g.search(ctx, a)
-		return err
-	})
-	if errors.Is(err, command.ErrNoMember) {
-		return nil, nil
-	}
-	return list, err
+	d := nearbyDecoder[T]{batch: batchDecoder{codec: g.raw.codec()}}
+	return d.finish(geosearchFromMember(ctx, &g.raw, encode(g.raw.codec(), member), in, d.take))
 }
 
-func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T], error) {
-	var got locationDecoder[T]
-	err := command.Do(ctx, g.tgt, command.GeoSearch, g.key(), a, func(r command.GeoResult) error { return got.take(g.c(), r.Matches) })
-	if err != nil {
-		return nil, err
+func geosearchFromMember(ctx context.Context, h *rawHandle, member operand, in Area, take func(command.GeoResult) error) error {
+	defer member.free()
+	if err := member.err(); err != nil {
+		return err
 	}
-	got.finish(g.c())
-	return withoutGaps(got.list, got.indexes), got.err
+	a, err := in.args(h.key())
+	if err != nil {
+		return err
+	}
+	a.FromMember = true
+	a.Member = member.data
+	err = command.Do(ctx, h.tgt, command.GeoSearch, h.key(), a, take)
+	if errors.Is(err, command.ErrNoMember) {
+		return nil
+	}
+	return err
 }
 
 // StoreSearch searches src as Search does and stores the locations found at the receiver's key, overwriting any
@@ -135,42 +139,43 @@ func (g Geo[T]) search(ctx context.Context, a command.GeoSearchArgs) ([]Nearby[T
 //
 // Redis: GEOSEARCHSTORE
 func (g Geo[T]) StoreSearch(ctx context.Context, src Geo[T], center Point, in Area) (int64, error) {
+	return geosearchstore(ctx, &g.raw, &src.raw, center, in)
+}
+
+func geosearchstore(ctx context.Context, h *rawHandle, src *rawHandle, center Point, in Area) (int64, error) {
 	a, err := in.argsAround(center, src.key())
 	if err != nil {
 		return 0, err
 	}
-	a.Dst, a.Stores = g.key(), true
-	return command.ValueKeys(ctx, g.tgt, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
+	a.Dst, a.Stores = h.key(), true
+	return command.ValueKeys(ctx, h.tgt, command.GeoSearchStore, []engine.Key{a.Dst, a.Key}, a)
 }
 
-// A locationDecoder is like a listDecoder for search results.
-type locationDecoder[T any] struct {
-	list   []Nearby[T]
-	copies [][]byte
-	buf    copyBuffer
-	gaps
+// A nearbyDecoder decodes the results of a search; see batchDecoder.
+type nearbyDecoder[T any] struct {
+	batch batchDecoder
+	list  []Nearby[T]
 }
 
-func (r *locationDecoder[T]) take(c *codec[T], found []command.GeoMatch) error {
-	r.list = make([]Nearby[T], len(found))
-	for i := range found {
-		f, p := &found[i], &r.list[i]
-		p.At, p.Distance = Point(f.At), f.Meters
-		if c.decodesUnderLock() {
-			p.Member = c.read(f.Member, i, &r.gaps)
-		} else {
-			r.copies = append(r.copies, r.buf.copy(c.format, f.Member))
-		}
+func (d *nearbyDecoder[T]) take(r command.GeoResult) error {
+	d.list = make([]Nearby[T], len(r.Matches))
+	d.batch.begin(len(r.Matches))
+	for i := range r.Matches {
+		match := &r.Matches[i]
+		d.list[i].At = Point(match.At)
+		d.list[i].Distance = match.Meters
+		d.batch.add(i, match.Member, unsafe.Pointer(&d.list[i].Member))
 	}
 	return nil
 }
 
-// finish decodes the members that were only copied while the key was locked. It must be called after the lock has
-// been released.
-func (r *locationDecoder[T]) finish(c *codec[T]) {
-	for i, b := range r.copies {
-		r.list[i].Member = c.read(b, i, &r.gaps)
+// finish returns the locations whose members could be decoded.
+func (d *nearbyDecoder[T]) finish(commandErr error) ([]Nearby[T], error) {
+	if commandErr != nil {
+		return nil, commandErr
 	}
-	r.copies = nil
-	r.buf.free()
+	for i := range d.batch.copies {
+		d.list[i].Member = decodeCopy[T](&d.batch, i)
+	}
+	return withoutGaps(d.list, d.batch.gaps), d.batch.end(reflect.TypeFor[T](), nil)
 }

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"math"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -13,44 +14,42 @@ import (
 // key is deleted when its last field is removed.
 type Hash[F, V any] struct{ handle }
 
-func (h *Hash[F, V]) f() *codec[F] { return codecAt(&h.handle, 0, new(codec[F])) }
-func (h *Hash[F, V]) v() *codec[V] { return codecAt(&h.handle, 1, new(codec[V])) }
-
 // NewHash returns a handle for the given key in db, which is a store or a transaction.
 func NewHash[F, V any](db store.DB, key string) Hash[F, V] {
-	return Hash[F, V]{open(db, key, codecBits[F]()|codecBits[V]()<<8)}
+	return Hash[F, V]{openHash(db, key, describe[F](), describe[V]())}
+}
+
+func openHash(db store.DB, key string, fields, values descriptor) handle {
+	h := open(db, key, fields)
+	h.raw.bits |= uint64(values) << valueCodecShift
+	return h
 }
 
 // NewHashCodec is like NewHash, but uses custom codecs; nil selects the built-in one. Fields are compared by their
 // encodings, so the field codec must be deterministic.
 func NewHashCodec[F, V any](db store.DB, key string, f Codec[F], v Codec[V]) Hash[F, V] {
-	forms, own := [2]uint64{codecBits[F](), codecBits[V]()}, new(codecs)
-	if f != nil {
-		forms[0], own[0] = uint64(formatCustom), f
+	fields, values := customDescriptor, customDescriptor
+	if f == nil {
+		fields = describe[F]()
 	}
-	if v != nil {
-		forms[1], own[1] = uint64(formatCustom), v
+	if v == nil {
+		values = describe[V]()
 	}
-	return Hash[F, V]{open(db, key, forms[0]|forms[1]<<8).withCodecs(own)}
+	return Hash[F, V]{openHash(db, key, fields, values).raw.withCodecs(&customCodecs{f, v})}
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.in(tx)} }
+func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.raw.in(tx)} }
 
 // Set sets the value of a field and reports whether the field is new. It removes the field's TTL. O(1).
 //
 // Redis: HSET
 func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err error) {
-	call := h.tgt.Engine.StartFastWrite()
-	if added, m, handled := h.setFast(ctx, field, v); handled {
-		return added, h.finishWrite(ctx, call, m)
+	if added, handled, err := hsetFast(ctx, &h.raw, unsafe.Pointer(&field), unsafe.Pointer(&v)); handled {
+		return added, err
 	}
-	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
-		n, err := command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
-		added = n > 0
-		return err
-	})
-	return added, err
+	n, err := hset(ctx, &h.raw, encodePairs(&h.raw, Pair[F, V]{field, v}))
+	return n > 0, err
 }
 
 // SetMany sets the values of several fields and returns the number of new fields. It removes the fields' TTLs.
@@ -58,26 +57,31 @@ func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err erro
 //
 // Redis: HSET, HMSET
 func (h Hash[F, V]) SetMany(ctx context.Context, pairs ...Pair[F, V]) (added int64, err error) {
-	if len(pairs) == 0 {
-		return 0, ctx.Err()
+	return hset(ctx, &h.raw, encodePairs(&h.raw, pairs...))
+}
+
+func hset(ctx context.Context, h *rawHandle, pairs *operands) (added int64, err error) {
+	defer pairs.free()
+	if ok, err := pairs.ready(ctx); !ok {
+		return 0, err
 	}
-	err = encodePairs(h.f(), h.v(), pairs, func(parts [][]byte) error {
-		added, err = command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: parts})
-		return err
-	})
-	return added, err
+	return command.Value(ctx, h.tgt, command.HSet, h.key(), command.HSetArgs{Key: h.key(), Pairs: pairs.parts})
 }
 
 // SetIfAbsent sets a field only if it does not exist, and reports whether it did so. O(1).
 //
 // Redis: HSETNX
 func (h Hash[F, V]) SetIfAbsent(ctx context.Context, field F, v V) (written bool, err error) {
-	err = encodePair(h.f(), field, h.v(), v, func(parts [][]byte) error {
-		a := command.FieldValueArgs{Key: h.key(), Field: parts[0], Value: parts[1]}
-		written, err = command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
-		return err
-	})
-	return written, err
+	return hsetnx(ctx, &h.raw, encodePairs(&h.raw, Pair[F, V]{field, v}))
+}
+
+func hsetnx(ctx context.Context, h *rawHandle, pair *operands) (written bool, err error) {
+	defer pair.free()
+	if pair.err != nil {
+		return false, pair.err
+	}
+	a := command.FieldValueArgs{Key: h.key(), Field: pair.parts[0], Value: pair.parts[1]}
+	return command.Value(ctx, h.tgt, command.HSetNX, h.key(), a)
 }
 
 // HSetOptions configure Hash.SetWith. The zero value gives the behavior of SetMany.
@@ -92,33 +96,36 @@ type HSetOptions struct {
 //
 // Redis: HSETEX
 func (h Hash[F, V]) SetWith(ctx context.Context, o HSetOptions, pairs ...Pair[F, V]) (written bool, err error) {
-	if len(pairs) == 0 {
-		return false, ctx.Err()
+	return hsetex(ctx, &h.raw, o, encodePairs(&h.raw, pairs...))
+}
+
+func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (written bool, err error) {
+	defer pairs.free()
+	if ok, err := pairs.ready(ctx); !ok {
+		return false, err
 	}
-	err = encodePairs(h.f(), h.v(), pairs, func(parts [][]byte) error {
-		a := command.HSetExArgs{Key: h.key(), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: parts}
-		written, err = command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
-		return err
-	})
-	return written, err
+	a := command.HSetExArgs{Key: h.key(), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
+	return command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
 }
 
 // Remove removes fields and returns the number that existed. O(n).
 //
 // Redis: HDEL
 func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err error) {
-	if len(fields) == 0 {
-		return 0, ctx.Err()
+	if len(fields) == 1 {
+		if removed, handled, err := removeFast(ctx, &h.raw, engine.Hash, unsafe.Pointer(&fields[0])); handled {
+			return removed, err
+		}
 	}
-	call := h.tgt.Engine.StartFastWrite()
-	if removed, m, ok := removeFast(ctx, &h.handle, engine.Hash, fields); ok {
-		return removed, h.finishWrite(ctx, call, m)
+	return hdel(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+}
+
+func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, err error) {
+	defer fields.free()
+	if ok, err := fields.ready(ctx); !ok {
+		return 0, err
 	}
-	err = h.f().encodeAll(fields, func(parts [][]byte) error {
-		removed, err = command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: parts})
-		return err
-	})
-	return removed, err
+	return command.Value(ctx, h.tgt, command.HDel, h.key(), command.FieldsArgs{Key: h.key(), Fields: fields.parts})
 }
 
 // Add adds n, which may be negative, to the integer in a field and returns the result. A missing field counts as 0.
@@ -127,15 +134,18 @@ func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
-	call := h.tgt.Engine.StartFastWrite()
-	if sum, m, handled := h.addFast(ctx, field, n); handled {
-		return sum, h.finishWrite(ctx, call, m)
+	if sum, handled, err := hincrbyFast(ctx, &h.raw, unsafe.Pointer(&field), n); handled {
+		return sum, err
 	}
-	err = h.f().encode(field, func(b []byte) error {
-		sum, err = command.Value(ctx, h.tgt, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: b, By: n})
-		return err
-	})
-	return sum, err
+	return hincrby(ctx, &h.raw, encode(h.raw.codec(), field), n)
+}
+
+func hincrby(ctx context.Context, h *rawHandle, field operand, n int64) (sum int64, err error) {
+	defer field.free()
+	if err := field.err(); err != nil {
+		return 0, err
+	}
+	return command.Value(ctx, h.tgt, command.HIncrBy, h.key(), command.HIncrByArgs{Key: h.key(), Field: field.data, By: n})
 }
 
 // AddFloat adds x to the number in a field and returns the result. A missing field counts as 0. AddFloat returns
@@ -143,15 +153,22 @@ func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err e
 //
 // Redis: HINCRBYFLOAT
 func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float64, err error) {
+	return hincrbyfloat(ctx, &h.raw, encode(h.raw.codec(), field), x)
+}
+
+func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {
+	defer field.free()
+	if err := field.err(); err != nil {
+		return 0, err
+	}
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0, store.ErrInfinite
 	}
-	var r decoder[float64]
-	floats := codecOf[float64](h.Key())
-	err = encodePair(h.f(), field, &floats, x, func(parts [][]byte) error {
-		a := command.FieldValueArgs{Key: h.key(), Field: parts[0], Value: parts[1]}
-		return command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, func(b []byte) error { return r.take(&floats, b) })
-	})
-	sum, _, err = r.finish(&floats, err)
+	floats := codec{descriptor: describe[float64](), key: h.name()}
+	by := encode(floats, x)
+	defer by.free()
+	d := decoder{codec: floats}
+	a := command.FieldValueArgs{Key: h.key(), Field: field.data, Value: by.data}
+	sum, _, err = decode[float64](&d, command.Do(ctx, h.tgt, command.HIncrByFloat, h.key(), a, d.take))
 	return sum, err
 }

@@ -2,52 +2,73 @@ package types
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 )
 
-// This file has the fast paths of Hash, which need no transaction. If handled is false, nothing has happened and
-// the caller must run the command.
-
-func (h *Hash[F, V]) getFast(ctx context.Context, field []byte) (v V, ok, handled bool, err error) {
-	value, l, handled := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, field)
-	if !handled {
-		return v, false, false, nil
+// hgetFast reads a value of a plain format into *dst, which is valid only if handled is true and err is nil.
+func hgetFast(ctx context.Context, h *rawHandle, field, dst unsafe.Pointer) (ok, handled bool, err error) {
+	d := h.valueDescriptor()
+	if !d.isPlain() {
+		return false, false, nil
 	}
-	if h.secondFormat() == formatString {
-		got, is := string(value), value != nil
-		if err = h.finishRead(ctx, l.Release()); err != nil {
-			return v, false, true, err
-		}
-		return as[V](got), is, true, nil
+	name, ok := h.fastBytes(h.descriptor(), field, new(numberBuffer))
+	if !ok {
+		return false, false, nil
 	}
-	var r decoder[V]
-	c := h.v()
-	err = r.take(c, value)
-	if failed := h.finishRead(ctx, l.Release()); failed != nil {
-		err = failed
+	value, guard, ok := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, name)
+	if !ok {
+		return false, false, nil
 	}
-	v, ok, err = r.finish(c, err)
-	return v, ok, true, err
+	if value != nil && !decodePlain(d, value, dst) {
+		guard.Cancel()
+		return false, false, nil // the slow path reports the error
+	}
+	return value != nil, true, h.finishRead(ctx, guard.Release())
 }
 
-func (h *Hash[F, V]) setFast(ctx context.Context, field F, v V) (added bool, m engine.CommitPoint, handled bool) {
-	var numbers [2][20]byte
-	f, handled := fastBytes(&h.handle, h.format(), field, &numbers[0])
-	value, fits := fastBytes(&h.handle, h.secondFormat(), v, &numbers[1])
-	if !handled || !fits {
-		return false, m, false
+// hgetCopyFast passes the value of a field to d, for the formats that hgetFast does not support.
+func hgetCopyFast(ctx context.Context, h *rawHandle, field []byte, d *decoder) (handled bool, err error) {
+	tried := h.descriptor().hasFastBytes() && h.valueDescriptor().isPlain()
+	if tried || h.tgt.Tx != nil {
+		return false, nil
 	}
-	n, m, handled := command.HSetFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, f, value)
-	return n > 0, m, handled
+	value, guard, ok := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, field)
+	if !ok {
+		return false, nil
+	}
+	_ = d.take(value)
+	return true, h.finishRead(ctx, guard.Release())
 }
 
-func (h *Hash[F, V]) addFast(ctx context.Context, field F, n int64) (sum int64, m engine.CommitPoint, handled bool) {
-	var number [20]byte
-	f, handled := fastBytes(&h.handle, h.format(), field, &number)
-	if !handled {
-		return 0, m, false
+func hsetFast(ctx context.Context, h *rawHandle, field, value unsafe.Pointer) (added, handled bool, err error) {
+	name, ok := h.fastBytes(h.descriptor(), field, new(numberBuffer))
+	if !ok {
+		return false, false, nil
 	}
-	return command.HIncrByFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, f, n)
+	b, ok := h.fastBytes(h.valueDescriptor(), value, new(numberBuffer))
+	if !ok {
+		return false, false, nil
+	}
+	call := h.tgt.Engine.StartFastWrite()
+	n, m, ok := command.HSetFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, name, b)
+	if !ok {
+		return false, false, nil
+	}
+	return n > 0, true, h.finishWrite(ctx, call, m)
+}
+
+func hincrbyFast(ctx context.Context, h *rawHandle, field unsafe.Pointer, n int64) (sum int64, handled bool, err error) {
+	name, ok := h.fastBytes(h.descriptor(), field, new(numberBuffer))
+	if !ok {
+		return 0, false, nil
+	}
+	call := h.tgt.Engine.StartFastWrite()
+	sum, m, ok := command.HIncrByFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, name, n)
+	if !ok {
+		return 0, false, nil
+	}
+	return sum, true, h.finishWrite(ctx, call, m)
 }

@@ -20,26 +20,21 @@ func (h Hash[F, V]) All(ctx context.Context) iter.Seq2[Pair[F, V], error] { retu
 //
 // Redis: HSCAN MATCH
 func (h Hash[F, V]) Scan(ctx context.Context, pattern string) iter.Seq2[Pair[F, V], error] {
-	return scan(ctx, h.handle, command.HScan, matching(pattern), func(p command.Page) (list []Pair[F, V], err error) {
-		for i := 0; i < len(p.Items); i += 2 {
-			var e Pair[F, V]
-			if e.Key, err = h.f().decode(p.Items[i]); err != nil {
-				return list, err
-			}
-			if e.Value, err = h.v().decode(p.Items[i+1]); err != nil {
-				return list, err
-			}
-			list = append(list, e)
-		}
-		return list, nil
-	})
+	return scan(ctx, scanner{raw: h.raw, def: command.HScan, pattern: pattern}, 2, scannedPair[F, V])
+}
+
+func scannedPair[F, V any](h rawHandle, p command.Page, i int) (pair Pair[F, V], err error) {
+	pair.Key, err = decodeValue[F](h.codec(), p.Items[i])
+	if err != nil {
+		return pair, err
+	}
+	pair.Value, err = decodeValue[V](h.valueCodec(), p.Items[i+1])
+	return pair, err
 }
 
 // ScanFields is like Scan, but yields the fields without their values. O(n).
 //
 // Redis: HSCAN NOVALUES
 func (h Hash[F, V]) ScanFields(ctx context.Context, pattern string) iter.Seq2[F, error] {
-	a := matching(pattern)
-	a.NoValues = true
-	return scan(ctx, h.handle, command.HScan, a, func(p command.Page) ([]F, error) { return h.f().decodeAll(p.Items) })
+	return scan(ctx, scanner{raw: h.raw, def: command.HScan, pattern: pattern, noValues: true}, 1, scannedItem[F])
 }

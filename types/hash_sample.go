@@ -10,7 +10,7 @@ import (
 //
 // Redis: HRANDFIELD
 func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err error) {
-	return first(h.sample(ctx, 1))
+	return first(h.Sample(ctx, 1))
 }
 
 // Sample returns n distinct random fields and their values, or all fields if there are fewer, in unspecified order.
@@ -18,10 +18,8 @@ func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err erro
 //
 // Redis: HRANDFIELD with a positive count
 func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
-	if n <= 0 {
-		return nil, countError(ctx, n)
-	}
-	return h.sample(ctx, n)
+	d := newPairDecoder[F, V](h.raw.codec(), h.raw.valueCodec())
+	return d.finish(hrandfield(ctx, &h.raw, n, distinct, d.take))
 }
 
 // SampleRepeating returns n uniformly random fields and their values, chosen with replacement. It returns ErrCount
@@ -29,15 +27,15 @@ func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
 //
 // Redis: HRANDFIELD with a negative count
 func (h Hash[F, V]) SampleRepeating(ctx context.Context, n int64) ([]Pair[F, V], error) {
-	if n <= 0 || n > command.MaxPicks {
-		return nil, countError(ctx, n)
-	}
-	return h.sample(ctx, -n)
+	d := newPairDecoder[F, V](h.raw.codec(), h.raw.valueCodec())
+	return d.finish(hrandfield(ctx, &h.raw, n, repeating, d.take))
 }
 
-func (h Hash[F, V]) sample(ctx context.Context, count int64) ([]Pair[F, V], error) {
-	a := command.SampleArgs{Key: h.key(), HasCount: true, Count: count, With: true}
-	var r pairDecoder[F, V]
-	err := command.Do(ctx, h.tgt, command.HRandField, h.key(), a, func(parts [][]byte) error { return r.take(&h, parts) })
-	return r.finish(&h, err)
+func hrandfield(ctx context.Context, h *rawHandle, n int64, s sampling, take func([][]byte) error) error {
+	a, ok := s.args(h, n)
+	if !ok {
+		return countError(ctx, n)
+	}
+	a.With = true
+	return command.Do(ctx, h.tgt, command.HRandField, h.key(), a, take)
 }

@@ -37,7 +37,7 @@ func fieldResult(code int64) FieldResult {
 //
 // Redis: HEXPIRE, HPEXPIRE
 func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when store.When, fields ...F) ([]FieldResult, error) {
-	return h.expire(ctx, command.HPExpire, command.MillisOf(d), when, fields)
+	return hexpire(ctx, &h.raw, command.HPExpire, command.MillisOf(d), when, encodeAll(h.raw.codec(), fields...))
 }
 
 // ExpireFieldsAt sets the expiration time of the fields to t, rounded up to a millisecond, and returns the outcome
@@ -46,21 +46,29 @@ func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when stor
 //
 // Redis: HEXPIREAT, HPEXPIREAT
 func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.When, fields ...F) ([]FieldResult, error) {
-	return h.expire(ctx, command.HPExpireAt, command.MillisAt(t), when, fields)
+	return hexpire(ctx, &h.raw, command.HPExpireAt, command.MillisAt(t), when, encodeAll(h.raw.codec(), fields...))
 }
 
-func (h Hash[F, V]) expire(ctx context.Context, row *command.Def[command.HExpireArgs, []int64], ms int64, when store.When, fields []F) ([]FieldResult, error) {
-	return mapFieldReplies(ctx, h.f(), fields, fieldResult, func(parts [][]byte) ([]int64, error) {
-		a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: parts}
-		return command.Value(ctx, h.tgt, row, h.key(), a)
-	})
+func hexpire(ctx context.Context, h *rawHandle, def *command.Def[command.HExpireArgs, []int64], ms int64, when store.When, fields *operands) ([]FieldResult, error) {
+	defer fields.free()
+	if ok, err := fields.ready(ctx); !ok {
+		return nil, err
+	}
+	a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: fields.parts}
+	codes, err := command.Value(ctx, h.tgt, def, h.key(), a)
+	return convertAll(codes, fieldResult), err
 }
 
 // PersistFields removes the TTLs of the fields and returns the outcome for each. O(n).
 //
 // Redis: HPERSIST
 func (h Hash[F, V]) PersistFields(ctx context.Context, fields ...F) ([]FieldResult, error) {
-	return queryFields(ctx, h, command.HPersist, fields, fieldResult)
+	return hpersist(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+}
+
+func hpersist(ctx context.Context, h *rawHandle, fields *operands) ([]FieldResult, error) {
+	codes, err := queryFields(ctx, h, command.HPersist, fields)
+	return convertAll(codes, fieldResult), err
 }
 
 // FieldTTL returns the remaining time to live of a field. ok is false if the field does not exist or has no TTL;
@@ -77,12 +85,18 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
-	return queryFields(ctx, h, command.HPTTL, fields, func(code int64) Maybe[time.Duration] {
+	return hpttl(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+}
+
+func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Duration], error) {
+	codes, err := queryFields(ctx, h, command.HPTTL, fields)
+	ttls := convertAll(codes, func(code int64) Maybe[time.Duration] {
 		if code < 0 {
 			return Maybe[time.Duration]{}
 		}
 		return Maybe[time.Duration]{command.DurationOf(code), true}
 	})
+	return ttls, err
 }
 
 // FieldExpireTimes returns the expiration times of the fields, in whole milliseconds and in argument order. A field
@@ -90,33 +104,25 @@ func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Du
 //
 // Redis: HEXPIRETIME, HPEXPIRETIME
 func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[time.Time], error) {
-	return queryFields(ctx, h, command.HPExpireTime, fields, func(code int64) Maybe[time.Time] {
+	return hpexpiretime(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+}
+
+func hpexpiretime(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Time], error) {
+	codes, err := queryFields(ctx, h, command.HPExpireTime, fields)
+	times := convertAll(codes, func(code int64) Maybe[time.Time] {
 		if code < 0 {
 			return Maybe[time.Time]{}
 		}
 		return Maybe[time.Time]{time.UnixMilli(code), true}
 	})
+	return times, err
 }
 
-// queryFields runs a hash command that replies with one integer per field, and converts each integer with convert.
-func queryFields[F, V, R any](ctx context.Context, h Hash[F, V], row *command.Def[command.HFieldsArgs, []int64], fields []F, convert func(int64) R) ([]R, error) {
-	return mapFieldReplies(ctx, h.f(), fields, convert, func(parts [][]byte) ([]int64, error) {
-		return command.Value(ctx, h.tgt, row, h.key(), command.HFieldsArgs{Key: h.key(), Fields: parts})
-	})
-}
-
-// mapFieldReplies encodes the hash fields and passes them to the callback run, which returns one integer reply per
-// field. It returns the result of applying convert to each integer.
-func mapFieldReplies[F, R any](ctx context.Context, c *codec[F], fields []F, convert func(int64) R, run func(parts [][]byte) ([]int64, error)) (results []R, err error) {
-	if len(fields) == 0 {
-		return nil, ctx.Err()
+// queryFields runs a hash command that replies with one integer per field.
+func queryFields(ctx context.Context, h *rawHandle, def *command.Def[command.HFieldsArgs, []int64], fields *operands) ([]int64, error) {
+	defer fields.free()
+	if ok, err := fields.ready(ctx); !ok {
+		return nil, err
 	}
-	err = c.encodeAll(fields, func(parts [][]byte) error {
-		codes, err := run(parts)
-		for _, n := range codes {
-			results = append(results, convert(n))
-		}
-		return err
-	})
-	return results, err
+	return command.Value(ctx, h.tgt, def, h.key(), command.HFieldsArgs{Key: h.key(), Fields: fields.parts})
 }

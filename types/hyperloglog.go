@@ -13,11 +13,9 @@ import (
 // their encodings.
 type HyperLogLog[T any] struct{ handle }
 
-func (h *HyperLogLog[T]) c() *codec[T] { return codecAt(&h.handle, 0, new(codec[T])) }
-
 // NewHyperLogLog returns a handle for the given key in db, which is a store or a transaction.
 func NewHyperLogLog[T any](db store.DB, key string) HyperLogLog[T] {
-	return HyperLogLog[T]{open(db, key, codecBits[T]())}
+	return HyperLogLog[T]{open(db, key, describe[T]())}
 }
 
 // NewHyperLogLogCodec is like NewHyperLogLog, but uses a custom codec. Elements are compared by their encodings, so
@@ -27,20 +25,21 @@ func NewHyperLogLogCodec[T any](db store.DB, key string, c Codec[T]) HyperLogLog
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (h HyperLogLog[T]) In(tx store.DB) HyperLogLog[T] { return HyperLogLog[T]{h.in(tx)} }
+func (h HyperLogLog[T]) In(tx store.DB) HyperLogLog[T] { return HyperLogLog[T]{h.raw.in(tx)} }
 
 // Add adds elements and reports whether the estimate may have changed. O(1) per element.
 //
 // Redis: PFADD
 func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err error) {
-	if len(vs) == 0 {
-		return false, ctx.Err()
+	return pfadd(ctx, &h.raw, encodeAll(h.raw.codec(), vs...))
+}
+
+func pfadd(ctx context.Context, h *rawHandle, elements *operands) (changed bool, err error) {
+	defer elements.free()
+	if ok, err := elements.ready(ctx); !ok {
+		return false, err
 	}
-	err = h.c().encodeAll(vs, func(parts [][]byte) error {
-		changed, err = command.Value(ctx, h.tgt, command.PFAdd, h.key(), command.PFAddArgs{Key: h.key(), Elements: parts})
-		return err
-	})
-	return changed, err
+	return command.Value(ctx, h.tgt, command.PFAdd, h.key(), command.PFAddArgs{Key: h.key(), Elements: elements.parts})
 }
 
 // Count returns the estimated number of distinct elements, or 0 if the key does not exist. The estimate is cached
@@ -48,7 +47,7 @@ func (h HyperLogLog[T]) Add(ctx context.Context, vs ...T) (changed bool, err err
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
-	return command.Value(ctx, h.tgt, command.PFCount, h.key(), command.KeysArgs{Keys: []engine.Key{h.key()}})
+	return pfcount(ctx, &h.raw, []engine.Key{h.raw.key()})
 }
 
 // CountUnion returns the estimated number of distinct elements in the union of the receiver and others. Only the
@@ -56,7 +55,13 @@ func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]) (int64, error) {
-	keys := h.keysWith(others)
+	return pfcount(ctx, &h.raw, keysOf(&h.raw, others))
+}
+
+func pfcount(ctx context.Context, h *rawHandle, keys []engine.Key) (int64, error) {
+	if len(keys) == 1 {
+		return command.Value(ctx, h.tgt, command.PFCount, keys[0], command.KeysArgs{Keys: keys})
+	}
 	return command.ValueKeys(ctx, h.tgt, command.PFCount, keys, command.KeysArgs{Keys: keys})
 }
 
@@ -65,20 +70,14 @@ func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]
 //
 // Redis: PFMERGE
 func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) error {
-	if len(others) == 0 {
-		return ctx.Err()
-	}
-	keys := h.keysWith(others)
-	_, err := command.ValueKeys(ctx, h.tgt, command.PFMerge, keys, command.PFMergeArgs{Dst: h.key(), Keys: keys[1:]})
-	return err
+	return pfmerge(ctx, &h.raw, keysOf(&h.raw, others))
 }
 
-// keysWith returns the receiver's key followed by the keys of others.
-func (h HyperLogLog[T]) keysWith(others []HyperLogLog[T]) []engine.Key {
-	keys := make([]engine.Key, 1, 1+len(others))
-	keys[0] = h.key()
-	for _, x := range others {
-		keys = append(keys, x.key())
+// pfmerge merges keys[1:] into keys[0].
+func pfmerge(ctx context.Context, h *rawHandle, keys []engine.Key) error {
+	if len(keys) == 1 {
+		return ctx.Err()
 	}
-	return keys
+	_, err := command.ValueKeys(ctx, h.tgt, command.PFMerge, keys, command.PFMergeArgs{Dst: keys[0], Keys: keys[1:]})
+	return err
 }

@@ -2,8 +2,10 @@ package types
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -12,11 +14,9 @@ import (
 // the last element. The key is deleted when its last element is removed.
 type List[T any] struct{ handle }
 
-func (l *List[T]) c() *codec[T] { return codecAt(&l.handle, 0, new(codec[T])) }
-
 // NewList returns a handle for the given key in db, which is a store or a transaction.
 func NewList[T any](db store.DB, key string) List[T] {
-	return List[T]{open(db, key, codecBits[T]())}
+	return List[T]{open(db, key, describe[T]())}
 }
 
 // NewListCodec is like NewList, but uses a custom codec. Methods that search for an element compare encodings, and
@@ -26,7 +26,7 @@ func NewListCodec[T any](db store.DB, key string, c Codec[T]) List[T] {
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (l List[T]) In(tx store.DB) List[T] { return List[T]{l.in(tx)} }
+func (l List[T]) In(tx store.DB) List[T] { return List[T]{l.raw.in(tx)} }
 
 // An End is one of the two ends of a list.
 type End uint8
@@ -43,7 +43,12 @@ func (e End) side() command.Side { return command.Side(e) + command.Left }
 //
 // Redis: RPUSH
 func (l List[T]) PushBack(ctx context.Context, vs ...T) (length int64, err error) {
-	return l.push(ctx, Back, vs)
+	if len(vs) == 1 {
+		if length, handled, err := pushFast(ctx, &l.raw, Back, unsafe.Pointer(&vs[0])); handled {
+			return length, err
+		}
+	}
+	return push(ctx, &l.raw, command.RPush, encodeAll(l.raw.codec(), vs...))
 }
 
 // PushFront prepends the elements one by one, so that the last argument becomes the first element, and returns the
@@ -51,61 +56,56 @@ func (l List[T]) PushBack(ctx context.Context, vs ...T) (length int64, err error
 //
 // Redis: LPUSH
 func (l List[T]) PushFront(ctx context.Context, vs ...T) (length int64, err error) {
-	return l.push(ctx, Front, vs)
+	if len(vs) == 1 {
+		if length, handled, err := pushFast(ctx, &l.raw, Front, unsafe.Pointer(&vs[0])); handled {
+			return length, err
+		}
+	}
+	return push(ctx, &l.raw, command.LPush, encodeAll(l.raw.codec(), vs...))
 }
 
 // PushBackIfPresent is like PushBack, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: RPUSHX
 func (l List[T]) PushBackIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
-	return l.pushBy(ctx, command.RPushX, vs)
+	return push(ctx, &l.raw, command.RPushX, encodeAll(l.raw.codec(), vs...))
 }
 
 // PushFrontIfPresent is like PushFront, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: LPUSHX
 func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
-	return l.pushBy(ctx, command.LPushX, vs)
+	return push(ctx, &l.raw, command.LPushX, encodeAll(l.raw.codec(), vs...))
 }
 
-func (l List[T]) push(ctx context.Context, end End, vs []T) (length int64, err error) {
-	call := l.tgt.Engine.StartFastWrite()
-	if length, m, ok := l.pushFast(ctx, end, vs); ok {
-		return length, l.finishWrite(ctx, call, m)
+func push(ctx context.Context, h *rawHandle, def *command.Def[command.PushArgs, int64], elements *operands) (length int64, err error) {
+	defer elements.free()
+	if elements.err != nil {
+		return 0, elements.err
 	}
-	row := command.LPush
-	if end == Back {
-		row = command.RPush
+	if len(elements.parts) == 0 {
+		return readLen(ctx, h, command.LLen)
 	}
-	return l.pushBy(ctx, row, vs)
-}
-
-func (l List[T]) pushBy(ctx context.Context, row *command.Def[command.PushArgs, int64], vs []T) (length int64, err error) {
-	if len(vs) == 0 {
-		return l.Len(ctx)
-	}
-	err = l.c().encodeAll(vs, func(parts [][]byte) error {
-		length, err = command.Value(ctx, l.tgt, row, l.key(), command.PushArgs{Key: l.key(), Elements: parts})
-		return err
-	})
-	return length, err
+	return command.Value(ctx, h.tgt, def, h.key(), command.PushArgs{Key: h.key(), Elements: elements.parts})
 }
 
 // Len returns the number of elements, or 0 if the key does not exist. O(1).
 //
 // Redis: LLEN
 func (l List[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, l.tgt, command.LLen, l.key(), command.KeyArgs{Key: l.key()})
+	return readLen(ctx, &l.raw, command.LLen)
 }
 
 // Index returns the element at index i. ok is false if i is out of range. O(1) near the ends, and O(n) elsewhere.
 //
 // Redis: LINDEX
 func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
-	var r decoder[T]
-	a := command.IndexArgs{Key: l.key(), Index: i}
-	err = command.Do(ctx, l.tgt, command.LIndex, l.key(), a, func(b []byte) error { return r.take(l.c(), b) })
-	return r.finish(l.c(), err)
+	d := decoder{codec: l.raw.codec()}
+	return decode[T](&d, lindex(ctx, &l.raw, i, &d))
+}
+
+func lindex(ctx context.Context, h *rawHandle, i int64, d *decoder) error {
+	return command.Do(ctx, h.tgt, command.LIndex, h.key(), command.IndexArgs{Key: h.key(), Index: i}, d.take)
 }
 
 // Range returns the elements from index first to index last, inclusive. Indexes outside the list are not an error.
@@ -116,18 +116,31 @@ func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
 //
 // Redis: LRANGE
 func (l List[T]) Range(ctx context.Context, first, last int64) ([]T, error) {
-	r, err := l.span(ctx, first, last)
-	return r.values(l.c(), err)
+	list, _, err := readRange[T](ctx, &l.raw, first, last)
+	return list, err
 }
 
-func (l List[T]) span(ctx context.Context, first, last int64) (r listDecoder[T], err error) {
-	if r, ok, err := l.spanFast(ctx, first, last); ok {
-		return r, err
+// readRange is like List.Range, but also returns the indexes in the range of the elements that it has omitted because
+// they cannot be decoded.
+func readRange[T any](ctx context.Context, h *rawHandle, first, last int64) (list []T, gaps []int, err error) {
+	d := newListDecoder[T](h.codec())
+	if err := lrange(ctx, h, first, last, func(s command.Span) { takeSpan(d, s) }); err != nil {
+		return nil, nil, err
 	}
-	a := command.RangeArgs{Key: l.key(), Start: first, Stop: last}
-	err = command.Do(ctx, l.tgt, command.LRange, l.key(), a, func(s command.Span) error {
-		r.takeSpan(l.c(), s)
+	list, err = d.finish(nil)
+	return list, d.batch.gaps, err
+}
+
+func lrange(ctx context.Context, h *rawHandle, first, last int64, take func(command.Span)) error {
+	if h.tgt.Tx == nil {
+		if s, guard, ok := command.AcquireRange(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), first, last); ok {
+			take(s)
+			return h.finishRead(ctx, guard.Release())
+		}
+	}
+	a := command.RangeArgs{Key: h.key(), Start: first, Stop: last}
+	return command.Do(ctx, h.tgt, command.LRange, h.key(), a, func(s command.Span) error {
+		take(s)
 		return nil
 	})
-	return r, err
 }

@@ -12,17 +12,28 @@ import (
 //
 // Redis: LSET
 func (l List[T]) Set(ctx context.Context, i int64, v T) error {
-	return l.c().encode(v, func(b []byte) error {
-		_, err := command.Value(ctx, l.tgt, command.LSet, l.key(), command.LSetArgs{Key: l.key(), Index: i, Element: b})
+	return lset(ctx, &l.raw, i, encode(l.raw.codec(), v))
+}
+
+func lset(ctx context.Context, h *rawHandle, i int64, element operand) error {
+	defer element.free()
+	if err := element.err(); err != nil {
 		return err
-	})
+	}
+	a := command.LSetArgs{Key: h.key(), Index: i, Element: element.data}
+	_, err := command.Value(ctx, h.tgt, command.LSet, h.key(), a)
+	return err
 }
 
 // Trim removes the elements that Range(ctx, first, last) would not return. O(n) in the number of elements removed.
 //
 // Redis: LTRIM
 func (l List[T]) Trim(ctx context.Context, first, last int64) error {
-	_, err := command.Value(ctx, l.tgt, command.LTrim, l.key(), command.RangeArgs{Key: l.key(), Start: first, Stop: last})
+	return ltrim(ctx, &l.raw, first, last)
+}
+
+func ltrim(ctx context.Context, h *rawHandle, first, last int64) error {
+	_, err := command.Value(ctx, h.tgt, command.LTrim, h.key(), command.RangeArgs{Key: h.key(), Start: first, Stop: last})
 	return err
 }
 
@@ -31,22 +42,29 @@ func (l List[T]) Trim(ctx context.Context, first, last int64) error {
 //
 // Redis: LINSERT BEFORE
 func (l List[T]) InsertBefore(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return l.insert(ctx, 1, pivot, v)
+	return linsert(ctx, &l.raw, beforePivot, encodeAll(l.raw.codec(), pivot, v))
 }
 
 // InsertAfter is like InsertBefore, but inserts v after the pivot. O(n).
 //
 // Redis: LINSERT AFTER
 func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return l.insert(ctx, 2, pivot, v)
+	return linsert(ctx, &l.raw, afterPivot, encodeAll(l.raw.codec(), pivot, v))
 }
 
-func (l List[T]) insert(ctx context.Context, where uint8, pivot, v T) (length int64, ok bool, err error) {
-	err = encodePair(l.c(), pivot, l.c(), v, func(parts [][]byte) error {
-		a := command.LInsertArgs{Key: l.key(), Where: where, Pivot: parts[0], Element: parts[1]}
-		length, err = command.Value(ctx, l.tgt, command.LInsert, l.key(), a)
-		return err
-	})
+// The values of command.LInsertArgs.Where.
+const (
+	beforePivot = 1
+	afterPivot  = 2
+)
+
+func linsert(ctx context.Context, h *rawHandle, where uint8, pair *operands) (length int64, ok bool, err error) {
+	defer pair.free()
+	if pair.err != nil {
+		return 0, false, pair.err
+	}
+	a := command.LInsertArgs{Key: h.key(), Where: where, Pivot: pair.parts[0], Element: pair.parts[1]}
+	length, err = command.Value(ctx, h.tgt, command.LInsert, h.key(), a)
 	return max(length, 0), length > 0, err
 }
 
@@ -55,11 +73,16 @@ func (l List[T]) insert(ctx context.Context, where uint8, pivot, v T) (length in
 //
 // Redis: LREM
 func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, err error) {
-	err = l.c().encode(v, func(b []byte) error {
-		removed, err = command.Value(ctx, l.tgt, command.LRem, l.key(), command.LRemArgs{Key: l.key(), Count: count, Element: b})
-		return err
-	})
-	return removed, err
+	return lrem(ctx, &l.raw, count, encode(l.raw.codec(), v))
+}
+
+func lrem(ctx context.Context, h *rawHandle, count int64, element operand) (removed int64, err error) {
+	defer element.free()
+	if err := element.err(); err != nil {
+		return 0, err
+	}
+	a := command.LRemArgs{Key: h.key(), Count: count, Element: element.data}
+	return command.Value(ctx, h.tgt, command.LRem, h.key(), a)
 }
 
 // IndexOf returns the index of the first element equal to v. ok is false if there is none. O(n).
@@ -84,14 +107,18 @@ type FindOptions struct {
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
 func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []int64, err error) {
+	return lpos(ctx, &l.raw, encode(l.raw.codec(), v), o)
+}
+
+func lpos(ctx context.Context, h *rawHandle, element operand, o FindOptions) ([]int64, error) {
+	defer element.free()
+	if err := element.err(); err != nil {
+		return nil, err
+	}
 	if o.Count < 0 || o.MaxLen < 0 {
 		return nil, store.ErrCount
 	}
-	err = l.c().encode(v, func(b []byte) error {
-		a := command.LPosArgs{Key: l.key(), Element: b, Rank: o.Rank, HasRank: o.Rank != 0,
-			Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
-		indexes, err = command.Value(ctx, l.tgt, command.LPos, l.key(), a)
-		return err
-	})
-	return indexes, err
+	a := command.LPosArgs{Key: h.key(), Element: element.data, Rank: o.Rank, HasRank: o.Rank != 0,
+		Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}
+	return command.Value(ctx, h.tgt, command.LPos, h.key(), a)
 }

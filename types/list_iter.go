@@ -15,12 +15,17 @@ import (
 //
 // Redis: LRANGE
 func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for at := int64(0); ; at += batch {
-			r, err := l.page(ctx, at, at+batch-1)
-			if !yieldAll(untilFirstGap(r.vs, r.indexes), err, yield) || len(r.vs) < batch {
-				return
-			}
+	return func(yield func(T, error) bool) { walkList(ctx, l.raw, yield) }
+}
+
+func walkList[T any](ctx context.Context, h rawHandle, yield func(T, error) bool) {
+	for at := int64(0); ; at += batch {
+		page, gaps, err := readRange[T](ctx, &h, at, at+batch-1)
+		if len(gaps) > 0 {
+			page = page[:gaps[0]]
+		}
+		if !yieldAll(page, err, yield) || len(page) < batch {
+			return
 		}
 	}
 }
@@ -29,27 +34,19 @@ func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
 //
 // Redis: LRANGE
 func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for at := int64(-1); ; at -= batch {
-			r, err := l.page(ctx, at-batch+1, at)
-			slices.Reverse(r.vs)
-			slices.Reverse(r.indexes)
-			for i := range r.indexes {
-				r.indexes[i] = len(r.vs) - 1 - r.indexes[i]
-			}
-			if !yieldAll(untilFirstGap(r.vs, r.indexes), err, yield) || len(r.vs) < batch {
-				return
-			}
-		}
-	}
+	return func(yield func(T, error) bool) { walkListBackward(ctx, l.raw, yield) }
 }
 
-// page reads and decodes the elements from index first to last. Its error includes the first decoding error.
-func (l List[T]) page(ctx context.Context, first, last int64) (listDecoder[T], error) {
-	r, err := l.span(ctx, first, last)
-	if err == nil {
-		r.finish(l.c())
-		err = r.err
+func walkListBackward[T any](ctx context.Context, h rawHandle, yield func(T, error) bool) {
+	for at := int64(-1); ; at -= batch {
+		page, gaps, err := readRange[T](ctx, &h, at-batch+1, at)
+		if len(gaps) > 0 {
+			// Keep the elements after the last gap. Each gap has moved them forward by one.
+			page = page[gaps[len(gaps)-1]+1-len(gaps):]
+		}
+		slices.Reverse(page)
+		if !yieldAll(page, err, yield) || len(page) < batch {
+			return
+		}
 	}
-	return r, err
 }

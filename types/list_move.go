@@ -12,12 +12,11 @@ import (
 //
 // Redis: LMOVE, RPOPLPUSH
 func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok bool, err error) {
-	var r decoder[T]
-	a := l.moveArgs(dst, from, to)
-	err = command.DoKeys(ctx, l.tgt, command.LMove, []engine.Key{l.key(), dst.key()}, a, func(b []byte) error { return r.take(l.c(), b) })
-	return r.finish(l.c(), err)
+	d := decoder{codec: l.raw.codec()}
+	return decode[T](&d, lmove(ctx, &l.raw, &dst.raw, from, to, &d))
 }
 
-func (l List[T]) moveArgs(dst List[T], from, to End) command.MoveArgs {
-	return command.MoveArgs{Src: l.key(), Dst: dst.key(), From: from.side(), To: to.side()}
+func lmove(ctx context.Context, src, dst *rawHandle, from, to End, d *decoder) error {
+	a := command.MoveArgs{Src: src.key(), Dst: dst.key(), From: from.side(), To: to.side()}
+	return command.DoKeys(ctx, src.tgt, command.LMove, []engine.Key{a.Src, a.Dst}, a, d.take)
 }

@@ -2,10 +2,9 @@ package types
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/store"
 )
 
 // PopBack removes and returns the last element. ok is false if the list is empty. An element that cannot be decoded
@@ -13,29 +12,37 @@ import (
 //
 // Redis: RPOP
 func (l List[T]) PopBack(ctx context.Context) (v T, ok bool, err error) {
-	return l.pop(ctx, Back)
+	return popElement[T](ctx, l.raw, Back)
 }
 
 // PopFront is like PopBack for the first element. O(1).
 //
 // Redis: LPOP
 func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
-	return l.pop(ctx, Front)
+	return popElement[T](ctx, l.raw, Front)
 }
 
-func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
-	if l.tgt.Tx == nil {
-		if v, ok, handled, err := l.popFast(ctx, end); handled {
-			return v, ok, err
+func popElement[T any](ctx context.Context, h rawHandle, end End) (v T, ok bool, err error) {
+	if h.descriptor().format() == formatString { // needs no decoder
+		take := func(b []byte) { *(*string)(unsafe.Pointer(&v)) = string(b) }
+		if handled, err := popFast(ctx, &h, end, take); handled {
+			return v, true, err
 		}
 	}
-	row := command.LPop
-	if end == Back {
-		row = command.RPop
+	d := decoder{codec: h.codec()}
+	return decode[T](&d, pop(ctx, &h, end, &d))
+}
+
+func pop(ctx context.Context, h *rawHandle, end End, d *decoder) error {
+	if d.codec.format() != formatString { // otherwise popElement has tried the fast path
+		if handled, err := popFast(ctx, h, end, func(b []byte) { _ = d.take(b) }); handled {
+			return err
+		}
 	}
-	var r decoder[T]
-	err = command.Do(ctx, l.tgt, row, l.key(), command.PopArgs{Key: l.key()}, func(items [][]byte) error { return r.takeFirst(l.c(), items) })
-	return r.finish(l.c(), err)
+	if end == Back {
+		return popOne(ctx, h, command.RPop, d)
+	}
+	return popOne(ctx, h, command.LPop, d)
 }
 
 // PopBackN removes and returns up to n elements from the back, last element first. It returns ErrCount if n is
@@ -43,24 +50,16 @@ func (l List[T]) pop(ctx context.Context, end End) (v T, ok bool, err error) {
 //
 // Redis: RPOP with a count
 func (l List[T]) PopBackN(ctx context.Context, n int64) ([]T, error) {
-	return l.popN(ctx, command.RPop, n)
+	d := newListDecoder[T](l.raw.codec())
+	return d.finish(popMany(ctx, &l.raw, command.RPop, n, d.take))
 }
 
 // PopFrontN removes and returns up to n elements from the front. It returns ErrCount if n is negative. O(n).
 //
 // Redis: LPOP with a count
 func (l List[T]) PopFrontN(ctx context.Context, n int64) ([]T, error) {
-	return l.popN(ctx, command.LPop, n)
-}
-
-func (l List[T]) popN(ctx context.Context, row *command.Def[command.PopArgs, [][]byte], n int64) ([]T, error) {
-	if n <= 0 {
-		return nil, countError(ctx, n)
-	}
-	var r listDecoder[T]
-	a := command.PopArgs{Key: l.key(), HasCount: true, Count: n}
-	err := command.Do(ctx, l.tgt, row, l.key(), a, func(items [][]byte) error { return r.take(l.c(), items) })
-	return r.values(l.c(), err)
+	d := newListDecoder[T](l.raw.codec())
+	return d.finish(popMany(ctx, &l.raw, command.LPop, n, d.take))
 }
 
 // PopFirst removes up to n elements from the given end of the first non-empty list. It returns the index of that
@@ -69,34 +68,34 @@ func (l List[T]) popN(ctx context.Context, row *command.Def[command.PopArgs, [][
 //
 // Redis: LMPOP
 func PopFirst[T any](ctx context.Context, end End, n int64, lists ...List[T]) (which int, items []T, err error) {
-	return popFirst(end, n, lists, func(at *command.Target, a command.MPopArgs, take func(command.Popped) error) error {
-		return command.DoKeys(ctx, at, command.LMPop, a.Keys, a, take)
-	})
+	return popFirst(ctx, lmpop, end, n, lists)
 }
 
-func popFirst[T any](end End, n int64, lists []List[T], run func(*command.Target, command.MPopArgs, func(command.Popped) error) error) (which int, items []T, err error) {
-	switch {
-	case n <= 0:
-		return -1, nil, store.ErrCount
-	case len(lists) == 0:
-		return -1, nil, store.ErrNoKeys
-	}
-	a := command.MPopArgs{Keys: make([]engine.Key, len(lists)), Where: uint8(end.side()), HasCount: true, Count: n}
-	for i, l := range lists {
-		a.Keys[i] = l.key()
+func lmpop(ctx context.Context, at *command.Target, a command.MPopArgs, take func(command.Popped) error) error {
+	return command.DoKeys(ctx, at, command.LMPop, a.Keys, a, take)
+}
+
+// A multiPop runs LMPOP, ZMPOP or one of their blocking forms, whose result has type R.
+type multiPop[R any] func(ctx context.Context, at *command.Target, a command.MPopArgs, take func(R) error) error
+
+func popFirst[T any](ctx context.Context, run multiPop[command.Popped], end End, n int64, lists []List[T]) (which int, items []T, err error) {
+	if err := checkMultiPop(n, len(lists)); err != nil {
+		return -1, nil, err
 	}
 	which = -1
-	var r listDecoder[T]
-	err = run(lists[0].tgt, a, func(p command.Popped) error {
+	var d listDecoder[T]
+	a := command.MPopArgs{Keys: keysOf(nil, lists), Where: uint8(end.side()), HasCount: true, Count: n}
+	err = run(ctx, lists[0].raw.tgt, a, func(p command.Popped) error {
 		if len(p.Items) == 0 {
 			return nil
 		}
 		which = p.KeyIndex
-		return r.take(lists[which].c(), p.Items)
+		d.batch.codec = lists[which].raw.codec()
+		return d.take(p.Items)
 	})
-	if failed(err) || which < 0 {
+	if failed(err) {
 		return -1, nil, err
 	}
-	items, err = r.values(lists[which].c(), err)
+	items, err = d.finish(err)
 	return which, items, err
 }

@@ -13,37 +13,49 @@ import (
 // block, but returns ErrEmpty. O(1).
 //
 // Redis: BLPOP
-func (l List[T]) WaitPopFront(ctx context.Context) (T, error) { return l.waitPop(ctx, command.BLPop) }
+func (l List[T]) WaitPopFront(ctx context.Context) (T, error) {
+	return waitPop[T](ctx, &l.raw, command.BLPop)
+}
 
 // WaitPopBack is like WaitPopFront for the last element. O(1).
 //
 // Redis: BRPOP
-func (l List[T]) WaitPopBack(ctx context.Context) (T, error) { return l.waitPop(ctx, command.BRPop) }
+func (l List[T]) WaitPopBack(ctx context.Context) (T, error) {
+	return waitPop[T](ctx, &l.raw, command.BRPop)
+}
 
-func (l List[T]) waitPop(ctx context.Context, row *command.Def[command.BPopArgs, command.Popped]) (T, error) {
-	var r decoder[T]
-	a := command.BPopArgs{Keys: []engine.Key{l.key()}}
-	err := command.DoWait(ctx, l.tgt, row, a, func(p command.Popped) error { return r.takeFirst(l.c(), p.Items) })
-	v, _, err := r.finish(l.c(), err)
+func waitPop[T any](ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.Popped]) (T, error) {
+	d := decoder{codec: h.codec()}
+	v, _, err := decode[T](&d, bpop(ctx, h, def, &d))
 	return v, err
+}
+
+func bpop(ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.Popped], d *decoder) error {
+	a := command.BPopArgs{Keys: []engine.Key{h.key()}}
+	return command.DoWait(ctx, h.tgt, def, a, func(p command.Popped) error { return d.takeFirst(p.Items) })
 }
 
 // WaitMove is like Move, but blocks until the list has an element, as WaitPopFront does. O(1).
 //
 // Redis: BLMOVE, BRPOPLPUSH
 func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, error) {
-	var r decoder[T]
-	a := l.moveArgs(dst, from, to)
-	err := command.DoWait(ctx, l.tgt, command.BLMove, a, func(b []byte) error { return r.take(l.c(), b) })
-	v, _, err := r.finish(l.c(), err)
+	d := decoder{codec: l.raw.codec()}
+	v, _, err := decode[T](&d, blmove(ctx, &l.raw, &dst.raw, from, to, &d))
 	return v, err
+}
+
+func blmove(ctx context.Context, src, dst *rawHandle, from, to End, d *decoder) error {
+	a := command.MoveArgs{Src: src.key(), Dst: dst.key(), From: from.side(), To: to.side()}
+	return command.DoWait(ctx, src.tgt, command.BLMove, a, d.take)
 }
 
 // WaitPopFirst is like PopFirst, but blocks until one of the lists has an element, as WaitPopFront does. O(n).
 //
 // Redis: BLMPOP, BLPOP, BRPOP
 func WaitPopFirst[T any](ctx context.Context, end End, n int64, lists ...List[T]) (which int, items []T, err error) {
-	return popFirst(end, n, lists, func(at *command.Target, a command.MPopArgs, take func(command.Popped) error) error {
-		return command.DoWait(ctx, at, command.BLMPop, a, take)
-	})
+	return popFirst(ctx, blmpop, end, n, lists)
+}
+
+func blmpop(ctx context.Context, at *command.Target, a command.MPopArgs, take func(command.Popped) error) error {
+	return command.DoWait(ctx, at, command.BLMPop, a, take)
 }

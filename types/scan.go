@@ -10,37 +10,70 @@ import (
 // batch is the approximate number of elements that an iterator reads per lock acquisition.
 const batch = 128
 
-// scan returns an iterator over a collection, using HSCAN, SSCAN or ZSCAN. It copies each page under the lock, and
-// calls decode after releasing it.
-func scan[E any](ctx context.Context, h handle, row *command.Def[command.ScanArgs, command.Page], a command.ScanArgs, decode func(command.Page) ([]E, error)) iter.Seq2[E, error] {
-	a.Key, a.Count, a.HasCount = h.key(), batch, true
+// A scanner reads a collection page by page, with HSCAN, SSCAN or ZSCAN.
+type scanner struct {
+	raw      rawHandle
+	def      *command.Def[command.ScanArgs, command.Page]
+	pattern  string // empty for all elements
+	noValues bool
+
+	cursor uint64
+	remote *command.RemoteScan
+}
+
+// next returns a copy of the next page. The last page has the cursor 0.
+func (s *scanner) next(ctx context.Context) (page command.Page, err error) {
+	if s.raw.tgt.Remote != nil && s.remote == nil {
+		s.remote = new(command.RemoteScan)
+	}
+	a := command.ScanArgs{
+		Key: s.raw.key(), Cursor: s.cursor, Remote: s.remote, NoValues: s.noValues,
+		Count: batch, HasCount: true,
+		Match: unsafeBytes(s.pattern), HasMatch: s.pattern != "",
+	}
+	err = command.Do(ctx, s.raw.tgt, s.def, a.Key, a, func(p command.Page) error {
+		page = p
+		page.Items = copyAll(p.Items)
+		return nil
+	})
+	s.cursor = page.Cursor
+	return page, err
+}
+
+// scan returns an iterator over the pages of start. Each element consists of step items, and is decoded by a call of
+// element with the index of the first.
+//
+//go:noinline
+func scan[E any](ctx context.Context, start scanner, step int, element func(rawHandle, command.Page, int) (E, error)) iter.Seq2[E, error] {
 	return func(yield func(E, error) bool) {
-		a := a // a copy, so that the iterator can be reused
-		if h.tgt.Remote != nil {
-			a.Remote = new(command.RemoteScan)
-		}
-		for more := true; more; more = a.Cursor != 0 {
-			var page command.Page
-			err := command.Do(ctx, h.tgt, row, h.key(), a, func(p command.Page) error {
-				page = p
-				page.Items = copyAll(p.Items)
-				return nil
-			})
-			var list []E
-			if err == nil {
-				list, err = decode(page)
-			}
-			if !yieldAll(list, err, yield) {
+		var zero E
+		s := start // a copy, so that the iterator can be reused
+		for {
+			page, err := s.next(ctx)
+			if err != nil {
+				yield(zero, err)
 				return
 			}
-			a.Cursor = page.Cursor
+			for i := 0; i < len(page.Items); i += step {
+				e, err := element(s.raw, page, i)
+				if err != nil {
+					yield(zero, err)
+					return
+				}
+				if !yield(e, nil) {
+					return
+				}
+			}
+			if page.Cursor == 0 {
+				return
+			}
 		}
 	}
 }
 
-// matching returns scan arguments that select the elements matching pattern, or all elements if pattern is empty.
-func matching(pattern string) command.ScanArgs {
-	return command.ScanArgs{Match: []byte(pattern), HasMatch: pattern != ""}
+// scannedItem decodes a member of a set or a field of a hash.
+func scannedItem[T any](h rawHandle, p command.Page, i int) (T, error) {
+	return decodeValue[T](h.codec(), p.Items[i])
 }
 
 // copyAll returns copies of parts that share one allocation.

@@ -13,42 +13,37 @@ import (
 // encodings.
 
 // source implements Source, so that a Set can be combined with sorted sets.
-func (s Set[T]) source(T) engine.Key { return s.key() }
-
-// keysOf appends the keys of sets to keys.
-func keysOf[T any](keys []engine.Key, sets []Set[T]) []engine.Key {
-	for _, s := range sets {
-		keys = append(keys, s.key())
-	}
-	return keys
-}
+func (s Set[T]) source(T) engine.Key { return s.raw.key() }
 
 // Inter returns the intersection of the set and others. O(n*m), for m sets of which the smallest has n members.
 //
 // Redis: SINTER
 func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
-	return s.combine(ctx, command.SInter, others)
+	d := newListDecoder[T](s.raw.codec())
+	return d.finish(combineSets(ctx, &s.raw, command.SInter, keysOf(&s.raw, others), d.take))
 }
 
 // Union returns the union of the set and others. O(n) in the total number of members.
 //
 // Redis: SUNION
 func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
-	return s.combine(ctx, command.SUnion, others)
+	d := newListDecoder[T](s.raw.codec())
+	return d.finish(combineSets(ctx, &s.raw, command.SUnion, keysOf(&s.raw, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others. O(n*m), for n members and m sets.
 //
 // Redis: SDIFF
 func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
-	return s.combine(ctx, command.SDiff, others)
+	d := newListDecoder[T](s.raw.codec())
+	return d.finish(combineSets(ctx, &s.raw, command.SDiff, keysOf(&s.raw, others), d.take))
 }
 
-func (s Set[T]) combine(ctx context.Context, row *command.Def[command.KeysArgs, [][]byte], others []Set[T]) ([]T, error) {
-	var r listDecoder[T]
-	keys := keysOf([]engine.Key{s.key()}, others)
-	err := command.DoKeys(ctx, s.tgt, row, keys, command.KeysArgs{Keys: keys}, func(parts [][]byte) error { return r.take(s.c(), parts) })
-	return r.values(s.c(), err)
+// combineSets is not inlined, because its callers would then instantiate command.DoKeys.
+//
+//go:noinline
+func combineSets(ctx context.Context, h *rawHandle, def *command.Def[command.KeysArgs, [][]byte], keys []engine.Key, take func([][]byte) error) error {
+	return command.DoKeys(ctx, h.tgt, def, keys, command.KeysArgs{Keys: keys}, take)
 }
 
 // InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
@@ -56,11 +51,7 @@ func (s Set[T]) combine(ctx context.Context, row *command.Def[command.KeysArgs, 
 //
 // Redis: SINTERCARD
 func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (int64, error) {
-	if limit < 0 {
-		return 0, store.ErrCount
-	}
-	keys := keysOf([]engine.Key{s.key()}, others)
-	return command.ValueKeys(ctx, s.tgt, command.SInterCard, keys, command.CardArgs{Keys: keys, Limit: limit, HasLimit: limit > 0})
+	return interCard(ctx, &s.raw, command.SInterCard, limit, keysOf(&s.raw, others))
 }
 
 // StoreInter stores the intersection of sets at the receiver's key, overwriting any value there, and returns its
@@ -69,14 +60,14 @@ func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (in
 //
 // Redis: SINTERSTORE
 func (s Set[T]) StoreInter(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return s.combineInto(ctx, command.SInterStore, sets)
+	return storeSets(ctx, &s.raw, command.SInterStore, keysOf(&s.raw, sets))
 }
 
 // StoreUnion is like StoreInter, but stores the union. O(n) in the total number of members.
 //
 // Redis: SUNIONSTORE
 func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return s.combineInto(ctx, command.SUnionStore, sets)
+	return storeSets(ctx, &s.raw, command.SUnionStore, keysOf(&s.raw, sets))
 }
 
 // StoreDiff is like StoreInter, but stores the members of the first set that are in none of the others. O(n*m), for
@@ -84,13 +75,13 @@ func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
 //
 // Redis: SDIFFSTORE
 func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return s.combineInto(ctx, command.SDiffStore, sets)
+	return storeSets(ctx, &s.raw, command.SDiffStore, keysOf(&s.raw, sets))
 }
 
-func (s Set[T]) combineInto(ctx context.Context, row *command.Def[command.StoreArgs, int64], sets []Set[T]) (int64, error) {
-	if len(sets) == 0 {
+// storeSets combines the sets keys[1:], and stores the result at keys[0].
+func storeSets(ctx context.Context, h *rawHandle, def *command.Def[command.StoreArgs, int64], keys []engine.Key) (int64, error) {
+	if len(keys) == 1 {
 		return 0, store.ErrNoKeys
 	}
-	keys := keysOf([]engine.Key{s.key()}, sets)
-	return command.ValueKeys(ctx, s.tgt, row, keys, command.StoreArgs{Dst: s.key(), Keys: keys[1:]})
+	return command.ValueKeys(ctx, h.tgt, def, keys, command.StoreArgs{Dst: keys[0], Keys: keys[1:]})
 }

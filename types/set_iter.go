@@ -20,5 +20,5 @@ func (s Set[T]) All(ctx context.Context) iter.Seq2[T, error] { return s.Scan(ctx
 //
 // Redis: SSCAN MATCH
 func (s Set[T]) Scan(ctx context.Context, pattern string) iter.Seq2[T, error] {
-	return scan(ctx, s.handle, command.SScan, matching(pattern), func(p command.Page) ([]T, error) { return s.c().decodeAll(p.Items) })
+	return scan(ctx, scanner{raw: s.raw, def: command.SScan, pattern: pattern}, 1, scannedItem[T])
 }

@@ -11,31 +11,28 @@ import (
 //
 // Redis: SPOP
 func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
-	var r decoder[T]
-	err = command.Do(ctx, s.tgt, command.SPop, s.key(), command.PopArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
-	return r.finish(s.c(), err)
+	d := decoder{codec: s.raw.codec()}
+	return decode[T](&d, popOne(ctx, &s.raw, command.SPop, &d))
 }
 
 // PopN is like Pop for up to n members. It returns ErrCount if n is negative. O(n).
 //
 // Redis: SPOP with a count
 func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
-	if n <= 0 {
-		return nil, countError(ctx, n)
-	}
-	var r listDecoder[T]
-	a := command.PopArgs{Key: s.key(), HasCount: true, Count: n}
-	err := command.Do(ctx, s.tgt, command.SPop, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
-	return r.values(s.c(), err)
+	d := newListDecoder[T](s.raw.codec())
+	return d.finish(popMany(ctx, &s.raw, command.SPop, n, d.take))
 }
 
 // Random returns a uniformly random member. ok is false if the set is empty. O(1).
 //
 // Redis: SRANDMEMBER
 func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
-	var r decoder[T]
-	err = command.Do(ctx, s.tgt, command.SRandMember, s.key(), command.SampleArgs{Key: s.key()}, func(ms [][]byte) error { return r.takeFirst(s.c(), ms) })
-	return r.finish(s.c(), err)
+	d := decoder{codec: s.raw.codec()}
+	return decode[T](&d, srandmemberOne(ctx, &s.raw, &d))
+}
+
+func srandmemberOne(ctx context.Context, h *rawHandle, d *decoder) error {
+	return command.Do(ctx, h.tgt, command.SRandMember, h.key(), command.SampleArgs{Key: h.key()}, d.takeFirst)
 }
 
 // Sample returns n distinct random members, or all members if there are fewer, in unspecified order. It returns
@@ -43,10 +40,8 @@ func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
 //
 // Redis: SRANDMEMBER with a positive count
 func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
-	if n <= 0 {
-		return nil, countError(ctx, n)
-	}
-	return s.sample(ctx, n)
+	d := newListDecoder[T](s.raw.codec())
+	return d.finish(srandmember(ctx, &s.raw, n, distinct, d.take))
 }
 
 // SampleRepeating returns n uniformly random members, chosen with replacement. It returns ErrCount if n is negative
@@ -54,15 +49,14 @@ func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
 //
 // Redis: SRANDMEMBER with a negative count
 func (s Set[T]) SampleRepeating(ctx context.Context, n int64) ([]T, error) {
-	if n <= 0 || n > command.MaxPicks {
-		return nil, countError(ctx, n)
-	}
-	return s.sample(ctx, -n)
+	d := newListDecoder[T](s.raw.codec())
+	return d.finish(srandmember(ctx, &s.raw, n, repeating, d.take))
 }
 
-func (s Set[T]) sample(ctx context.Context, count int64) ([]T, error) {
-	var r listDecoder[T]
-	a := command.SampleArgs{Key: s.key(), HasCount: true, Count: count}
-	err := command.Do(ctx, s.tgt, command.SRandMember, s.key(), a, func(ms [][]byte) error { return r.take(s.c(), ms) })
-	return r.values(s.c(), err)
+func srandmember(ctx context.Context, h *rawHandle, n int64, s sampling, take func([][]byte) error) error {
+	a, ok := s.args(h, n)
+	if !ok {
+		return countError(ctx, n)
+	}
+	return command.Do(ctx, h.tgt, command.SRandMember, h.key(), a, take)
 }

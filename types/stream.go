@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -41,7 +40,7 @@ func NewStreamCodec[T any](db store.DB, key string, c Codec[T]) Stream[T] {
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (s Stream[T]) In(tx store.DB) Stream[T] { return Stream[T]{s.in(tx)} }
+func (s Stream[T]) In(tx store.DB) Stream[T] { return Stream[T]{s.raw.in(tx)} }
 
 // An EntryID identifies a stream entry. IDs increase within a stream.
 type EntryID struct {
@@ -68,7 +67,7 @@ type Entry[T any] struct {
 //
 // Redis: XADD
 func (s Stream[T]) Add(ctx context.Context, v T) (EntryID, error) {
-	return s.add(ctx, v, command.XAddArgs{ID: []byte("*")})
+	return xadd(ctx, &s.raw, command.XAddArgs{ID: []byte("*")}, encodeEntry(&s.raw, v))
 }
 
 // AddAs is like Add, but uses the given ID. It returns ErrOldID unless id is greater than every ID that the stream
@@ -76,7 +75,7 @@ func (s Stream[T]) Add(ctx context.Context, v T) (EntryID, error) {
 //
 // Redis: XADD
 func (s Stream[T]) AddAs(ctx context.Context, id EntryID, v T) error {
-	_, err := s.add(ctx, v, command.XAddArgs{ID: []byte(id.String())})
+	_, err := xadd(ctx, &s.raw, command.XAddArgs{ID: []byte(id.String())}, encodeEntry(&s.raw, v))
 	return err
 }
 
@@ -85,34 +84,39 @@ func (s Stream[T]) AddAs(ctx context.Context, id EntryID, v T) error {
 //
 // Redis: XADD with MAXLEN ~
 func (s Stream[T]) AddCapped(ctx context.Context, maxLen int64, v T) (EntryID, error) {
-	a := command.XAddArgs{ID: []byte("*")}
-	a.ByLen, a.MaxLen, a.Operator = true, max(maxLen, 0), 2
-	return s.add(ctx, v, a)
+	return xadd(ctx, &s.raw, cappedArgs(maxLen), encodeEntry(&s.raw, v))
 }
 
-func (s Stream[T]) add(ctx context.Context, v T, a command.XAddArgs) (id EntryID, err error) {
-	a.Key = s.key()
-	if err := a.Prepare(); err != nil {
-		return id, err
+func cappedArgs(maxLen int64) command.XAddArgs {
+	a := command.XAddArgs{ID: []byte("*")}
+	a.ByLen = true
+	a.MaxLen = max(maxLen, 0)
+	a.Operator = 2 // "~"
+	return a
+}
+
+func xadd(ctx context.Context, h *rawHandle, a command.XAddArgs, pairs *operands) (EntryID, error) {
+	defer pairs.free()
+	if pairs.err != nil {
+		return EntryID{}, pairs.err
 	}
-	c := s.codec()
-	err = c.encode(&v, func(pairs [][]byte) error {
-		a.Pairs = pairs
-		r, err := command.Value(ctx, s.tgt, command.XAdd, s.key(), a)
-		id = EntryID(r.ID)
-		return err
-	})
+	a.Key = h.key()
+	if err := a.Prepare(); err != nil {
+		return EntryID{}, err
+	}
+	a.Pairs = pairs.parts
+	r, err := command.Value(ctx, h.tgt, command.XAdd, h.key(), a)
 	if err != nil {
 		return EntryID{}, err
 	}
-	return id, nil
+	return EntryID(r.ID), nil
 }
 
 // Len returns the number of entries, or 0 if the key does not exist. O(1).
 //
 // Redis: XLEN
 func (s Stream[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, s.tgt, command.XLen, s.key(), command.KeyArgs{Key: s.key()})
+	return readLen(ctx, &s.raw, command.XLen)
 }
 
 // Range returns the entries with IDs from first to last, inclusive. It returns at most n entries, or all if n is 0.
@@ -124,65 +128,21 @@ func (s Stream[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: XRANGE
 func (s Stream[T]) Range(ctx context.Context, first, last EntryID, n int64) ([]Entry[T], error) {
-	r, err := s.read(ctx, command.XRange, first, last, n)
+	r, err := xrange(ctx, &s.raw, command.XRange, first, last, n)
 	if err != nil {
 		return nil, err
 	}
+	c := entryCodecFor[T](&s.raw)
 	var all []Entry[T]
-	s.decodeEach(&r, func(e Entry[T], bad error) bool {
-		if bad == nil {
+	for i, id := range r.ids {
+		e, decodeErr := decodeEntry[T](&c, id, r.pairs(i))
+		if decodeErr == nil {
 			all = append(all, e)
 		} else if err == nil {
-			err = bad
+			err = decodeErr
 		}
-		return true
-	})
+	}
 	return all, err
-}
-
-// entries holds copies of stream entries that have not been decoded yet.
-type entries struct {
-	ids   []EntryID
-	parts [][]byte
-	ends  []int // the end of each entry's fields in parts
-}
-
-// take appends copies of the given entries to r.
-func (r *entries) take(all command.Entries) {
-	var scratch []byte
-	for i := range all {
-		from := len(r.parts)
-		r.parts, scratch = all[i].Append(r.parts, scratch)
-		for j, p := range r.parts[from:] {
-			r.parts[from+j] = append([]byte(nil), p...)
-		}
-		scratch = scratch[:0]
-		r.ids, r.ends = append(r.ids, EntryID(all[i].ID)), append(r.ends, len(r.parts))
-	}
-}
-
-// decodeEach decodes the entries in r, and passes each to yield with its decoding error. It returns false as soon as
-// yield does.
-func (s Stream[T]) decodeEach(r *entries, yield func(Entry[T], error) bool) bool {
-	c, from := s.codec(), 0
-	for i, end := range r.ends {
-		e := Entry[T]{ID: r.ids[i]}
-		if err := c.decode(r.parts[from:end], &e); !yield(e, err) {
-			return false
-		}
-		from = end
-	}
-	return true
-}
-
-func (s Stream[T]) read(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], first, last EntryID, n int64) (r entries, err error) {
-	a := command.XRangeArgs{Key: s.key()}
-	a.SetRange(command.EntryID(first), command.EntryID(last), n)
-	err = command.Do(ctx, s.tgt, row, s.key(), a, func(all command.Entries) error {
-		r.take(all)
-		return nil
-	})
-	return r, err
 }
 
 // After returns an iterator over the entries with IDs greater than id. It ends at the end of the stream, including
@@ -194,11 +154,7 @@ func (s Stream[T]) read(ctx context.Context, row *command.Def[command.XRangeArgs
 //
 // Redis: XRANGE
 func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
-	following := func(last EntryID) (EntryID, EntryID, bool) {
-		next, ok := command.EntryID(last).Next()
-		return EntryID(next), LastID, ok
-	}
-	return s.each(ctx, command.XRange, func() (EntryID, EntryID, bool) { return following(id) }, following)
+	return readEntries[T](ctx, streamReader{raw: s.raw, mode: readForward, position: id})
 }
 
 // Follow is like After, but at the end of the stream it waits for new entries. If id is LastID, it yields the entries
@@ -207,89 +163,28 @@ func (s Stream[T]) After(ctx context.Context, id EntryID) iter.Seq2[Entry[T], er
 //
 // Redis: XREAD
 func (s Stream[T]) Follow(ctx context.Context, id EntryID) iter.Seq2[Entry[T], error] {
-	var failure error
-	if id == LastID {
-		id, failure = s.newestID(ctx)
-	}
-	return func(yield func(Entry[T], error) bool) {
-		if failure != nil {
-			yield(Entry[T]{}, failure)
-			return
-		}
-		after := []byte(id.String())
-		for {
-			a := command.XReadArgs{Keys: []engine.Key{s.key()}, IDs: [][]byte{after}, Count: batch, HasBlock: true}
-			var r entries
-			err := command.DoWait(ctx, s.tgt, command.XRead, a, func(all []command.StreamRead) error {
-				r.take(all[0].Entries)
-				return nil
-			})
-			if err != nil {
-				yield(Entry[T]{}, err)
-				return
-			}
-			if !s.decodeEach(&r, yield) {
-				return
-			}
-			after = []byte(r.ids[len(r.ids)-1].String())
-		}
-	}
-}
-
-// newestID returns the ID of the newest entry, or the zero ID if there is none.
-func (s Stream[T]) newestID(ctx context.Context) (EntryID, error) {
-	if s.tgt.Remote != nil && s.tgt.Tx == nil {
-		id, err := command.NewestRemoteID(ctx, s.tgt, s.key())
-		return EntryID(id), err
-	}
-	r, err := s.read(ctx, command.XRevRange, EntryID{}, LastID, 1)
-	if len(r.ids) == 0 {
-		return EntryID{}, err
-	}
-	return r.ids[0], err
+	return readEntries[T](ctx, newFollower(ctx, s.raw, id))
 }
 
 // Backward is like After, but iterates over all entries from newest to oldest. O(n).
 //
 // Redis: XREVRANGE
 func (s Stream[T]) Backward(ctx context.Context) iter.Seq2[Entry[T], error] {
-	return s.each(ctx, command.XRevRange, func() (EntryID, EntryID, bool) { return EntryID{}, LastID, true }, func(last EntryID) (EntryID, EntryID, bool) {
-		previous, ok := command.EntryID(last).Previous()
-		return EntryID{}, EntryID(previous), ok
-	})
-}
-
-// each returns an iterator that reads stream entries in batches. The parameter row is the command to use, XRANGE or
-// XREVRANGE. The first callback, begin, returns the ID range for the first batch. The second callback receives the
-// ID of the last entry read and returns the range for the next batch. The iteration ends after a short batch or a
-// failed read, or if a callback returns false for ok.
-func (s Stream[T]) each(ctx context.Context, row *command.Def[command.XRangeArgs, command.Entries], begin func() (first, last EntryID, ok bool),
-	from func(EntryID) (first, last EntryID, ok bool),
-) iter.Seq2[Entry[T], error] {
-	return func(yield func(Entry[T], error) bool) {
-		var at EntryID
-		for first, last, ok := begin(); ok; first, last, ok = from(at) {
-			r, err := s.read(ctx, row, first, last, batch)
-			if err != nil {
-				yield(Entry[T]{}, err)
-				return
-			}
-			if !s.decodeEach(&r, yield) || len(r.ids) < batch {
-				return
-			}
-			at = r.ids[len(r.ids)-1]
-		}
-	}
+	return readEntries[T](ctx, streamReader{raw: s.raw, mode: readBackward, position: LastID})
 }
 
 // Remove deletes the entries with the given IDs and returns the number that existed. O(n).
 //
 // Redis: XDEL
 func (s Stream[T]) Remove(ctx context.Context, ids ...EntryID) (removed int64, err error) {
+	return xdel(ctx, &s.raw, ids)
+}
+
+func xdel(ctx context.Context, h *rawHandle, ids []EntryID) (removed int64, err error) {
 	if len(ids) == 0 {
 		return 0, ctx.Err()
 	}
-	return command.Value(ctx, s.tgt, command.XDel, s.key(), command.IDsArgs{Key: s.key(), IDs: idArgs(ids)})
+	return command.Value(ctx, h.tgt, command.XDel, h.key(), command.IDsArgs{Key: h.key(), IDs: idArgs(ids)})
 }
 
 // Trim deletes the oldest entries so that at most maxLen remain, and returns the number deleted. O(n) in that
@@ -297,21 +192,29 @@ func (s Stream[T]) Remove(ctx context.Context, ids ...EntryID) (removed int64, e
 //
 // Redis: XTRIM with MAXLEN
 func (s Stream[T]) Trim(ctx context.Context, maxLen int64) (removed int64, err error) {
+	return xtrimMaxLen(ctx, &s.raw, maxLen)
+}
+
+func xtrimMaxLen(ctx context.Context, h *rawHandle, maxLen int64) (removed int64, err error) {
 	if maxLen < 0 {
 		return 0, store.ErrCount
 	}
-	a := command.XTrimArgs{Key: s.key()}
+	a := command.XTrimArgs{Key: h.key()}
 	a.ByLen, a.MaxLen = true, maxLen
-	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
+	return command.Value(ctx, h.tgt, command.XTrim, h.key(), a)
 }
 
 // TrimBefore deletes the entries with IDs less than id, and returns the number deleted. O(n) in that number.
 //
 // Redis: XTRIM with MINID
 func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, err error) {
-	a := command.XTrimArgs{Key: s.key()}
+	return xtrimMinID(ctx, &s.raw, id)
+}
+
+func xtrimMinID(ctx context.Context, h *rawHandle, id EntryID) (removed int64, err error) {
+	a := command.XTrimArgs{Key: h.key()}
 	a.SetMinID(command.EntryID(id))
-	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
+	return command.Value(ctx, h.tgt, command.XTrim, h.key(), a)
 }
 
 // TrimAcknowledged atomically deletes the oldest entries that all consumer groups have received and acknowledged, and
@@ -321,7 +224,11 @@ func (s Stream[T]) TrimBefore(ctx context.Context, id EntryID) (removed int64, e
 //
 // Redis: XTRIM with MINID
 func (s Stream[T]) TrimAcknowledged(ctx context.Context) (removed int64, err error) {
-	a := command.XTrimArgs{Key: s.key()}
+	return xtrimAcknowledged(ctx, &s.raw)
+}
+
+func xtrimAcknowledged(ctx context.Context, h *rawHandle) (removed int64, err error) {
+	a := command.XTrimArgs{Key: h.key()}
 	a.Acknowledged = true
-	return command.Value(ctx, s.tgt, command.XTrim, s.key(), a)
+	return command.Value(ctx, h.tgt, command.XTrim, h.key(), a)
 }

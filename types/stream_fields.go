@@ -7,81 +7,80 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/msgpack"
 	"github.com/residedb/reside/store"
 )
 
-// An entryCodec converts between values of type T and the fields of a stream entry.
-type entryCodec[T any] struct {
-	key    string // for error messages
+// An entryCodec specifies how the values of one Go type map to the fields of a stream entry.
+type entryCodec struct {
+	codec  codec // encodes the whole value as one field, if layout is nil
 	layout *layout
 	strict bool
-	user   Codec[T] // encodes the whole value as one field; set instead of layout
 }
 
-func (s *Stream[T]) codec() entryCodec[T] {
-	c := entryCodec[T]{key: s.Key()}
-	if own := s.customCodecs(); own != nil {
-		c.user = own[0].(Codec[T])
-	}
+func entryCodecFor[T any](h *rawHandle) entryCodec {
+	c := entryCodec{codec: h.codec()}
 	text := false
-	switch c.user.(type) {
-	case nil:
-	case Strict[T], *Strict[T]:
-		c.strict = true
-	case Text[T], *Text[T]:
-		text = true
-	default:
-		return c
+	if c.codec.custom != nil {
+		switch (*c.codec.custom).(type) {
+		case Strict[T], *Strict[T]:
+			c.strict = true
+		case Text[T], *Text[T]:
+			text = true
+		default:
+			return c
+		}
 	}
-	c.user, c.layout = nil, layoutOf(reflect.TypeFor[T](), text)
+	c.layout = layoutOf(reflect.TypeFor[T](), text)
 	return c
 }
 
-// encode calls fn with the alternating field names and values of the entry for *v. They are valid only during the
-// call.
-func (c *entryCodec[T]) encode(v *T, fn func(pairs [][]byte) error) (err error) {
-	s := newScratch()
-	defer s.free()
-	if c.user != nil {
-		s.parts = append(s.parts, []byte(valueField))
-		if err := add(s, &codec[T]{user: c.user, key: c.key, format: formatCustom}, *v); err != nil {
-			return err
-		}
-		return fn(s.parts)
+// encodeEntry encodes v as alternating field names and values.
+func encodeEntry[T any](h *rawHandle, v T) *operands {
+	c := entryCodecFor[T](h)
+	o := newOperands()
+	if c.layout == nil {
+		o.addPart(unsafeBytes(valueField))
+		addValue(o, c.codec, v)
+	} else {
+		o.err = c.encodeFields(o, reflect.ValueOf(&v).Elem())
 	}
-	value := reflect.ValueOf(v).Elem()
-	if err = c.layout.encode(s, value); err == nil && c.strict {
-		err = c.layout.checkLossless(s.parts, value)
+	return o
+}
+
+func (c *entryCodec) encodeFields(o *operands, v reflect.Value) error {
+	err := c.layout.encode(o, v)
+	if err == nil && c.strict {
+		err = c.layout.checkLossless(o.parts, v)
 	}
 	switch {
 	case err == nil:
-		return fn(s.parts)
+		return nil
 	case errors.Is(err, msgpack.ErrTooLong), err == store.ErrTooLong:
 		return store.ErrTooLong
 	}
-	return &valueError{kind: ErrEncode, key: c.key, t: c.layout.t, cause: err}
+	return c.codec.encodeError(c.layout.t, err)
 }
 
-// decode sets e.V from alternating field names and values. After an error e.V is zero.
-func (c *entryCodec[T]) decode(pairs [][]byte, e *Entry[T]) (err error) {
-	if c.user == nil {
-		err = c.layout.decode(pairs, reflect.ValueOf(&e.V).Elem())
+// decodeEntry decodes an entry from alternating field names and values. After an error the entry has only its ID.
+func decodeEntry[T any](c *entryCodec, id EntryID, pairs [][]byte) (Entry[T], error) {
+	var v T
+	var err error
+	if c.layout != nil {
+		err = c.layout.decode(pairs, reflect.ValueOf(&v).Elem())
 	} else {
 		err = errNoKnownField
 		for i := 0; i < len(pairs); i += 2 {
 			if string(pairs[i]) == valueField {
-				e.V, err = (&codec[T]{user: c.user}).decodeCustom(pairs[i+1])
+				v, err = decodeCustom[T](c.codec, pairs[i+1])
 			}
 		}
 	}
 	if err != nil {
-		*e = Entry[T]{ID: e.ID}
-		return &valueError{kind: ErrDecode, key: c.key, t: reflect.TypeFor[T](), cause: err, entry: e.ID}
+		return Entry[T]{ID: id}, &valueError{kind: ErrDecode, key: c.codec.key, t: reflect.TypeFor[T](), cause: err, entry: id}
 	}
-	return nil
+	return Entry[T]{id, v}, nil
 }
 
 var (
@@ -89,8 +88,8 @@ var (
 	errNoKnownField = msgpack.Explain("the entry has none of the type's fields", nil)
 )
 
-// encode appends the alternating field names and values of the addressable value v to s.parts.
-func (l *layout) encode(s *scratch, v reflect.Value) error {
+// encode appends the alternating field names and values of the addressable value v to o.parts.
+func (l *layout) encode(o *operands, v reflect.Value) error {
 	if l.element != 0 {
 		keys := v.MapKeys()
 		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
@@ -99,7 +98,7 @@ func (l *layout) encode(s *scratch, v reflect.Value) error {
 			if l.text && isIndirect(element) && element.IsNil() {
 				continue
 			}
-			if err := addField(s, k.String(), element, l.element); err != nil {
+			if err := addField(o, k.String(), element, l.element); err != nil {
 				return err
 			}
 		}
@@ -109,25 +108,20 @@ func (l *layout) encode(s *scratch, v reflect.Value) error {
 		if !ok || (f.omitEmpty || l.text && f.path != nil && isIndirect(field)) && field.IsZero() {
 			continue
 		}
-		if err := addField(s, f.name, field, f.form); err != nil {
+		if err := addField(o, f.name, field, f.form); err != nil {
 			return err
 		}
 	}
-	if len(s.parts) == 0 {
+	if len(o.parts) == 0 {
 		return errNoField
 	}
 	return nil
 }
 
-func addField(s *scratch, name string, v reflect.Value, form format) error {
-	at := len(s.buf)
-	b, err := appendField(s.buf, v, form)
-	if err != nil {
-		return err
-	}
-	s.buf = b
-	s.parts = append(s.parts, unsafe.Slice(unsafe.StringData(name), len(name)), b[at:len(b):len(b)])
-	return tooLong(b[at:], nil)
+func addField(o *operands, name string, v reflect.Value, form format) error {
+	o.addPart(unsafeBytes(name))
+	o.addAppended(appendField(o.buf, v, form))
+	return o.err
 }
 
 // checkLossless returns an error unless pairs, the encoding of v, decodes to an equal value.
@@ -194,14 +188,9 @@ func (l *layout) decodeMap(pairs [][]byte, v reflect.Value) error {
 	return nil
 }
 
-func formatOfField(t reflect.Type) format {
-	if t == reflect.TypeFor[time.Time]() {
-		return formatTime
-	}
-	return format(codecBitsOfType(t) & (1<<widthShift - 1))
-}
+func formatOfField(t reflect.Type) format { return describeType(t).format() }
 
-// appendField appends the encoding of v to dst. It is like codec.append for a type that is known only at run time.
+// appendField appends the encoding of v to dst. It is like appendValue for a type that is known only at run time.
 func appendField(dst []byte, v reflect.Value, form format) ([]byte, error) {
 	switch form {
 	case formatString:

@@ -16,8 +16,11 @@ import (
 //
 // A group is stored in its stream. Calls on a group that does not exist return ErrNoGroup, except that Ack returns 0
 // and Delete returns false. A change to a group does not count as a change to the stream for a [store.Watch].
-type Group[T any] struct {
-	stream     Stream[T]
+type Group[T any] struct{ raw rawGroup }
+
+// A rawGroup is the part of a Group that does not depend on the type of the entries.
+type rawGroup struct {
+	stream     rawHandle
 	name       string
 	retryAfter time.Duration
 	tries      int64
@@ -25,11 +28,11 @@ type Group[T any] struct {
 
 // Group returns a handle for the stream's consumer group with the given name. It does not create the group; see
 // [Group.Create].
-func (s Stream[T]) Group(name string) Group[T] { return Group[T]{stream: s, name: name} }
+func (s Stream[T]) Group(name string) Group[T] { return Group[T]{rawGroup{stream: s.raw, name: name}} }
 
 // In returns a copy of the handle that operates inside the transaction tx.
 func (g Group[T]) In(tx store.DB) Group[T] {
-	g.stream = g.stream.In(tx)
+	g.raw.stream = g.raw.stream.in(tx).raw
 	return g
 }
 
@@ -38,7 +41,8 @@ func (g Group[T]) In(tx store.DB) Group[T] {
 // delivered; zero means no limit. A message that has reached the limit stays pending: [Group.Pending] lists it, and
 // [Group.Ack] removes it.
 func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
-	g.retryAfter, g.tries = max(after, time.Millisecond), tries
+	g.raw.retryAfter = max(after, time.Millisecond)
+	g.raw.tries = tries
 	return g
 }
 
@@ -48,6 +52,10 @@ func (g Group[T]) Retry(after time.Duration, tries int64) Group[T] {
 //
 // Redis: XGROUP CREATE
 func (g Group[T]) Create(ctx context.Context, after EntryID) (created bool, err error) {
+	return g.raw.create(ctx, after)
+}
+
+func (g *rawGroup) create(ctx context.Context, after EntryID) (created bool, err error) {
 	_, err = command.Value(ctx, g.stream.tgt, command.XGroupCreate, g.stream.key(), g.startArgs(after))
 	if errors.Is(err, command.ErrBusyGroup) {
 		return false, nil
@@ -60,15 +68,19 @@ func (g Group[T]) Create(ctx context.Context, after EntryID) (created bool, err 
 //
 // Redis: XGROUP SETID
 func (g Group[T]) Rewind(ctx context.Context, after EntryID) error {
+	return g.raw.rewind(ctx, after)
+}
+
+func (g *rawGroup) rewind(ctx context.Context, after EntryID) error {
 	_, err := command.Value(ctx, g.stream.tgt, command.XGroupSetID, g.stream.key(), g.startArgs(after))
 	return err
 }
 
-func (g Group[T]) args() command.GroupArgs {
+func (g *rawGroup) args() command.GroupArgs {
 	return command.GroupArgs{Key: g.stream.key(), Group: []byte(g.name)}
 }
 
-func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
+func (g *rawGroup) startArgs(after EntryID) command.XGroupArgs {
 	a := command.XGroupArgs{Key: g.stream.key(), Group: []byte(g.name), From: []byte(after.String()), MkStream: true}
 	if after == LastID {
 		a.From = []byte("$")
@@ -81,6 +93,10 @@ func (g Group[T]) startArgs(after EntryID) command.XGroupArgs {
 //
 // Redis: XGROUP DESTROY
 func (g Group[T]) Delete(ctx context.Context) (bool, error) {
+	return g.raw.delete(ctx)
+}
+
+func (g *rawGroup) delete(ctx context.Context) (bool, error) {
 	was, err := command.Value(ctx, g.stream.tgt, command.XGroupDestroy, g.stream.key(), g.args())
 	if errors.Is(err, store.ErrNoGroup) { // the stream does not exist either
 		return false, nil
@@ -93,6 +109,10 @@ func (g Group[T]) Delete(ctx context.Context) (bool, error) {
 //
 // Redis: XGROUP DELCONSUMER
 func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending int64, err error) {
+	return g.raw.deleteConsumer(ctx, consumer)
+}
+
+func (g *rawGroup) deleteConsumer(ctx context.Context, consumer string) (pending int64, err error) {
 	a := command.ConsumerArgs{Key: g.stream.key(), Group: []byte(g.name), Consumer: []byte(consumer)}
 	return command.Value(ctx, g.stream.tgt, command.XGroupDelConsumer, g.stream.key(), a)
 }
@@ -102,11 +122,11 @@ func (g Group[T]) DeleteConsumer(ctx context.Context, consumer string) (pending 
 //
 // Redis: XACK
 func (g Group[T]) Ack(ctx context.Context, ids ...EntryID) (int64, error) {
-	return g.ack(ctx, nil, ids)
+	return g.raw.ack(ctx, nil, ids)
 }
 
 // ack is like Ack, but acknowledges only messages that are pending for consumer, unless consumer is nil.
-func (g Group[T]) ack(ctx context.Context, consumer []byte, ids []EntryID) (int64, error) {
+func (g *rawGroup) ack(ctx context.Context, consumer []byte, ids []EntryID) (int64, error) {
 	if len(ids) == 0 {
 		return 0, ctx.Err()
 	}
@@ -135,6 +155,10 @@ type Pending struct {
 //
 // Redis: XPENDING
 func (g Group[T]) Pending(ctx context.Context, first, last EntryID, n int64) (all []Pending, err error) {
+	return g.raw.pending(ctx, first, last, n)
+}
+
+func (g *rawGroup) pending(ctx context.Context, first, last EntryID, n int64) (all []Pending, err error) {
 	a := command.XPendingArgs{Group: []byte(g.name)}
 	a.Key = g.stream.key()
 	if n <= 0 {
@@ -163,6 +187,10 @@ type Consumer struct {
 //
 // Redis: XINFO CONSUMERS
 func (g Group[T]) Consumers(ctx context.Context) (all []Consumer, err error) {
+	return g.raw.consumers(ctx)
+}
+
+func (g *rawGroup) consumers(ctx context.Context) (all []Consumer, err error) {
 	err = command.Do(ctx, g.stream.tgt, command.XInfoConsumers, g.stream.key(), g.args(), func(list []command.ConsumerInfo) error {
 		for _, c := range list {
 			if c.Name != command.ReleasedConsumer {
@@ -185,5 +213,9 @@ func (g Group[T]) Consumers(ctx context.Context) (all []Consumer, err error) {
 //
 // Redis: XINFO GROUPS
 func (g Group[T]) Lag(ctx context.Context) (int64, error) {
+	return g.raw.lag(ctx)
+}
+
+func (g *rawGroup) lag(ctx context.Context) (int64, error) {
 	return command.Value(ctx, g.stream.tgt, command.GroupLag, g.stream.key(), command.LagArgs{GroupArgs: g.args()})
 }

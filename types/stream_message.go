@@ -2,8 +2,6 @@ package types
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 
 	"github.com/residedb/reside/internal/command"
@@ -18,14 +16,14 @@ type Message[T any] struct {
 	// the message is delivered after Group.Rewind, and can decrease when a Redis server restarts.
 	Tries int64
 
-	receiver *receiver[T] // nil in the zero Message
-	group    Group[T]
+	receiver *receiver // nil in the zero Message
+	group    rawGroup  // the receiver's group, possibly in a transaction
 }
 
 // In returns a copy of the message that operates inside the transaction tx. Its Ack then commits atomically with
 // the transaction's other changes, so the result of processing the message is stored exactly once, whatever fails.
 func (m Message[T]) In(tx store.DB) Message[T] {
-	m.group = m.group.In(tx)
+	m.group.stream = m.group.stream.in(tx).raw
 	return m
 }
 
@@ -50,7 +48,7 @@ func (m Message[T]) Keep(ctx context.Context) (bool, error) {
 	if m.receiver == nil {
 		return false, nil
 	}
-	return m.assign(ctx, m.receiver.claims.Consumer)
+	return m.group.assign(ctx, m.ID, m.receiver.claims.Consumer, m.receiver.claims.Consumer)
 }
 
 // Release gives the message back to the group, which delivers it again before any new entry, without waiting for the
@@ -63,27 +61,34 @@ func (m Message[T]) Keep(ctx context.Context) (bool, error) {
 //
 // Redis: XCLAIM
 func (m Message[T]) Release(ctx context.Context) (bool, error) {
-	if m.receiver == nil || m.group.tries > 0 && m.Tries >= m.group.tries {
+	if m.receiver == nil {
 		return false, nil
 	}
-	released, err := m.assign(ctx, []byte(command.ReleasedConsumer))
-	m.receiver.released.Store(true)
+	return m.group.release(ctx, m.receiver, m.ID, m.Tries)
+}
+
+func (g *rawGroup) release(ctx context.Context, owner *receiver, id EntryID, tries int64) (bool, error) {
+	if g.tries > 0 && tries >= g.tries {
+		return false, nil
+	}
+	released, err := g.assign(ctx, id, owner.claims.Consumer, []byte(command.ReleasedConsumer))
+	owner.released.Store(true)
 	return released, err
 }
 
-// assign makes the message pending for consumer, without counting a delivery, if its receiver still owns it.
-func (m Message[T]) assign(ctx context.Context, consumer []byte) (ok bool, err error) {
-	a := command.XClaimArgs{ClaimArgs: m.group.claimArgs(consumer), Owner: m.receiver.claims.Consumer}
+// assign makes a message pending for consumer, without counting a delivery, if it is still pending for owner.
+func (g *rawGroup) assign(ctx context.Context, id EntryID, owner, consumer []byte) (ok bool, err error) {
+	a := command.XClaimArgs{ClaimArgs: g.claimArgs(consumer), Owner: owner}
 	a.JustID = true
-	a.SetIDs(command.EntryID(m.ID))
-	err = command.Do(ctx, m.group.stream.tgt, command.XClaim, a.Key, a, func(r command.Claimed) error {
+	a.SetIDs(command.EntryID(id))
+	err = command.Do(ctx, g.stream.tgt, command.XClaim, a.Key, a, func(r command.Claimed) error {
 		ok = len(r.Entries) > 0
 		return nil
 	})
 	return ok, err
 }
 
-func (g Group[T]) claimArgs(consumer []byte) command.ClaimArgs {
+func (g *rawGroup) claimArgs(consumer []byte) command.ClaimArgs {
 	return command.ClaimArgs{Key: g.stream.key(), Group: []byte(g.name), Consumer: consumer}
 }
 
@@ -103,18 +108,25 @@ func (g Group[T]) claimArgs(consumer []byte) command.ClaimArgs {
 //
 // Redis: XREADGROUP, XAUTOCLAIM
 func (g Group[T]) Messages(ctx context.Context, consumer string) iter.Seq2[Message[T], error] {
-	return func(yield func(Message[T], error) bool) {
-		if consumer == command.ReleasedConsumer {
-			yield(Message[T]{}, fmt.Errorf("%w: the consumer name %q is reserved", store.ErrOptions, consumer))
+	return func(yield func(Message[T], error) bool) { yieldMessages(ctx, g.raw, consumer, yield) }
+}
+
+func yieldMessages[T any](ctx context.Context, g rawGroup, consumer string, yield func(Message[T], error) bool) {
+	r, err := newReceiver(g, consumer)
+	if err != nil {
+		yield(Message[T]{}, err)
+		return
+	}
+	c := entryCodecFor[T](&g.stream)
+	for {
+		got, err := r.next(ctx)
+		if failed(err) {
+			yield(Message[T]{}, err)
 			return
 		}
-		r := &receiver[T]{group: g, codec: g.stream.codec(), claims: g.claimArgs([]byte(consumer))}
-		r.released.Store(true)
-		for {
-			m, err := r.next(ctx)
-			if !yield(m, err) || failed(err) && !errors.Is(err, ErrDecode) {
-				return
-			}
+		entry, decodeErr := decodeEntry[T](&c, got.ids[0], got.parts)
+		if !yield(Message[T]{entry, got.tries, r, g}, joinErrors(err, decodeErr)) {
+			return
 		}
 	}
 }

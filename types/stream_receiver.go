@@ -3,16 +3,17 @@ package types
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
 )
 
 // A receiver holds the state of one Group.Messages iteration.
-type receiver[T any] struct {
-	group  Group[T]
-	codec  entryCodec[T]
+type receiver struct {
+	group  rawGroup
 	claims command.ClaimArgs // the key, the group and the consumer; immutable
 
 	last        EntryID // the highest ID that was yielded
@@ -45,36 +46,46 @@ func (d *delivery) takeClaimed(c command.Claimed) error {
 	return nil
 }
 
-func (r *receiver[T]) next(ctx context.Context) (m Message[T], err error) {
+func newReceiver(g rawGroup, consumer string) (*receiver, error) {
+	if consumer == command.ReleasedConsumer {
+		return nil, fmt.Errorf("%w: the consumer name %q is reserved", store.ErrOptions, consumer)
+	}
+	r := &receiver{group: g, claims: g.claimArgs([]byte(consumer))}
+	r.released.Store(true)
+	return r, nil
+}
+
+// next waits for the next message. Unless the call has failed, the delivery holds one.
+func (r *receiver) next(ctx context.Context) (delivery, error) {
 	for {
 		var got delivery
-		err = r.step(ctx, &got)
+		err := r.step(ctx, &got)
 		if failed(err) && errors.Is(err, command.ErrUnknown) { // the lost reply may have held a message, which is pending now
 			r.backlogDone = false
 			continue
 		}
 		if failed(err) {
-			return Message[T]{}, err
+			return delivery{}, err
 		}
 		if len(got.ids) == 0 {
 			continue
 		}
-		m = Message[T]{Entry[T]{ID: got.ids[0]}, got.tries, r, r.group}
-		if command.EntryID(r.last).Before(command.EntryID(m.ID)) {
-			r.last = m.ID
+		if id := got.ids[0]; command.EntryID(r.last).Before(command.EntryID(id)) {
+			r.last = id
 		}
 		if len(got.parts) > 0 {
-			bad := r.codec.decode(got.parts, &m.Entry)
-			return m, joinErrors(err, bad)
+			return got, err
 		}
-		if _, err := m.Ack(ctx); err != nil && !errors.Is(err, command.ErrUnknown) { // the entry was deleted
-			return Message[T]{}, err
+		// The entry was deleted, so there is nothing to deliver.
+		_, err = r.group.ack(ctx, r.claims.Consumer, got.ids)
+		if err != nil && !errors.Is(err, command.ErrUnknown) {
+			return delivery{}, err
 		}
 	}
 }
 
 // step makes one attempt to get a message, from the first source that is due.
-func (r *receiver[T]) step(ctx context.Context, got *delivery) (err error) {
+func (r *receiver) step(ctx context.Context, got *delivery) (err error) {
 	switch t := r.group.stream.tgt; {
 	case !r.backlogDone:
 		err = r.read(ctx, r.last.String(), got)
@@ -89,7 +100,7 @@ func (r *receiver[T]) step(ctx context.Context, got *delivery) (err error) {
 }
 
 // claimReleased claims the first of the group's released messages, if there is one.
-func (r *receiver[T]) claimReleased(ctx context.Context, got *delivery) error {
+func (r *receiver) claimReleased(ctx context.Context, got *delivery) error {
 	t := r.group.stream.tgt
 	id, ok, err := r.firstReleased(ctx)
 	if t.Remote != nil {
@@ -112,7 +123,7 @@ func (r *receiver[T]) claimReleased(ctx context.Context, got *delivery) error {
 	return err
 }
 
-func (r *receiver[T]) firstReleased(ctx context.Context) (id command.EntryID, ok bool, err error) {
+func (r *receiver) firstReleased(ctx context.Context) (id command.EntryID, ok bool, err error) {
 	a := command.XPendingArgs{Group: r.claims.Group, HasConsumer: true, Consumer: []byte(command.ReleasedConsumer)}
 	a.Key = r.claims.Key
 	a.SetRange(command.EntryID{}, command.EntryID(LastID), 1)
@@ -128,7 +139,7 @@ func (r *receiver[T]) firstReleased(ctx context.Context) (id command.EntryID, ok
 // read reads at most one message for the consumer with XREADGROUP, and appends it to got. If the parameter after is
 // an entry ID, read takes the consumer's first pending message with a greater ID. If it is ">", read waits for a
 // new message, or until there may be a released one.
-func (r *receiver[T]) read(ctx context.Context, after string, got *delivery) error {
+func (r *receiver) read(ctx context.Context, after string, got *delivery) error {
 	a := command.XReadGroupArgs{Group: r.claims.Group, Consumer: r.claims.Consumer, MaxDeliveries: r.group.tries, Redeliver: true}
 	a.Keys, a.IDs, a.Count, a.HasBlock = []engine.Key{r.claims.Key}, [][]byte{[]byte(after)}, 1, true
 	return command.DoWait(ctx, r.group.stream.tgt, command.XReadGroup, a, func(all []command.StreamRead) error {
@@ -142,7 +153,7 @@ func (r *receiver[T]) read(ctx context.Context, after string, got *delivery) err
 
 // wait waits for a new message. If Group.Retry is in effect, it returns without a message when it is time to search
 // for messages that other consumers have abandoned.
-func (r *receiver[T]) wait(ctx context.Context, got *delivery) error {
+func (r *receiver) wait(ctx context.Context, got *delivery) error {
 	if r.group.retryAfter == 0 {
 		return r.read(ctx, ">", got)
 	}
@@ -162,7 +173,7 @@ func (r *receiver[T]) wait(ctx context.Context, got *delivery) error {
 
 // claim continues the search of the group's pending list for a message that another consumer has abandoned, and
 // claims at most one. On reaching the end of the list, it schedules the next search.
-func (r *receiver[T]) claim(ctx context.Context, got *delivery) error {
+func (r *receiver) claim(ctx context.Context, got *delivery) error {
 	a := command.XAutoClaimArgs{ClaimArgs: r.claims, HasCount: true, Count: 1, MaxScanned: claimScanLimit, MaxDeliveries: r.group.tries}
 	a.MinIdle = r.group.retryAfter.Milliseconds()
 	a.SetStart(r.claimCursor)

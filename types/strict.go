@@ -22,16 +22,16 @@ type Strict[T any] struct{}
 
 // Append appends the default encoding of v to dst.
 func (Strict[T]) Append(dst []byte, v T) ([]byte, error) {
-	c := codecOf[T]("")
-	b, err := c.append(nil, v)
+	c := codecFor[T](nil)
+	b, err := appendValue(c, nil, v)
 	if err != nil {
 		return dst, causeOf(err)
 	}
 	dst = append(dst, b...)
-	if c.decodesUnderLock() { // strings, numbers and times
+	if c.isPlain() { // strings, numbers and times
 		return dst, nil
 	}
-	got, err := c.decode(b)
+	got, err := decodeValue[T](c, b)
 	if err != nil {
 		return dst, causeOf(err)
 	}
@@ -40,11 +40,11 @@ func (Strict[T]) Append(dst []byte, v T) ([]byte, error) {
 
 // Decode decodes a value from its default encoding.
 func (Strict[T]) Decode(b []byte) (T, error) {
-	c := codecOf[T]("")
-	if c.format == formatBinary { // UnmarshalBinary may retain its argument
+	c := codecFor[T](nil)
+	if c.format() == formatBinary { // UnmarshalBinary may retain its argument
 		b = append([]byte{}, b...)
 	}
-	v, err := c.decode(b)
+	v, err := decodeValue[T](c, b)
 	return v, causeOf(err)
 }
 

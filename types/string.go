@@ -1,10 +1,9 @@
 package types
 
 import (
-	"cmp"
 	"context"
-	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -14,11 +13,9 @@ import (
 // A String is a handle for a key that holds a single value of type T.
 type String[T any] struct{ handle }
 
-func (s *String[T]) c() *codec[T] { return codecAt(&s.handle, 0, new(codec[T])) }
-
 // NewString returns a handle for the given key in db, which is a store or a transaction.
 func NewString[T any](db store.DB, key string) String[T] {
-	return String[T]{open(db, key, codecBits[T]())}
+	return String[T]{open(db, key, describe[T]())}
 }
 
 // NewStringCodec is like NewString, but uses a custom codec.
@@ -27,67 +24,41 @@ func NewStringCodec[T any](db store.DB, key string, c Codec[T]) String[T] {
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (s String[T]) In(tx store.DB) String[T] { return String[T]{s.in(tx)} }
+func (s String[T]) In(tx store.DB) String[T] { return String[T]{s.raw.in(tx)} }
 
 // Get returns the value. ok is false if the key does not exist. O(1).
 //
 // Redis: GET
 func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
-	if s.tgt.Tx != nil {
-		return s.get(ctx)
+	ok, handled, err := getFast(ctx, s.raw, unsafe.Pointer(&v))
+	if err != nil {
+		var zero T
+		return zero, false, err
 	}
-	if !engine.OptimisticReads && s.tgt.Remote == nil {
-		return s.getLocked(ctx)
+	if handled {
+		return v, ok, nil
 	}
-	value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash)
-	if seen == engine.NeedsLock {
-		return s.getLocked(ctx)
-	}
-	if s.format() != formatString {
-		return s.getOther(ctx, value, at, version, seen)
-	}
-	text := strings.Clone(value)
-	position, handled := s.tgt.Engine.Validate(at, version, seen)
-	if !handled {
-		return s.get(ctx)
-	}
-	if position != 0 || s.tgt.Engine.Observed() {
-		if err = s.finishRead(ctx, position); err != nil {
-			return v, false, err
-		}
-	}
-	return as[T](text), seen == engine.Present, nil
+	d := decoder{codec: s.raw.codec()}
+	return decode[T](&d, get(ctx, &s.raw, &d))
 }
 
-// get is the slow path of Get, which locks the key or runs in the handle's transaction.
-func (s *String[T]) get(ctx context.Context) (v T, ok bool, err error) {
-	k := s.keyAt(new(engine.Key))
-	if s.format() == formatString && s.tgt.InLocalTx(k) {
-		var text string
-		err = command.GetInTx(ctx, s.tgt, k, func(b []byte) error { text, ok = string(b), b != nil; return nil })
-		return as[T](text), ok, err
+func get(ctx context.Context, h *rawHandle, d *decoder) error {
+	k := h.keyAt(new(engine.Key))
+	if h.tgt.InLocalTx(k) {
+		return command.GetInTx(ctx, h.tgt, k, d.take)
 	}
-	var r decoder[T]
-	c := s.c()
-	take := func(b []byte) error { return r.take(c, b) }
-	if s.tgt.InLocalTx(k) {
-		err = command.GetInTx(ctx, s.tgt, k, take)
-	} else {
-		err = command.Do(ctx, s.tgt, command.Get, *k, command.KeyArgs{Key: *k}, take)
+	if handled, err := getCopyFast(ctx, h, k, d); handled {
+		return err
 	}
-	return r.finish(c, err)
+	return command.Do(ctx, h.tgt, command.Get, *k, command.KeyArgs{Key: *k}, d.take)
 }
 
 // Set stores v, overwriting a value of any type and removing the key's TTL. O(1).
 //
 // Redis: SET
 func (s String[T]) Set(ctx context.Context, v T) error {
-	var number [20]byte
-	if b, ok := fastBytes(&s.handle, s.format(), v, &number); ok {
-		call := s.tgt.Engine.StartFastWrite()
-		if m, ok := s.tgt.Engine.SetFast(ctx, s.keyAt(new(engine.Key)), b, 0, 0); ok {
-			return s.finishWrite(ctx, call, m)
-		}
+	if handled, err := setFast(ctx, &s.raw, unsafe.Pointer(&v)); handled {
+		return err
 	}
 	_, err := s.SetWith(ctx, v, SetOptions{})
 	return err
@@ -116,34 +87,41 @@ func (o SetOptions) args(s command.SetArgs) command.SetArgs {
 //
 // Redis: SET with NX, XX, EX, PX, EXAT, PXAT, KEEPTTL; SETNX, SETEX, PSETEX
 func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
-	if f := s.format(); f.isVerbatim() { // needs neither the codec nor a buffer
-		if b, ok := fastBytes(&s.handle, f, v, nil); ok {
-			return s.setEncoded(ctx, b, &o)
-		}
-	} else if !f.decodesUnderLock() && s.tgt.Remote == nil { // a slow codec
-		s.tgt.Engine.PrefetchIndex(s.tgt.DB, s.hash)
+	d := s.raw.descriptor()
+	if d.isVerbatim() { // needs neither the codec nor a buffer
+		return set(ctx, &s.raw, verbatim(d, unsafe.Pointer(&v)), &o)
 	}
-	err = s.c().encode(v, func(b []byte) error {
-		written, err = s.setEncoded(ctx, b, &o)
-		return err
-	})
+	if !d.isPlain() && s.raw.tgt.Remote == nil { // encoding takes long enough to hide a cache miss
+		s.raw.tgt.Engine.PrefetchIndex(s.raw.tgt.DB, s.raw.hash)
+	}
+	value := encode(s.raw.codec(), v)
+	if err = value.err(); err == nil {
+		written, err = set(ctx, &s.raw, value.data, &o)
+	}
+	value.free()
 	return written, err
 }
 
-// setEncoded runs SET with the encoded value b.
-func (h *handle) setEncoded(ctx context.Context, b []byte, o *SetOptions) (written bool, err error) {
+// set runs SET with the encoded value b.
+func set(ctx context.Context, h *rawHandle, b []byte, o *SetOptions) (written bool, err error) {
+	if len(b) > engine.MaxString {
+		return false, store.ErrTooLong
+	}
 	k := h.keyAt(new(engine.Key))
-	if ttl, ok := o.Expiry.ttl.Relative(); ok && o.If == Always && h.tgt.Tx == nil {
+	ttl, relative := o.Expiry.ttl.Relative()
+	switch {
+	case h.tgt.Tx == nil && relative && o.If == Always:
 		call := h.tgt.Engine.StartFastWrite()
 		if m, ok := h.tgt.Engine.SetFast(ctx, k, b, ttl, 0); ok {
 			return true, h.finishWrite(ctx, call, m)
 		}
-	} else if h.tgt.Tx == nil && h.tgt.Remote == nil {
-		call, a := h.tgt.Engine.StartFastWrite(), o.args(command.SetArgs{Key: *k, Value: b})
+	case h.tgt.Tx == nil && h.tgt.Remote == nil:
+		call := h.tgt.Engine.StartFastWrite()
+		a := o.args(command.SetArgs{Key: *k, Value: b})
 		if written, m, ok := command.SetIfFast(ctx, h.tgt.Engine, &a, 0); ok {
 			return written, h.finishWrite(ctx, call, m)
 		}
-	} else if *o == (SetOptions{}) && h.tgt.InLocalTx(k) {
+	case *o == SetOptions{} && h.tgt.InLocalTx(k):
 		err = command.SetInTx(ctx, h.tgt, k, b)
 		return err == nil, err
 	}
@@ -163,25 +141,35 @@ func (s String[T]) Swap(ctx context.Context, v T) (old T, ok bool, err error) {
 //
 // Redis: SET GET
 func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, written bool, err error) {
-	var r decoder[T]
-	err = s.c().encode(v, func(b []byte) error {
-		a := o.args(command.SetArgs{Key: s.key(), Value: b, Get: true})
-		return command.Do(ctx, s.tgt, command.Set, s.key(), a, func(res command.SetResult) error {
-			written = res.Written
-			return r.take(s.c(), res.Old)
-		})
-	})
-	old, ok, err = r.finish(s.c(), err)
+	d := decoder{codec: s.raw.codec()}
+	written, err = getset(ctx, &s.raw, encode(d.codec, v), o, &d)
+	old, ok, err = decode[T](&d, err)
 	return old, ok, written, err
+}
+
+func getset(ctx context.Context, h *rawHandle, value operand, o SetOptions, old *decoder) (written bool, err error) {
+	defer value.free()
+	if err := value.err(); err != nil {
+		return false, err
+	}
+	a := o.args(command.SetArgs{Key: h.key(), Value: value.data, Get: true})
+	err = command.Do(ctx, h.tgt, command.Set, h.key(), a, func(r command.SetResult) error {
+		written = r.Written
+		return old.take(r.Old)
+	})
+	return written, err
 }
 
 // GetDelete returns the value and deletes the key. ok is false if the key does not exist. O(1).
 //
 // Redis: GETDEL
 func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
-	var r decoder[T]
-	err = command.Do(ctx, s.tgt, command.GetDel, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error { return r.take(s.c(), b) })
-	return r.finish(s.c(), err)
+	d := decoder{codec: s.raw.codec()}
+	return decode[T](&d, getdel(ctx, &s.raw, &d))
+}
+
+func getdel(ctx context.Context, h *rawHandle, d *decoder) error {
+	return command.Do(ctx, h.tgt, command.GetDel, h.key(), command.KeyArgs{Key: h.key()}, d.take)
 }
 
 // GetExpire returns the value and sets the key's expiration. The zero Expiry removes the TTL. ok is false if the
@@ -189,14 +177,17 @@ func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
 //
 // Redis: GETEX
 func (s String[T]) GetExpire(ctx context.Context, e Expiry) (v T, ok bool, err error) {
-	var r decoder[T]
-	if ttl, ok := e.ttl.Relative(); ok && s.tgt.Tx == nil && s.tgt.Remote == nil {
-		c, call := s.c(), s.tgt.Engine.StartFastWrite()
-		if _, m, ok := s.tgt.Engine.ExpireFast(ctx, s.keyAt(new(engine.Key)), ttl, 0, func(b []byte) { err = r.take(c, b) }); ok {
-			return r.finish(c, cmp.Or(s.finishWrite(ctx, call, m), err))
+	d := decoder{codec: s.raw.codec()}
+	return decode[T](&d, getex(ctx, &s.raw, e, &d))
+}
+
+func getex(ctx context.Context, h *rawHandle, e Expiry, d *decoder) error {
+	if ttl, ok := e.ttl.Relative(); ok && h.tgt.Tx == nil && h.tgt.Remote == nil {
+		call := h.tgt.Engine.StartFastWrite()
+		take := func(b []byte) { _ = d.take(b) }
+		if _, m, ok := h.tgt.Engine.ExpireFast(ctx, h.keyAt(new(engine.Key)), ttl, 0, take); ok {
+			return h.finishWrite(ctx, call, m)
 		}
 	}
-	a := command.GetExArgs{Key: s.key(), TTL: e.forGetEx()}
-	err = command.Do(ctx, s.tgt, command.GetEx, s.key(), a, func(b []byte) error { return r.take(s.c(), b) })
-	return r.finish(s.c(), err)
+	return command.Do(ctx, h.tgt, command.GetEx, h.key(), command.GetExArgs{Key: h.key(), TTL: e.forGetEx()}, d.take)
 }

@@ -16,17 +16,21 @@ import (
 //
 // Redis: SETBIT
 func (s String[T]) SetBit(ctx context.Context, offset int64, bit bool) (was bool, err error) {
+	return setbit(ctx, &s.raw, offset, bit)
+}
+
+func setbit(ctx context.Context, h *rawHandle, offset int64, bit bool) (was bool, err error) {
 	switch {
 	case offset < 0:
 		return false, store.ErrOffset
 	case offset > command.MaxBit:
 		return false, store.ErrTooLong
 	}
-	a := command.SetBitArgs{Key: s.key(), Offset: offset}
+	a := command.SetBitArgs{Key: h.key(), Offset: offset}
 	if bit {
 		a.Bit = 1
 	}
-	return command.Value(ctx, s.tgt, command.SetBit, s.key(), a)
+	return command.Value(ctx, h.tgt, command.SetBit, h.key(), a)
 }
 
 // CountBits returns the number of set bits from bit first to bit last, inclusive, or 0 if the key does not exist.
@@ -34,17 +38,17 @@ func (s String[T]) SetBit(ctx context.Context, offset int64, bit bool) (was bool
 //
 // Redis: BITCOUNT with BIT
 func (s String[T]) CountBits(ctx context.Context, first, last int64) (int64, error) {
-	return s.countBits(ctx, first, last, command.Bits)
+	return bitcount(ctx, &s.raw, first, last, command.Bits)
 }
 
 // CountBitsInBytes is like CountBits, but first and last are byte offsets, as in ReadBytes.
 //
 // Redis: BITCOUNT
 func (s String[T]) CountBitsInBytes(ctx context.Context, first, last int64) (int64, error) {
-	return s.countBits(ctx, first, last, command.Bytes)
+	return bitcount(ctx, &s.raw, first, last, command.Bytes)
 }
 
-func (s String[T]) countBits(ctx context.Context, first, last int64, unit command.BitUnit) (int64, error) {
-	a := command.BitCountArgs{Key: s.key(), Ranged: true, Start: first, Stop: last, Unit: unit}
-	return command.Value(ctx, s.tgt, command.BitCount, s.key(), a)
+func bitcount(ctx context.Context, h *rawHandle, first, last int64, unit command.BitUnit) (int64, error) {
+	a := command.BitCountArgs{Key: h.key(), Ranged: true, Start: first, Stop: last, Unit: unit}
+	return command.Value(ctx, h.tgt, command.BitCount, h.key(), a)
 }

@@ -14,7 +14,7 @@ import (
 //
 // Redis: STRLEN
 func (s String[T]) Size(ctx context.Context) (int64, error) {
-	return command.Value(ctx, s.tgt, command.StrLen, s.key(), command.KeyArgs{Key: s.key()})
+	return readLen(ctx, &s.raw, command.StrLen)
 }
 
 // AppendTo appends the encoded value to dst and returns the extended slice. It does not allocate if dst has enough
@@ -22,27 +22,31 @@ func (s String[T]) Size(ctx context.Context) (int64, error) {
 //
 // Redis: GET
 func (s String[T]) AppendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
-	if engine.OptimisticReads && s.tgt.Tx == nil {
-		if value, at, version, seen := s.tgt.Engine.ReadOptimistic(ctx, s.tgt.DB, s.Key(), s.hash); seen != engine.NeedsLock {
+	return appendTo(ctx, s.raw, dst)
+}
+
+func appendTo(ctx context.Context, h rawHandle, dst []byte) (b []byte, ok bool, err error) {
+	if engine.OptimisticReads && h.tgt.Tx == nil {
+		if value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash); seen != engine.NeedsLock {
 			to := append(dst, value...) //nolint:gocritic // dst must stay unchanged for the slow path
-			if ok, err = s.validateRead(ctx, at, version, seen); ok {
+			if ok, err = h.validateRead(ctx, at, version, seen); ok {
 				return to, seen == engine.Present && err == nil, err
 			}
 		}
 	}
-	return s.appendTo(ctx, dst)
+	return appendToLocked(ctx, &h, dst)
 }
 
-func (s *String[T]) appendTo(ctx context.Context, dst []byte) (b []byte, ok bool, err error) {
-	if s.tgt.Tx == nil && s.tgt.Remote == nil {
-		if l, value, handled := s.tgt.Engine.AcquireString(ctx, s.keyAt(new(engine.Key)), 0, true); handled {
+func appendToLocked(ctx context.Context, h *rawHandle, dst []byte) (b []byte, ok bool, err error) {
+	if h.tgt.Tx == nil && h.tgt.Remote == nil {
+		if l, value, handled := h.tgt.Engine.AcquireString(ctx, h.keyAt(new(engine.Key)), 0, true); handled {
 			dst = append(dst, value...)
-			err = s.finishRead(ctx, l.Release())
+			err = h.finishRead(ctx, l.Release())
 			return dst, value != nil && err == nil, err
 		}
 	}
 	b = dst
-	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(value []byte) error {
+	err = command.Do(ctx, h.tgt, command.Get, h.key(), command.KeyArgs{Key: h.key()}, func(value []byte) error {
 		b, ok = append(b, value...), value != nil
 		return nil
 	})
@@ -54,10 +58,14 @@ func (s *String[T]) appendTo(ctx context.Context, dst []byte) (b []byte, ok bool
 //
 // Redis: APPEND
 func (s String[T]) AppendBytes(ctx context.Context, b []byte) (int64, error) {
-	if err := tooLong(b, nil); err != nil {
-		return 0, err
+	return appendBytes(ctx, &s.raw, b)
+}
+
+func appendBytes(ctx context.Context, h *rawHandle, b []byte) (int64, error) {
+	if len(b) > engine.MaxString {
+		return 0, store.ErrTooLong
 	}
-	return command.Value(ctx, s.tgt, command.Append, s.key(), command.ValueArgs{Key: s.key(), Value: b})
+	return command.Value(ctx, h.tgt, command.Append, h.key(), command.ValueArgs{Key: h.key(), Value: b})
 }
 
 // ReadBytes returns the stored bytes from offset first to offset last, inclusive. Negative offsets count from the
@@ -65,8 +73,12 @@ func (s String[T]) AppendBytes(ctx context.Context, b []byte) (int64, error) {
 //
 // Redis: GETRANGE, SUBSTR
 func (s String[T]) ReadBytes(ctx context.Context, first, last int64) (part []byte, err error) {
-	a := command.RangeArgs{Key: s.key(), Start: first, Stop: last}
-	err = command.Do(ctx, s.tgt, command.GetRange, s.key(), a, func(b []byte) error {
+	return getrange(ctx, &s.raw, first, last)
+}
+
+func getrange(ctx context.Context, h *rawHandle, first, last int64) (part []byte, err error) {
+	a := command.RangeArgs{Key: h.key(), Start: first, Stop: last}
+	err = command.Do(ctx, h.tgt, command.GetRange, h.key(), a, func(b []byte) error {
 		part = append([]byte{}, b...)
 		return nil
 	})
@@ -79,10 +91,14 @@ func (s String[T]) ReadBytes(ctx context.Context, first, last int64) (part []byt
 //
 // Redis: SETRANGE
 func (s String[T]) WriteBytes(ctx context.Context, offset int64, b []byte) (int64, error) {
+	return setrange(ctx, &s.raw, offset, b)
+}
+
+func setrange(ctx context.Context, h *rawHandle, offset int64, b []byte) (int64, error) {
 	if offset < 0 {
 		return 0, store.ErrOffset
 	}
-	return command.Value(ctx, s.tgt, command.SetRange, s.key(), command.SetRangeArgs{Key: s.key(), Offset: offset, Value: b})
+	return command.Value(ctx, h.tgt, command.SetRange, h.key(), command.SetRangeArgs{Key: h.key(), Offset: offset, Value: b})
 }
 
 // A Match is a contiguous run of bytes that two values have in common. A and B hold the offsets of its first and
@@ -100,6 +116,10 @@ type Common struct {
 //
 // Redis: LCS
 func LCS[T any](ctx context.Context, a, b String[T]) (Common, error) {
+	return lcs(ctx, &a.raw, &b.raw)
+}
+
+func lcs(ctx context.Context, a, b *rawHandle) (Common, error) {
 	args := command.LCSArgs{A: a.key(), B: b.key(), Idx: true}
 	r, err := command.ValueKeys(ctx, a.tgt, command.LCS, []engine.Key{a.key(), b.key()}, args)
 	if err != nil {

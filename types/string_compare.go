@@ -24,15 +24,21 @@ func (s String[T]) CompareAndSwap(ctx context.Context, old, v T) (swapped bool, 
 //
 // Redis: SET with IFEQ, EX, PX, EXAT, PXAT, KEEPTTL
 func (s String[T]) CompareAndSwapExpire(ctx context.Context, old, v T, e Expiry) (swapped bool, err error) {
-	err = s.c().encode(v, func(b []byte) error {
-		swapped, err = s.ifHolds(ctx, old, func(match []byte) (bool, error) {
-			a := command.SetArgs{Key: s.key(), Value: b, Cond: command.IfEqual, Match: match, TTL: e.ttl}
-			r, err := command.Value(ctx, s.tgt, command.Set, s.key(), a)
-			return r.Written, err
-		})
-		return err
+	c := s.raw.codec()
+	return setIfEqual(ctx, &s.raw, encode(c, old), encode(c, v), e, reencode[T])
+}
+
+func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry, reencode reencoder) (bool, error) {
+	defer old.free()
+	defer value.free()
+	if err := value.err(); err != nil {
+		return false, err
+	}
+	return ifHolds(ctx, h, old, reencode, func(match []byte) (bool, error) {
+		a := command.SetArgs{Key: h.key(), Value: value.data, Cond: command.IfEqual, Match: match, TTL: e.ttl}
+		r, err := command.Value(ctx, h.tgt, command.Set, h.key(), a)
+		return r.Written, err
 	})
-	return swapped, err
 }
 
 // CompareAndDelete deletes the key if it holds the value old, and reports whether it deleted the key. It compares
@@ -40,42 +46,52 @@ func (s String[T]) CompareAndSwapExpire(ctx context.Context, old, v T, e Expiry)
 //
 // Redis: DELIFEQ; DELEX with IFEQ
 func (s String[T]) CompareAndDelete(ctx context.Context, old T) (deleted bool, err error) {
-	return s.ifHolds(ctx, old, func(match []byte) (bool, error) {
-		return command.Value(ctx, s.tgt, command.DelIfEq, s.key(), command.DelIfEqArgs{Key: s.key(), Match: match})
+	return deleteIfEqual(ctx, &s.raw, encode(s.raw.codec(), old), reencode[T])
+}
+
+func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reencoder) (bool, error) {
+	defer old.free()
+	return ifHolds(ctx, h, old, reencode, func(match []byte) (bool, error) {
+		return command.Value(ctx, h.tgt, command.DelIfEq, h.key(), command.DelIfEqArgs{Key: h.key(), Match: match})
 	})
+}
+
+// A reencoder decodes stored and encodes the value again. ok is false if either step fails.
+type reencoder func(c codec, stored []byte) (value operand, ok bool)
+
+func reencode[T any](c codec, stored []byte) (value operand, ok bool) {
+	v, err := decodeValue[T](c, stored)
+	if err != nil {
+		return operand{}, false
+	}
+	value = encode(c, v)
+	return value, value.err() == nil
 }
 
 // ifHolds changes the key if it holds old, and reports whether it did. change must modify the key only if its bytes
 // equal match, and report whether they did.
-func (s *String[T]) ifHolds(ctx context.Context, old T, change func(match []byte) (bool, error)) (changed bool, err error) {
-	err = s.c().encode(old, func(want []byte) error {
-		if changed, err = change(want); changed || err != nil || s.format() == formatString {
-			return err
-		}
-		stored, same, err := s.storedAs(ctx, want)
-		if same { // if this fails too, the key has changed since it was read
-			changed, err = change(stored)
-		}
-		return err
-	})
-	return changed, err
-}
+func ifHolds(ctx context.Context, h *rawHandle, old operand, reencode reencoder, change func(match []byte) (bool, error)) (bool, error) {
+	if err := old.err(); err != nil {
+		return false, err
+	}
+	changed, err := change(old.data)
+	if changed || err != nil || h.descriptor().format() == formatString {
+		return changed, err
+	}
 
-// storedAs returns the key's bytes, and reports whether they decode to a value whose encoding is want.
-func (s *String[T]) storedAs(ctx context.Context, want []byte) (stored []byte, same bool, err error) {
-	err = command.Do(ctx, s.tgt, command.Get, s.key(), command.KeyArgs{Key: s.key()}, func(b []byte) error {
+	// The key may hold another encoding of the same value.
+	var stored []byte
+	err = command.Do(ctx, h.tgt, command.Get, h.key(), command.KeyArgs{Key: h.key()}, func(b []byte) error {
 		stored = bytes.Clone(b)
 		return nil
 	})
-	if err != nil || stored == nil || bytes.Equal(stored, want) {
-		return nil, false, err
+	if err != nil || stored == nil || bytes.Equal(stored, old.data) {
+		return false, err
 	}
-	// A value that cannot be decoded or encoded again is a different one. The codec may keep the bytes that it decodes.
-	if v, unread := s.c().decode(bytes.Clone(stored)); unread == nil {
-		_ = s.c().encode(v, func(b []byte) error {
-			same = bytes.Equal(b, want)
-			return nil
-		})
+	current, ok := reencode(h.codec(), bytes.Clone(stored)) // the codec may retain the bytes that it decodes
+	defer current.free()
+	if !ok || !bytes.Equal(current.data, old.data) {
+		return false, nil
 	}
-	return stored, same, nil
+	return change(stored) // if this fails too, the key has changed since it was read
 }

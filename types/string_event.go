@@ -5,7 +5,6 @@ import "github.com/residedb/reside/store"
 // Old decodes the value that a key held when it expired or was evicted, using the handle's codec. The event need
 // not be about the handle's key. ok is false if the event has no old value, or if that is not a string. O(1).
 func (s String[T]) Old(e store.Event) (v T, ok bool, err error) {
-	var r decoder[T]
-	err = r.take(s.c(), e.Old.String())
-	return r.finish(s.c(), err)
+	d := decoder{codec: s.raw.codec()}
+	return decode[T](&d, d.take(e.Old.String()))
 }

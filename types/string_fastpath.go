@@ -10,94 +10,110 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// getLocked is the fast path of Get when a lock-free read is not possible. It locks the key without a transaction.
-func (s *String[T]) getLocked(ctx context.Context) (v T, ok bool, err error) {
-	if s.tgt.Remote != nil {
-		return s.get(ctx)
+// getFast reads a value of a plain format into *dst without locking. *dst is valid only if handled is true and err is
+// nil.
+func getFast(ctx context.Context, h rawHandle, dst unsafe.Pointer) (ok, handled bool, err error) {
+	d := h.descriptor()
+	if !d.isPlain() || !h.readsOptimistically() {
+		return false, false, nil
 	}
-	l, value, handled := s.tgt.Engine.AcquireString(ctx, s.keyAt(new(engine.Key)), 0, true)
-	if !handled {
-		return s.get(ctx)
+	value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash)
+	switch {
+	case seen == engine.NeedsLock:
+		return false, false, nil
+	case d.format() == formatString:
+		*(*string)(dst) = strings.Clone(value)
+	case seen == engine.Present && !decodeUnvalidated(d, unsafeBytes(value), dst):
+		return false, false, nil // the slow path reports the error, if the value is really invalid
 	}
-	if s.format() == formatString {
-		text := string(value)
-		if err = s.finishRead(ctx, l.Release()); err != nil {
-			return v, false, err
-		}
-		return as[T](text), value != nil, nil
+	position, ok := h.tgt.Engine.Validate(at, version, seen)
+	if !ok {
+		return false, false, nil
 	}
-	var r decoder[T]
-	if r.take(s.c(), value) != nil {
-		l.Cancel()
-		return s.get(ctx) // which names the key in the error
+	if position != 0 || h.tgt.Engine.Observed() { // finishRead is not inlined
+		err = h.finishRead(ctx, position)
 	}
-	return r.finish(s.c(), s.finishRead(ctx, l.Release()))
+	return seen == engine.Present, true, err
 }
 
-// getOther completes the lock-free read of Get when T is not a string, and returns Get's results. value is the
-// stored string, which a writer may be changing concurrently. getOther parses a short integer or a bool directly
-// from value, and leaves all other values to getCopied.
-//
-// The last three parameters identify the seqlock state that the read saw. getOther uses them after parsing to check
-// that no writer interfered, and repeats the read with a lock if one did.
-func (s *String[T]) getOther(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
-	if f := s.format(); f == formatInt || f == formatBool { // parse in place: the resulting number is a copy
-		bits := uint8(8 * unsafe.Sizeof(v))
-		n, ok := engine.ParseShortInt(unsafe.Slice(unsafe.StringData(value), len(value)))
-		if ok && (n>>1 == 0 || f == formatInt && n>>(bits-1) == n>>63) {
-			position, handled := s.tgt.Engine.Validate(at, version, seen)
-			if !handled {
-				return s.get(ctx)
-			}
-			if err = s.finishRead(ctx, position); err != nil {
-				return v, false, err
-			}
-			return narrow[T](n, bits), true, nil
-		}
-	}
-	return s.getCopied(ctx, value, at, version, seen)
+// readsOptimistically reports whether Get should try Engine.ReadOptimistic.
+func (h *rawHandle) readsOptimistically() bool {
+	return h.tgt.Tx == nil && (engine.OptimisticReads || h.tgt.Remote != nil)
 }
 
-// getCopied completes the lock-free read of Get when value cannot be decoded in place, because a writer may be
-// changing it. It copies value, checks the seqlock to confirm that the copy is consistent, and then decodes the
-// copy.
-func (s *String[T]) getCopied(ctx context.Context, value string, at *engine.Seqlock, version uint64, seen engine.ReadResult) (v T, ok bool, err error) {
-	var number [32]byte
-	var made []byte
-	f := s.format()
-	switch {
-	case f == formatMsgpack:
-		var r copyBuffer
-		defer r.free()
-		made = r.copy(f, unsafe.Slice(unsafe.StringData(value), len(value)))
-	case !f.decodesUnderLock(), f == formatBytes:
-		made = []byte(value)
-	case len(value) > len(number):
-		return s.get(ctx)
-	default:
-		copy(number[:], value)
+// decodeUnvalidated is like decodePlain for bytes that a writer may be changing concurrently.
+func decodeUnvalidated(d descriptor, b []byte, dst unsafe.Pointer) bool {
+	switch d.format() {
+	case formatBytes:
+		return decodePlain(d, b, dst)
+	case formatInt:
+		if n, ok := engine.ParseShortInt(b); ok && fitsInt(d, n) {
+			storeInt(d, n, dst)
+			return true
+		}
+	case formatBool:
+		if string(b) == "0" || string(b) == "1" {
+			*(*bool)(dst) = b[0] == '1'
+			return true
+		}
 	}
-	handled, err := s.validateRead(ctx, at, version, seen)
-	switch {
-	case !handled:
-		return s.get(ctx)
-	case err != nil, seen == engine.Missing:
-		return v, false, err
-	case f == formatBytes:
-		return as[T](made), true, nil
-	case !f.decodesUnderLock():
-		v, err = s.c().decodeMarshaled(made)
-	default:
-		v, err = s.c().scalar(number[:len(value)])
+	// The parsers of the standard library may assume that their input does not change.
+	var stable [maxScalarSize]byte
+	n := copy(stable[:], b)
+	return n == len(b) && decodePlain(d, stable[:n], dst)
+}
+
+// getCopyFast passes the value of k to d without a transaction. It handles most of the calls that getFast declines.
+func getCopyFast(ctx context.Context, h *rawHandle, k *engine.Key, d *decoder) (handled bool, err error) {
+	if !d.codec.isPlain() && h.readsOptimistically() {
+		value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash)
+		if seen != engine.NeedsLock {
+			_ = d.take(optimisticBytes(value, seen)) // the copy is decoded only if it proves consistent
+			if ok, err := h.validateRead(ctx, at, version, seen); ok {
+				return true, err
+			}
+		}
 	}
-	return v, err == nil, err
+	if h.tgt.Tx != nil || h.tgt.Remote != nil {
+		return false, nil
+	}
+	guard, value, ok := h.tgt.Engine.AcquireString(ctx, k, 0, true)
+	if !ok {
+		return false, nil
+	}
+	_ = d.take(value)
+	return true, h.finishRead(ctx, guard.Release())
+}
+
+// optimisticBytes returns the value of an optimistic read as a slice that is nil only if the key is missing.
+func optimisticBytes(value string, seen engine.ReadResult) []byte {
+	switch {
+	case seen != engine.Present:
+		return nil
+	case value == "":
+		return []byte{}
+	}
+	return unsafeBytes(value)
+}
+
+func setFast(ctx context.Context, h *rawHandle, value unsafe.Pointer) (handled bool, err error) {
+	b, ok := h.fastBytes(h.descriptor(), value, new(numberBuffer))
+	if !ok {
+		return false, nil
+	}
+	call := h.tgt.Engine.StartFastWrite()
+	m, ok := h.tgt.Engine.SetFast(ctx, h.keyAt(new(engine.Key)), b, 0, 0)
+	if !ok {
+		return false, nil
+	}
+	return true, h.finishWrite(ctx, call, m)
 }
 
 // validateRead reports whether an optimistic (lock-free) read saw a consistent value, that is, whether no writer
 // interfered. The last three parameters are results of that read. If the value is consistent, validateRead also
 // waits until the write that produced it is as durable as the sync policy requires. An error means that this wait
 // failed, and the caller must then not return the value to the user.
-func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
+func (h *rawHandle) validateRead(ctx context.Context, at *engine.Seqlock, version uint64, seen engine.ReadResult) (ok bool, err error) {
 	position, ok := h.tgt.Engine.Validate(at, version, seen)
 	if !ok {
 		return false, nil
@@ -105,70 +121,72 @@ func (h *handle) validateRead(ctx context.Context, at *engine.Seqlock, version u
 	return true, h.finishRead(ctx, position)
 }
 
-// multiGet holds the reusable buffers of GetMany.
-type multiGet struct {
-	keys  []engine.Key
-	looks []engine.OptimisticRead
+// multiKey holds the reusable buffers of GetMany and SetMany.
+type multiKey struct {
+	keys   []engine.Key
+	reads  []engine.OptimisticRead
+	values [][]byte
+	buf    []byte
 }
 
-var multiGetPool = sync.Pool{New: func() any { return new(multiGet) }}
+var multiKeyPool = sync.Pool{New: func() any { return new(multiKey) }}
 
-// getManyFast is the fast path of GetMany, which reads the keys in m without locking. If handled is false, the
-// caller must run MGET instead.
-func getManyFast[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
-	m.looks = slices.Grow(m.looks[:0], len(m.keys))[:len(m.keys)]
-	defer clear(m.looks) // they refer to the store's memory
-	if !e.ReadOptimisticMany(ctx, m.keys, m.looks) {
-		return nil, false, nil
-	}
-	if c.format != formatString {
-		return getManyCopied(ctx, e, c, m)
-	}
-	list = make([]Maybe[T], len(m.looks))
-	for i := range m.looks {
-		l := &m.looks[i]
-		list[i] = Maybe[T]{as[T](strings.Clone(l.Value)), l.Result == engine.Present}
-	}
-	position, handled := e.ValidateMany(m.looks)
-	if !handled {
-		return nil, false, nil
-	}
-	if err = e.FinishFastRead(ctx, &m.keys[0], position); err != nil {
-		return nil, true, err
-	}
-	return list, true, nil
+// newMultiKey returns a multiKey with n zero keys. The caller must free it.
+func newMultiKey(n int) *multiKey {
+	m := multiKeyPool.Get().(*multiKey)
+	m.keys = slices.Grow(m.keys[:0], n)[:n]
+	return m
 }
 
-// getManyCopied completes getManyFast when T is not a string. It decodes copies of the values, once they are known to
-// be consistent.
-func getManyCopied[T any](ctx context.Context, e *engine.Engine, c *codec[T], m *multiGet) (list []Maybe[T], handled bool, err error) {
-	s := newScratch()
-	defer s.free()
-	size := 1 // so that an empty value is not nil
-	for i := range m.looks {
-		size += len(m.looks[i].Value)
+func (m *multiKey) free() {
+	// These refer to the memory of the caller and the store.
+	clear(m.keys)
+	clear(m.reads)
+	clear(m.values)
+	m.reads = m.reads[:0]
+	m.values = m.values[:0]
+	multiKeyPool.Put(m)
+}
+
+// mgetFast reads m.keys without locking, and passes the values to take, which decodes them as d specifies. It may call
+// take even if handled is false.
+func mgetFast(ctx context.Context, e *engine.Engine, m *multiKey, d descriptor, take func([][]byte) error) (handled bool, err error) {
+	m.reads = slices.Grow(m.reads, len(m.keys))[:len(m.keys)]
+	if !e.ReadOptimisticMany(ctx, m.keys, m.reads) {
+		return false, nil
 	}
-	if size > maxPooledScratch { // the copy would cost more than the locks
-		return nil, false, nil
+	for i := range m.reads {
+		m.values = append(m.values, optimisticBytes(m.reads[i].Value, m.reads[i].Result))
 	}
-	s.buf = slices.Grow(s.buf, size)
-	for i := range m.looks {
-		var part []byte
-		if l, at := &m.looks[i], len(s.buf); l.Result == engine.Present {
-			s.buf = append(s.buf, l.Value...)
-			part = s.buf[at:]
+	// Writers may be changing the values, so they must be copied before the validation, and parsed after it. take
+	// parses scalars, and copies everything else.
+	if !d.isScalar() {
+		_ = take(m.values)
+	} else if !m.copyScalars() {
+		return false, nil
+	}
+	position, ok := e.ValidateMany(m.reads)
+	if !ok {
+		return false, nil
+	}
+	if d.isScalar() {
+		_ = take(m.values)
+	}
+	return true, e.FinishFastRead(ctx, &m.keys[0], position)
+}
+
+// copyScalars replaces m.values with copies in m.buf. It returns false if that would cost more than locking the keys.
+func (m *multiKey) copyScalars() bool {
+	m.buf = m.buf[:0]
+	for i, b := range m.values {
+		start := len(m.buf)
+		if start+len(b) > maxPooledBytes {
+			return false
 		}
-		s.parts = append(s.parts, part)
+		if len(b) > 0 {
+			m.buf = append(m.buf, b...)
+			m.values[i] = m.buf[start:]
+		}
 	}
-	position, handled := e.ValidateMany(m.looks)
-	if !handled {
-		return nil, false, nil
-	}
-	var r listDecoder[T]
-	_ = r.take(c, s.parts)
-	list, err = r.maybes(c, e.FinishFastRead(ctx, &m.keys[0], position))
-	if err != nil {
-		err = withErrorKey(err, string(m.keys[r.first].B))
-	}
-	return list, true, err
+	return true
 }

@@ -1,8 +1,8 @@
 package types
 
 import (
+	"bytes"
 	"context"
-	"slices"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
@@ -29,51 +29,59 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 //
 // Redis: MGET
 func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys ...string) ([]Maybe[T], error) {
-	if len(keys) == 0 {
-		return nil, ctx.Err()
+	d := newMaybeDecoder[T](codecFor(custom))
+	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.batch.codec.descriptor, d.take))
+	if len(d.batch.gaps) > 0 {
+		err = withErrorKey(err, keys[d.batch.gaps[0]])
 	}
-	at := bridge.Target(db)
-	m := multiGetPool.Get().(*multiGet)
-	defer multiGetPool.Put(m)
-	m.keys = slices.Grow(m.keys[:0], len(keys))[:len(keys)]
-	defer clear(m.keys)
-	list := m.keys
+	return values, err
+}
+
+// mget passes the values of the keys to take, which decodes them as d specifies. Only the last call of take counts.
+func mget(ctx context.Context, at *command.Target, keys []string, d descriptor, take func([][]byte) error) error {
+	if len(keys) == 0 {
+		return ctx.Err()
+	}
+	m := newMultiKey(len(keys))
+	defer m.free()
 	for i, k := range keys {
-		list[i] = engine.StringKey(k).In(at.DB)
+		m.keys[i] = engine.StringKey(k).In(at.DB)
 	}
 	if at.Remote != nil {
-		if at.SpansCopies(list) {
-			return getEach(ctx, db, custom, keys)
+		if at.SpansCopies(m.keys) {
+			values, err := getEach(ctx, at, keys)
+			if err != nil {
+				return err
+			}
+			return take(values)
 		}
 		if len(keys) == 1 || at.LocalShards() == nil {
 			at = at.ForKey(keys[0])
 		}
 	}
-	c := codecOr(custom)
 	if at.Tx == nil {
-		if values, handled, err := getManyFast(ctx, at.Engine, &c, m); handled {
-			return values, err
+		if handled, err := mgetFast(ctx, at.Engine, m, d, take); handled {
+			return err
 		}
 	}
-	var r listDecoder[T]
-	err := command.DoKeys(ctx, at, command.MGet, list, command.KeysArgs{Keys: list}, func(parts [][]byte) error { return r.take(&c, parts) })
-	values, err := r.maybes(&c, err)
-	return values, withErrorKey(err, keys[r.first])
+	return command.DoKeys(ctx, at, command.MGet, m.keys, command.KeysArgs{Keys: m.keys}, take)
 }
 
-// getEach is like GetManyWith, but reads one key at a time.
-func getEach[T any](ctx context.Context, db store.DB, custom Codec[T], keys []string) (all []Maybe[T], first error) {
-	all = make([]Maybe[T], 0, len(keys))
+// getEach reads one key at a time, and returns copies of the values.
+func getEach(ctx context.Context, at *command.Target, keys []string) ([][]byte, error) {
+	values := make([][]byte, 0, len(keys))
+	var value []byte
+	take := func(parts [][]byte) error {
+		value = bytes.Clone(parts[0])
+		return nil
+	}
 	for i := range keys {
-		one, err := GetManyWith(ctx, db, custom, keys[i:i+1]...)
-		if len(one) == 0 {
+		if err := mget(ctx, at, keys[i:i+1], descriptor(formatBytes), take); err != nil {
 			return nil, err
 		}
-		if all = append(all, one...); first == nil {
-			first = err
-		}
+		values = append(values, value)
 	}
-	return all, first
+	return values, nil
 }
 
 // SetMany atomically sets several keys, overwriting values of any type and removing their TTLs. On a cluster, the
@@ -91,40 +99,53 @@ func SetMany[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) 
 //
 // Redis: MSET, MSETEX, SET
 func SetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], e Expiry, pairs ...Pair[string, T]) error {
-	return setMany(db, custom, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) error {
-		a.TTL = e.ttl
-		_, err := command.ValueKeys(ctx, at, command.MSet, keys, a)
-		return err
-	})
+	_, err := mset(ctx, db, encodeKeyValues(codecFor(custom), pairs), SetOptions{Expiry: e})
+	return err
 }
 
 // SetManyIfAbsent is like SetMany, but does nothing and returns false if any of the keys exists. O(n).
 //
 // Redis: MSETNX
 func SetManyIfAbsent[T any](ctx context.Context, db store.DB, pairs ...Pair[string, T]) (written bool, err error) {
-	err = setMany(db, nil, pairs, func(at *command.Target, keys []engine.Key, a command.MSetArgs) (err error) {
-		written, err = command.ValueKeys(ctx, at, command.MSetNX, keys, a)
-		return err
-	})
-	return written || err == nil && len(pairs) == 0, err
+	return mset(ctx, db, encodeKeyValues(codecFor[T](nil), pairs), SetOptions{If: IfAbsent})
 }
 
-func setMany[T any](db store.DB, custom Codec[T], pairs []Pair[string, T], run func(*command.Target, []engine.Key, command.MSetArgs) error) error {
+// encodeKeyValues encodes keys and their values as alternating parts.
+func encodeKeyValues[T any](c codec, pairs []Pair[string, T]) *operands {
+	o := newOperands()
+	for _, p := range pairs {
+		c.key = p.Key
+		o.addPart(unsafeBytes(p.Key))
+		addValue(o, c, p.Value)
+	}
+	return o
+}
+
+// mset runs MSET, or MSETNX if o.If is IfAbsent.
+func mset(ctx context.Context, db store.DB, pairs *operands, o SetOptions) (written bool, err error) {
+	defer pairs.free()
+	if pairs.err != nil {
+		return false, pairs.err
+	}
 	at := bridge.Target(db)
-	if len(pairs) == 0 && at.Remote != nil { // a server would reject the empty command
-		return nil
+	n := len(pairs.parts) / 2
+	if n == 0 && at.Remote != nil { // a server would reject the empty command
+		return true, nil
 	}
-	c := codecOr(custom)
-	keys := make([]engine.Key, len(pairs))
-	a := command.MSetArgs{Pairs: make([]arg.Pair, len(pairs))}
-	s := newScratch()
-	defer s.free()
-	for i, p := range pairs {
-		if err := add(s, &c, p.Value); err != nil {
-			return withErrorKey(err, p.Key)
-		}
-		keys[i] = engine.StringKey(p.Key).In(at.DB)
-		a.Pairs[i] = arg.Pair{Key: keys[i], Value: s.parts[i]}
+	m := newMultiKey(n)
+	defer m.free()
+	a := command.MSetArgs{Pairs: make([]arg.Pair, n), TTL: o.Expiry.ttl}
+	for i := range n {
+		m.keys[i] = engine.StringKey(unsafeString(pairs.parts[2*i])).In(at.DB)
+		a.Pairs[i] = arg.Pair{Key: m.keys[i], Value: pairs.parts[2*i+1]}
 	}
-	return run(at, keys, a)
+	if o.If != IfAbsent {
+		_, err = command.ValueKeys(ctx, at, command.MSet, m.keys, a)
+		return err == nil, err
+	}
+	written, err = command.ValueKeys(ctx, at, command.MSetNX, m.keys, a)
+	if n == 0 {
+		written = err == nil
+	}
+	return written, err
 }

@@ -66,7 +66,7 @@ func appendText(dst []byte, v reflect.Value) (_ []byte, err error) {
 		}
 		v = v.Elem()
 	}
-	form, ownText := formatOfKind(v.Type()), marshalsText(v.Type())
+	form, ownText := describeKind(v.Type()).format(), marshalsText(v.Type())
 	if form != formatMsgpack && !ownText {
 		return appendField(dst, v, form)
 	}
@@ -88,7 +88,7 @@ func decodeText(b []byte, v reflect.Value) (err error) {
 		v.Set(reflect.New(v.Type().Elem()))
 		v = v.Elem()
 	}
-	switch form := formatOfKind(v.Type()); {
+	switch form := describeKind(v.Type()).format(); {
 	case v.Kind() == reflect.Interface && v.NumMethod() == 0:
 		v.Set(reflect.ValueOf(string(b)))
 	case marshalsText(v.Type()):

@@ -20,7 +20,7 @@ type Topic[T any] struct{ h handle }
 
 // NewTopic returns a handle for the channel with the given name.
 func NewTopic[T any](db store.DB, name string) Topic[T] {
-	return Topic[T]{open(db, name, codecBits[T]())}
+	return Topic[T]{open(db, name, describe[T]())}
 }
 
 // NewTopicCodec is like NewTopic, but uses a custom codec.
@@ -30,7 +30,7 @@ func NewTopicCodec[T any](db store.DB, name string, c Codec[T]) Topic[T] {
 
 // In returns a copy of the handle that operates inside the transaction tx. Its messages are sent when the
 // transaction commits, and are discarded if it is rolled back.
-func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.h.in(tx)} }
+func (t Topic[T]) In(tx store.DB) Topic[T] { return Topic[T]{t.h.raw.in(tx)} }
 
 // Name returns the name of the channel.
 func (t Topic[T]) Name() string { return t.h.Key() }
@@ -40,25 +40,32 @@ func (t Topic[T]) Name() string { return t.h.Key() }
 //
 // Redis: PUBLISH
 func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error) {
-	c := codecAt(&t.h, 0, new(codec[T]))
-	err = c.encode(v, func(b []byte) error {
-		if at := t.h.tgt; at.Tx == nil && at.Remote == nil { // otherwise Send runs a command, which is observed
-			defer at.Engine.StartCall().Stop(nil)
-		}
-		receivers, err = command.PublishArgs{Channel: t.h.key().B, Message: b}.Send(ctx, t.h.tgt)
-		return err
-	})
-	return receivers, markTopicError(err)
+	return publish(ctx, &t.h.raw, encode(t.h.raw.codec(), v))
+}
+
+func publish(ctx context.Context, h *rawHandle, message operand) (receivers int64, err error) {
+	defer message.free()
+	if err := message.err(); err != nil {
+		return 0, markTopicError(err)
+	}
+	if h.tgt.Tx == nil && h.tgt.Remote == nil { // otherwise Send runs a command, which is observed
+		defer h.tgt.Engine.StartCall().Stop(nil)
+	}
+	return command.PublishArgs{Channel: h.key().B, Message: message.data}.Send(ctx, h.tgt)
 }
 
 // Subscribers returns the number of subscriptions to the topic, not counting pattern subscriptions. O(1).
 //
 // Redis: PUBSUB NUMSUB
 func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
+	return numsub(ctx, &t.h.raw)
+}
+
+func numsub(ctx context.Context, h *rawHandle) (int64, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	return command.Subscribers(ctx, t.h.tgt, t.h.key())
+	return command.Subscribers(ctx, h.tgt, h.key())
 }
 
 // Subscribe returns a single-use iterator over the messages published after the call, including those published
@@ -74,10 +81,10 @@ func (t Topic[T]) Subscribers(ctx context.Context) (int64, error) {
 //
 // Redis: SUBSCRIBE
 func (t Topic[T]) Subscribe(ctx context.Context) iter.Seq2[T, error] {
-	r := subscribe(ctx, &t.h, pubsub.Channel)
+	r := subscribe(ctx, &t.h.raw, pubsub.Channel)
 	return func(yield func(T, error) bool) {
 		for m, err := range r.each {
-			v, err := decodeMessage[T](&t.h, m, err)
+			v, err := decodeMessage[T](&t.h.raw, m, err)
 			if !yield(v, err) {
 				return
 			}
@@ -90,7 +97,7 @@ type Topics[T any] struct{ h handle }
 
 // NewTopics returns a handle for the channels that match a glob pattern; see [store.Store.Keys].
 func NewTopics[T any](db store.DB, pattern string) Topics[T] {
-	return Topics[T]{open(db, pattern, codecBits[T]())}
+	return Topics[T]{open(db, pattern, describe[T]())}
 }
 
 // NewTopicsCodec is like NewTopics, but uses a custom codec.
@@ -108,10 +115,10 @@ type Published[T any] struct {
 //
 // Redis: PSUBSCRIBE
 func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error] {
-	r := subscribe(ctx, &t.h, pubsub.Pattern)
+	r := subscribe(ctx, &t.h.raw, pubsub.Pattern)
 	return func(yield func(Published[T], error) bool) {
 		for m, err := range r.each {
-			v, err := decodeMessage[T](&t.h, m, err)
+			v, err := decodeMessage[T](&t.h.raw, m, err)
 			if !yield(Published[T]{m.topic, v}, err) {
 				return
 			}
@@ -119,11 +126,11 @@ func (t Topics[T]) Subscribe(ctx context.Context) iter.Seq2[Published[T], error]
 	}
 }
 
-func decodeMessage[T any](h *handle, m queuedMessage, err error) (v T, _ error) {
+func decodeMessage[T any](h *rawHandle, m queuedMessage, err error) (v T, _ error) {
 	if err != nil {
 		return v, err
 	}
-	v, err = codecAt(h, 0, new(codec[T])).decode(m.payload)
+	v, err = decodeValue[T](h.codec(), m.payload)
 	return v, markTopicError(err)
 }
 
@@ -161,7 +168,7 @@ type subscriber struct {
 
 // subscribe starts a subscription to the handle's channel or pattern. The subscription ends when ctx is done, or
 // when the caller stops iterating over its messages with subscriber.each.
-func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
+func subscribe(ctx context.Context, h *rawHandle, k pubsub.Kind) *subscriber {
 	eng, _ := h.tgt.Client()
 	r := &subscriber{ctx: ctx, eng: eng, queue: pubsub.NewQueue[queuedMessage](maxQueuedMessages, maxQueuedBytes), end: func() {}}
 	if r.err = ctx.Err(); r.err == nil {
@@ -174,9 +181,9 @@ func subscribe(ctx context.Context, h *handle, k pubsub.Kind) *subscriber {
 	switch {
 	case r.err != nil:
 	case h.tgt.Remote != nil:
-		unsubscribe, r.err = h.tgt.Remote.Subscribe(ctx, k, h.Key(), r, r.gap)
+		unsubscribe, r.err = h.tgt.Remote.Subscribe(ctx, k, h.name(), r, r.gap)
 	default:
-		unsubscribe = r.eng.Hub().Subscribe(k, h.Key(), r).End
+		unsubscribe = r.eng.Hub().Subscribe(k, h.name(), r).End
 	}
 	if r.err != nil {
 		return r

@@ -3,6 +3,7 @@ package types
 import (
 	"context"
 	"math"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -14,11 +15,9 @@ import (
 // removed.
 type ZSet[T any] struct{ handle }
 
-func (z *ZSet[T]) c() *codec[T] { return codecAt(&z.handle, 0, new(codec[T])) }
-
 // NewZSet returns a handle for the given key in db, which is a store or a transaction.
 func NewZSet[T any](db store.DB, key string) ZSet[T] {
-	return ZSet[T]{open(db, key, codecBits[T]())}
+	return ZSet[T]{open(db, key, describe[T]())}
 }
 
 // NewZSetCodec is like NewZSet, but uses a custom codec. Members are compared by their encodings, so the codec must
@@ -28,7 +27,7 @@ func NewZSetCodec[T any](db store.DB, key string, c Codec[T]) ZSet[T] {
 }
 
 // In returns a copy of the handle that operates inside the transaction tx.
-func (z ZSet[T]) In(tx store.DB) ZSet[T] { return ZSet[T]{z.in(tx)} }
+func (z ZSet[T]) In(tx store.DB) ZSet[T] { return ZSet[T]{z.raw.in(tx)} }
 
 // A Scored is a member of a sorted set, with its score.
 type Scored[T any] struct {
@@ -41,9 +40,8 @@ type Scored[T any] struct {
 //
 // Redis: ZADD
 func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, err error) {
-	call := z.tgt.Engine.StartFastWrite()
-	if added, m, handled := z.addFast(ctx, member, score); handled {
-		return added, z.finishWrite(ctx, call, m)
+	if added, handled, err := zaddFast(ctx, &z.raw, unsafe.Pointer(&member), score); handled {
+		return added, err
 	}
 	n, err := z.AddMany(ctx, Scored[T]{member, score})
 	return n > 0, err
@@ -54,8 +52,9 @@ func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, 
 //
 // Redis: ZADD
 func (z ZSet[T]) AddMany(ctx context.Context, members ...Scored[T]) (added int64, err error) {
-	added, _, err = z.add(ctx, AddOptions{}, false, members)
-	return added, err
+	// Changed is not set, because counting the changed scores takes extra commands on a remote store.
+	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{}, AddOptions{}, encodeScored(z.raw.codec(), members...))
+	return r.Added, err
 }
 
 // A ScoreRule restricts the new score of an existing member.
@@ -74,40 +73,29 @@ type AddOptions struct {
 	Only ScoreRule // restricts updates, and conflicts with IfAbsent; the default is AnyScore
 }
 
-func (o AddOptions) args(a command.ZAddArgs) (command.ZAddArgs, error) {
-	a.NX, a.XX = o.If == IfAbsent, o.If == IfPresent
-	a.GT, a.LT = o.Only == Higher, o.Only == Lower
-	if a.NX && (a.GT || a.LT) {
-		return a, store.ErrOptions
-	}
-	return a, nil
-}
-
 // AddWith is like AddMany, but with conditions. It returns the numbers of members that were added and whose scores
 // changed. It returns ErrOptions if the conditions conflict. O(log n) per member.
 //
 // Redis: ZADD with NX, XX, GT, LT, CH
 func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]) (added, changed int64, err error) {
-	return z.add(ctx, o, true, members)
+	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{Changed: true}, o, encodeScored(z.raw.codec(), members...))
+	return r.Added, r.Updated, err
 }
 
-// add implements AddMany and AddWith. If count is true, it also determines the number of members whose score
-// changed. That is optional because it takes extra commands on a remote store.
-func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Scored[T]) (added, changed int64, err error) {
-	a, err := o.args(command.ZAddArgs{Key: z.key(), Changed: count})
-	switch {
-	case err != nil:
-		return 0, 0, err
-	case len(members) == 0:
-		return 0, 0, ctx.Err()
+// zadd completes a with the key, the options and the members, and runs ZADD.
+func zadd(ctx context.Context, h *rawHandle, a *command.ZAddArgs, o AddOptions, members *operands) (command.ZAddResult, error) {
+	defer members.free()
+	a.NX, a.XX = o.If == IfAbsent, o.If == IfPresent
+	a.GT, a.LT = o.Only == Higher, o.Only == Lower
+	if a.NX && (a.GT || a.LT) {
+		return command.ZAddResult{}, store.ErrOptions
 	}
-	err = z.c().encodeScored(members, func(list []command.Scored) error {
-		a.Members = list
-		r, err := command.Value(ctx, z.tgt, command.ZAdd, z.key(), a)
-		added, changed = r.Added, r.Updated
-		return err
-	})
-	return added, changed, err
+	if ok, err := members.ready(ctx); !ok {
+		return command.ZAddResult{}, err
+	}
+	a.Key = h.key()
+	a.Members = members.scored
+	return command.Value(ctx, h.tgt, command.ZAdd, h.key(), *a)
 }
 
 // Incr increases the score of a member by the given amount and returns the new score. A missing member is added,
@@ -115,18 +103,22 @@ func (z ZSet[T]) add(ctx context.Context, o AddOptions, count bool, members []Sc
 //
 // Redis: ZINCRBY
 func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64, err error) {
+	if score, handled, err := zincrbyFast(ctx, &z.raw, unsafe.Pointer(&member), by); handled {
+		return score, err
+	}
+	return zincrby(ctx, &z.raw, encode(z.raw.codec(), member), by)
+}
+
+func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (score float64, err error) {
+	defer member.free()
+	if err := member.err(); err != nil {
+		return 0, err
+	}
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
 	}
-	call := z.tgt.Engine.StartFastWrite()
-	if score, m, handled := z.incrFast(ctx, member, by); handled {
-		return score, z.finishWrite(ctx, call, m)
-	}
-	err = z.c().encode(member, func(b []byte) error {
-		score, err = command.Value(ctx, z.tgt, command.ZIncrBy, z.key(), command.ZIncrByArgs{Key: z.key(), Member: b, By: by})
-		return err
-	})
-	return score, err
+	a := command.ZIncrByArgs{Key: h.key(), Member: member.data, By: by}
+	return command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)
 }
 
 // IncrWith is like Incr, but with conditions. If they do not hold, it does nothing and ok is false. It returns
@@ -134,33 +126,18 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 //
 // Redis: ZADD INCR with NX, XX, GT, LT
 func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOptions) (score float64, ok bool, err error) {
-	a, err := o.args(command.ZAddArgs{Key: z.key(), Incr: true})
-	if err != nil {
-		return 0, false, err
-	}
-	err = z.c().encodeScored([]Scored[T]{{member, by}}, func(list []command.Scored) error {
-		a.Members = list
-		r, err := command.Value(ctx, z.tgt, command.ZAdd, z.key(), a)
-		score, ok = r.Score, r.Done
-		return err
-	})
-	return score, ok, err
+	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{Incr: true}, o, encodeScored(z.raw.codec(), Scored[T]{member, by}))
+	return r.Score, r.Done, err
 }
 
 // Remove removes members and returns the number that existed. O(log n) per member.
 //
 // Redis: ZREM
 func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err error) {
-	if len(members) == 0 {
-		return 0, ctx.Err()
+	if len(members) == 1 {
+		if removed, handled, err := removeFast(ctx, &z.raw, engine.ZSet, unsafe.Pointer(&members[0])); handled {
+			return removed, err
+		}
 	}
-	call := z.tgt.Engine.StartFastWrite()
-	if removed, m, ok := removeFast(ctx, &z.handle, engine.ZSet, members); ok {
-		return removed, z.finishWrite(ctx, call, m)
-	}
-	err = z.c().encodeAll(members, func(parts [][]byte) error {
-		removed, err = command.Value(ctx, z.tgt, command.ZRem, z.key(), command.MembersArgs{Key: z.key(), Members: parts})
-		return err
-	})
-	return removed, err
+	return changeMembers(ctx, &z.raw, command.ZRem, encodeAll(z.raw.codec(), members...))
 }

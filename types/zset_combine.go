@@ -15,7 +15,7 @@ import (
 // compared by their encodings.
 type Source[T any] interface{ source(T) engine.Key }
 
-func (z ZSet[T]) source(T) engine.Key { return z.key() }
+func (z ZSet[T]) source(T) engine.Key { return z.raw.key() }
 
 // An Aggregate specifies how to combine the scores of a member that is in several sets.
 type Aggregate uint8
@@ -54,10 +54,13 @@ func (o *CombineOptions) args(dst engine.Key, keys []engine.Key) (command.ZAlgeb
 	return a, nil
 }
 
-func sourceKeys[T any](keys []engine.Key, sources []Source[T]) []engine.Key {
+// sourceKeys returns the key of first, followed by the keys of others.
+func sourceKeys[T any](first *rawHandle, others []Source[T]) []engine.Key {
 	var zero T
-	for _, s := range sources {
-		keys = append(keys, s.source(zero))
+	keys := make([]engine.Key, 1+len(others))
+	keys[0] = first.key()
+	for i, s := range others {
+		keys[1+i] = s.source(zero)
 	}
 	return keys
 }
@@ -67,7 +70,8 @@ func sourceKeys[T any](keys []engine.Key, sources []Source[T]) []engine.Key {
 //
 // Redis: ZUNION
 func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
-	return z.combine(ctx, command.ZUnion, o, others)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(combineZSets(ctx, &z.raw, command.ZUnion, o, sourceKeys(&z.raw, others), d.take))
 }
 
 // Inter returns the intersection of the set and others, ordered by combined score. O(n*k), for k sets of which the
@@ -75,7 +79,8 @@ func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T
 //
 // Redis: ZINTER
 func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
-	return z.combine(ctx, command.ZInter, o, others)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(combineZSets(ctx, &z.raw, command.ZInter, o, sourceKeys(&z.raw, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others, with their scores. O(n*k), for n members and
@@ -83,17 +88,16 @@ func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T
 //
 // Redis: ZDIFF
 func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], error) {
-	return z.combine(ctx, command.ZDiff, CombineOptions{}, others)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(combineZSets(ctx, &z.raw, command.ZDiff, CombineOptions{}, sourceKeys(&z.raw, others), d.take))
 }
 
-func (z ZSet[T]) combine(ctx context.Context, row *command.Def[command.ZAlgebraArgs, command.Scores], o CombineOptions, others []Source[T]) ([]Scored[T], error) {
-	a, err := o.args(engine.Key{}, sourceKeys([]engine.Key{z.key()}, others))
+func combineZSets(ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, command.Scores], o CombineOptions, keys []engine.Key, take func(command.Scores) error) error {
+	a, err := o.args(engine.Key{}, keys)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var got scoredDecoder[T]
-	err = command.DoKeys(ctx, z.tgt, row, a.Keys, a, func(s command.Scores) error { return got.take(z.c(), s) })
-	return got.members(z.c(), err)
+	return command.DoKeys(ctx, h.tgt, def, keys, a, take)
 }
 
 // StoreUnion stores the union of sources at the receiver's key, overwriting any value there, and returns its size.
@@ -102,7 +106,7 @@ func (z ZSet[T]) combine(ctx context.Context, row *command.Def[command.ZAlgebraA
 //
 // Redis: ZUNIONSTORE
 func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
-	return z.combineInto(ctx, command.ZUnionStore, o, sources)
+	return storeZSets(ctx, &z.raw, command.ZUnionStore, o, sourceKeys(&z.raw, sources))
 }
 
 // StoreInter is like StoreUnion, but stores the intersection. O(n*k), for k sources of which the smallest has n
@@ -110,7 +114,7 @@ func (z ZSet[T]) StoreUnion(ctx context.Context, o CombineOptions, sources ...So
 //
 // Redis: ZINTERSTORE
 func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...Source[T]) (int64, error) {
-	return z.combineInto(ctx, command.ZInterStore, o, sources)
+	return storeZSets(ctx, &z.raw, command.ZInterStore, o, sourceKeys(&z.raw, sources))
 }
 
 // StoreDiff is like StoreUnion, but stores the members of the first source that are in none of the others. O(n*k),
@@ -118,15 +122,16 @@ func (z ZSet[T]) StoreInter(ctx context.Context, o CombineOptions, sources ...So
 //
 // Redis: ZDIFFSTORE
 func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, error) {
-	return z.combineInto(ctx, command.ZDiffStore, CombineOptions{}, sources)
+	return storeZSets(ctx, &z.raw, command.ZDiffStore, CombineOptions{}, sourceKeys(&z.raw, sources))
 }
 
-func (z ZSet[T]) combineInto(ctx context.Context, row *command.Def[command.ZAlgebraArgs, int64], o CombineOptions, sources []Source[T]) (int64, error) {
-	a, err := o.args(z.key(), sourceKeys(nil, sources))
+// storeZSets combines the sets keys[1:], and stores the result at keys[0].
+func storeZSets(ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, int64], o CombineOptions, keys []engine.Key) (int64, error) {
+	a, err := o.args(keys[0], keys[1:])
 	if err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, z.tgt, row, append([]engine.Key{z.key()}, a.Keys...), a)
+	return command.ValueKeys(ctx, h.tgt, def, keys, a)
 }
 
 // InterLen returns the size of the intersection of the set and others. It stops counting at limit, unless limit is
@@ -134,9 +139,5 @@ func (z ZSet[T]) combineInto(ctx context.Context, row *command.Def[command.ZAlge
 //
 // Redis: ZINTERCARD
 func (z ZSet[T]) InterLen(ctx context.Context, limit int64, others ...Source[T]) (int64, error) {
-	if limit < 0 {
-		return 0, store.ErrCount
-	}
-	a := command.CardArgs{Keys: sourceKeys([]engine.Key{z.key()}, others), Limit: limit, HasLimit: limit > 0}
-	return command.ValueKeys(ctx, z.tgt, command.ZInterCard, a.Keys, a)
+	return interCard(ctx, &z.raw, command.ZInterCard, limit, sourceKeys(&z.raw, others))
 }

@@ -3,49 +3,60 @@ package types
 import (
 	"context"
 	"math"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 )
 
-// This file has the fast paths of ZSet, which need no transaction. If handled is false, nothing has happened and
-// the caller must run the command.
-
-func (z *ZSet[T]) addFast(ctx context.Context, member T, score float64) (added bool, m engine.CommitPoint, handled bool) {
-	var number [20]byte
-	b, handled := fastBytes(&z.handle, z.format(), member, &number)
-	if !handled || math.IsNaN(score) {
-		return false, m, false
+func zaddFast(ctx context.Context, h *rawHandle, member unsafe.Pointer, score float64) (added, handled bool, err error) {
+	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
+	if !ok || math.IsNaN(score) {
+		return false, false, nil
 	}
-	r, m, handled := command.ZAddFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, command.Scored{Score: score, Member: b})
-	return r.Added > 0, m, handled
+	call := h.tgt.Engine.StartFastWrite()
+	r, m, ok := command.ZAddFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, command.Scored{Score: score, Member: b})
+	if !ok {
+		return false, false, nil
+	}
+	return r.Added > 0, true, h.finishWrite(ctx, call, m)
 }
 
-func (z *ZSet[T]) incrFast(ctx context.Context, member T, by float64) (score float64, m engine.CommitPoint, handled bool) {
-	var number [20]byte
-	b, handled := fastBytes(&z.handle, z.format(), member, &number)
-	if !handled {
-		return 0, m, false
+func zincrbyFast(ctx context.Context, h *rawHandle, member unsafe.Pointer, by float64) (score float64, handled bool, err error) {
+	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
+	if !ok || math.IsNaN(by) {
+		return 0, false, nil
 	}
-	return command.ZIncrByFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b, by)
+	call := h.tgt.Engine.StartFastWrite()
+	score, m, ok := command.ZIncrByFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, b, by)
+	if !ok {
+		return 0, false, nil
+	}
+	return score, true, h.finishWrite(ctx, call, m)
 }
 
-func (z *ZSet[T]) rangeFast(ctx context.Context, a *command.ZRangeArgs) (list []Scored[T], handled bool, err error) {
-	if z.tgt.Tx != nil {
-		return nil, false, nil
+func zscoreFast(ctx context.Context, h *rawHandle, member unsafe.Pointer) (score float64, ok, handled bool, err error) {
+	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
+	if !ok {
+		return 0, false, false, nil
 	}
-	var scratch [command.MaxFastRange]command.Entry
-	entries, l, handled := command.AcquireZRange(ctx, z.tgt.Engine, a, scratch[:0])
-	if !handled {
-		return nil, false, nil
+	r, m, ok := command.ScoreFast(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, b)
+	if !ok {
+		return 0, false, false, nil
 	}
-	if z.format() == formatString {
-		list, err = copyStringMembers[T](entries), z.finishRead(ctx, l.Release())
-		return list, true, err
+	return r.F, r.OK, true, h.finishRead(ctx, m.Position)
+}
+
+// zrangeFast passes a short range to d. It is generic because its buffer would escape to the heap through a callback.
+func zrangeFast[T any](ctx context.Context, h *rawHandle, a *command.ZRangeArgs, d *scoredDecoder[T]) (handled bool, err error) {
+	if h.tgt.Tx != nil {
+		return false, nil
 	}
-	var got scoredDecoder[T]
-	c := z.c()
-	_ = got.take(c, command.Scores{Entries: entries})
-	list, err = got.members(c, z.finishRead(ctx, l.Release()))
-	return list, true, err
+	var buf [command.MaxFastRange]command.Entry
+	entries, guard, ok := command.AcquireZRange(ctx, h.tgt.Engine, a, buf[:0])
+	if !ok {
+		return false, nil
+	}
+	_ = d.take(command.Scores{Entries: entries})
+	return true, h.finishRead(ctx, guard.Release())
 }

@@ -14,37 +14,45 @@ import (
 // position. An error ends the iteration. O(n) in total, plus O(log n) per batch.
 //
 // Redis: ZRANGE
-func (z ZSet[T]) All(ctx context.Context) iter.Seq2[Scored[T], error] { return z.walk(ctx, false) }
+func (z ZSet[T]) All(ctx context.Context) iter.Seq2[Scored[T], error] {
+	return func(yield func(Scored[T], error) bool) { walkZSet(ctx, z.raw, Lowest, yield) }
+}
 
 // Backward is like All, but in descending order of score.
 //
 // Redis: ZRANGE REV
 func (z ZSet[T]) Backward(ctx context.Context) iter.Seq2[Scored[T], error] {
-	return z.walk(ctx, true)
+	return func(yield func(Scored[T], error) bool) { walkZSet(ctx, z.raw, Highest, yield) }
 }
 
-func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], error] {
-	return func(yield func(Scored[T], error) bool) {
-		a := command.ZRangeArgs{Key: z.key(), WithScores: true, Rev: reverse}
-		a.SetRanks(0, batch-1)
-		for more := true; more; {
-			var got scoredDecoder[T]
-			err := command.Do(ctx, z.tgt, command.ZRange, z.key(), a, func(s command.Scores) error {
-				if more = len(s.Entries) == batch; more {
-					last := s.Entries[batch-1]
-					a.SetAfter(last.Score, bytes.Clone(last.Member), batch)
-				}
-				return got.take(z.c(), s)
-			})
-			if err == nil {
-				got.finish(z.c())
-				err = got.err
-			}
-			if !yieldAll(untilFirstGap(got.list, got.indexes), err, yield) {
-				return
-			}
+func walkZSet[T any](ctx context.Context, h rawHandle, from ScoreEnd, yield func(Scored[T], error) bool) {
+	a := command.ZRangeArgs{Key: h.key(), WithScores: true, Rev: from == Highest}
+	a.SetRanks(0, batch-1)
+	for {
+		d := newScoredDecoder[T](h.codec())
+		if err := zrangePage(ctx, &h, &a, d.take); err != nil {
+			yield(Scored[T]{}, err)
+			return
+		}
+		page, err := d.finish(nil)
+		if len(d.batch.gaps) > 0 {
+			page = page[:d.batch.gaps[0]]
+		}
+		if !yieldAll(page, err, yield) || len(page) < batch {
+			return
 		}
 	}
+}
+
+// zrangePage passes the range a to take. If that is a full batch, it advances a to the next one.
+func zrangePage(ctx context.Context, h *rawHandle, a *command.ZRangeArgs, take func(command.Scores) error) error {
+	return zrange(ctx, h, a, func(s command.Scores) error {
+		if len(s.Entries) == batch {
+			last := s.Entries[batch-1]
+			a.SetAfter(last.Score, bytes.Clone(last.Member), batch)
+		}
+		return take(s)
+	})
 }
 
 // Scan returns an iterator over the members whose encodings match a glob pattern, in unspecified order; see
@@ -54,15 +62,10 @@ func (z ZSet[T]) walk(ctx context.Context, reverse bool) iter.Seq2[Scored[T], er
 //
 // Redis: ZSCAN
 func (z ZSet[T]) Scan(ctx context.Context, pattern string) iter.Seq2[Scored[T], error] {
-	return scan(ctx, z.handle, command.ZScan, matching(pattern), func(p command.Page) ([]Scored[T], error) {
-		list := make([]Scored[T], len(p.Items))
-		for i, b := range p.Items {
-			m, err := z.c().decode(b)
-			if err != nil {
-				return list[:i], err
-			}
-			list[i] = Scored[T]{m, p.Scores[i]}
-		}
-		return list, nil
-	})
+	return scan(ctx, scanner{raw: z.raw, def: command.ZScan, pattern: pattern}, 1, scannedMember[T])
+}
+
+func scannedMember[T any](h rawHandle, p command.Page, i int) (Scored[T], error) {
+	member, err := decodeValue[T](h.codec(), p.Items[i])
+	return Scored[T]{member, p.Scores[i]}, err
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/store"
 )
 
 // PopMin removes and returns the member with the lowest score. ok is false if the set is empty. O(log n).
@@ -27,7 +26,8 @@ func (z ZSet[T]) PopMax(ctx context.Context) (m Scored[T], ok bool, err error) {
 //
 // Redis: ZPOPMIN with a count
 func (z ZSet[T]) PopMinN(ctx context.Context, n int64) ([]Scored[T], error) {
-	return z.pop(ctx, command.ZPopMin, n)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(zpop(ctx, &z.raw, command.ZPopMin, n, d.take))
 }
 
 // PopMaxN removes and returns up to n members, highest score first. It returns ErrCount if n is negative. O(log n)
@@ -35,17 +35,15 @@ func (z ZSet[T]) PopMinN(ctx context.Context, n int64) ([]Scored[T], error) {
 //
 // Redis: ZPOPMAX with a count
 func (z ZSet[T]) PopMaxN(ctx context.Context, n int64) ([]Scored[T], error) {
-	return z.pop(ctx, command.ZPopMax, n)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(zpop(ctx, &z.raw, command.ZPopMax, n, d.take))
 }
 
-func (z ZSet[T]) pop(ctx context.Context, row *command.Def[command.PopArgs, command.Scores], n int64) ([]Scored[T], error) {
+func zpop(ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, command.Scores], n int64, take func(command.Scores) error) error {
 	if n <= 0 {
-		return nil, countError(ctx, n)
+		return countError(ctx, n)
 	}
-	var got scoredDecoder[T]
-	a := command.PopArgs{Key: z.key(), HasCount: true, Count: n}
-	err := command.Do(ctx, z.tgt, row, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
-	return got.members(z.c(), err)
+	return command.Do(ctx, h.tgt, def, h.key(), command.PopArgs{Key: h.key(), HasCount: true, Count: n}, take)
 }
 
 // WaitPopMin is like PopMin, but blocks until the set has a member. Waiting callers are served in order of arrival.
@@ -54,22 +52,25 @@ func (z ZSet[T]) pop(ctx context.Context, row *command.Def[command.PopArgs, comm
 //
 // Redis: BZPOPMIN
 func (z ZSet[T]) WaitPopMin(ctx context.Context) (Scored[T], error) {
-	return z.waitPop(ctx, command.BZPopMin)
+	return waitPopScored[T](ctx, &z.raw, command.BZPopMin)
 }
 
 // WaitPopMax is like PopMax, but blocks as WaitPopMin does. O(log n).
 //
 // Redis: BZPOPMAX
 func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
-	return z.waitPop(ctx, command.BZPopMax)
+	return waitPopScored[T](ctx, &z.raw, command.BZPopMax)
 }
 
-func (z ZSet[T]) waitPop(ctx context.Context, row *command.Def[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
-	var got scoredDecoder[T]
-	a := command.BPopArgs{Keys: []engine.Key{z.key()}}
-	err := command.DoWait(ctx, z.tgt, row, a, func(p command.ZPopped) error { return got.take(z.c(), command.Scores{Entries: p.Entries}) })
-	m, _, err := first(got.members(z.c(), err))
+func waitPopScored[T any](ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
+	d := newScoredDecoder[T](h.codec())
+	err := bzpop(ctx, h, def, func(p command.ZPopped) error { return d.take(command.Scores{Entries: p.Entries}) })
+	m, _, err := first(d.finish(err))
 	return m, err
+}
+
+func bzpop(ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped], take func(command.ZPopped) error) error {
+	return command.DoWait(ctx, h.tgt, def, command.BPopArgs{Keys: []engine.Key{h.key()}}, take)
 }
 
 // A ScoreEnd is one of the two ends of a sorted set.
@@ -88,43 +89,42 @@ const (
 //
 // Redis: ZMPOP
 func PopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...ZSet[T]) (which int, popped []Scored[T], err error) {
-	return popScored(end, n, sets, func(at *command.Target, a command.MPopArgs, take func(command.ZPopped) error) error {
-		return command.DoKeys(ctx, at, command.ZMPop, a.Keys, a, take)
-	})
+	return popFirstScored(ctx, zmpop, end, n, sets)
+}
+
+func zmpop(ctx context.Context, at *command.Target, a command.MPopArgs, take func(command.ZPopped) error) error {
+	return command.DoKeys(ctx, at, command.ZMPop, a.Keys, a, take)
 }
 
 // WaitPopFirstScored is like PopFirstScored, but blocks until one of the sets has a member, as WaitPopMin does.
 //
 // Redis: BZMPOP; BZPOPMIN, BZPOPMAX with several keys
 func WaitPopFirstScored[T any](ctx context.Context, end ScoreEnd, n int64, sets ...ZSet[T]) (which int, popped []Scored[T], err error) {
-	return popScored(end, n, sets, func(at *command.Target, a command.MPopArgs, take func(command.ZPopped) error) error {
-		return command.DoWait(ctx, at, command.BZMPop, a, take)
-	})
+	return popFirstScored(ctx, bzmpop, end, n, sets)
 }
 
-func popScored[T any](end ScoreEnd, n int64, sets []ZSet[T], run func(*command.Target, command.MPopArgs, func(command.ZPopped) error) error) (which int, popped []Scored[T], err error) {
-	switch {
-	case n <= 0:
-		return -1, nil, store.ErrCount
-	case len(sets) == 0:
-		return -1, nil, store.ErrNoKeys
-	}
-	a := command.MPopArgs{Keys: make([]engine.Key, len(sets)), Where: uint8(end) + 1, HasCount: true, Count: n}
-	for i, z := range sets {
-		a.Keys[i] = z.key()
+func bzmpop(ctx context.Context, at *command.Target, a command.MPopArgs, take func(command.ZPopped) error) error {
+	return command.DoWait(ctx, at, command.BZMPop, a, take)
+}
+
+func popFirstScored[T any](ctx context.Context, run multiPop[command.ZPopped], end ScoreEnd, n int64, sets []ZSet[T]) (which int, popped []Scored[T], err error) {
+	if err := checkMultiPop(n, len(sets)); err != nil {
+		return -1, nil, err
 	}
 	which = -1
-	var got scoredDecoder[T]
-	err = run(sets[0].tgt, a, func(p command.ZPopped) error {
+	var d scoredDecoder[T]
+	a := command.MPopArgs{Keys: keysOf(nil, sets), Where: uint8(end) + 1, HasCount: true, Count: n}
+	err = run(ctx, sets[0].raw.tgt, a, func(p command.ZPopped) error {
 		if len(p.Entries) == 0 {
 			return nil
 		}
 		which = p.KeyIndex
-		return got.take(sets[which].c(), command.Scores{Entries: p.Entries})
+		d.batch.codec = sets[which].raw.codec()
+		return d.take(command.Scores{Entries: p.Entries})
 	})
-	if failed(err) || which < 0 {
+	if failed(err) {
 		return -1, nil, err
 	}
-	popped, err = got.members(sets[which].c(), err)
+	popped, err = d.finish(err)
 	return which, popped, err
 }

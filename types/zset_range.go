@@ -175,42 +175,54 @@ func (r LimitedRange) fill(a *command.ZRangeArgs) error {
 //
 // Redis: ZRANGE, ZREVRANGE, ZRANGEBYSCORE, ZREVRANGEBYSCORE, ZRANGEBYLEX, ZREVRANGEBYLEX
 func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
-	a := command.ZRangeArgs{Key: z.key(), WithScores: true}
+	a := command.ZRangeArgs{Key: z.raw.key(), WithScores: true}
 	if err := fill(r, &a); err != nil {
 		return nil, err
 	}
-	if list, handled, err := z.rangeFast(ctx, &a); handled {
-		return list, err
+	d := newScoredDecoder[T](z.raw.codec())
+	handled, err := zrangeFast(ctx, &z.raw, &a, d)
+	if !handled {
+		err = zrange(ctx, &z.raw, &a, d.take)
 	}
-	var got scoredDecoder[T]
-	err := command.Do(ctx, z.tgt, command.ZRange, z.key(), a, func(s command.Scores) error { return got.take(z.c(), s) })
-	return got.members(z.c(), err)
+	return d.finish(err)
+}
+
+func zrange(ctx context.Context, h *rawHandle, a *command.ZRangeArgs, take func(command.Scores) error) error {
+	return command.Do(ctx, h.tgt, command.ZRange, h.key(), *a, take)
 }
 
 // Count returns the number of members within a range created by ByScore or ByMember. O(log n).
 //
 // Redis: ZCOUNT, ZLEXCOUNT
 func (z ZSet[T]) Count(ctx context.Context, r BoundRange) (int64, error) {
-	a := command.ZRangeArgs{Key: z.key()}
+	return zcount(ctx, &z.raw, r)
+}
+
+func zcount(ctx context.Context, h *rawHandle, r BoundRange) (int64, error) {
+	a := command.ZRangeArgs{Key: h.key()}
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	row := command.ZCount
+	def := command.ZCount
 	if r.by == command.ByLex {
-		row = command.ZLexCount
+		def = command.ZLexCount
 	}
-	return command.Value(ctx, z.tgt, row, z.key(), a)
+	return command.Value(ctx, h.tgt, def, h.key(), a)
 }
 
 // RemoveRange removes the members of a range and returns their number. O(log n) per member.
 //
 // Redis: ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX
 func (z ZSet[T]) RemoveRange(ctx context.Context, r ZInterval) (int64, error) {
-	a := command.ZRangeArgs{Key: z.key()}
+	return zremrange(ctx, &z.raw, r)
+}
+
+func zremrange(ctx context.Context, h *rawHandle, r ZInterval) (int64, error) {
+	a := command.ZRangeArgs{Key: h.key()}
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return command.Value(ctx, z.tgt, r.removeCommand(), z.key(), a)
+	return command.Value(ctx, h.tgt, r.removeCommand(), h.key(), a)
 }
 
 // StoreRange stores a range of src at the receiver's key, overwriting any value there, and returns the number of
@@ -218,9 +230,13 @@ func (z ZSet[T]) RemoveRange(ctx context.Context, r ZInterval) (int64, error) {
 //
 // Redis: ZRANGESTORE
 func (z ZSet[T]) StoreRange(ctx context.Context, src ZSet[T], r ZRange) (int64, error) {
-	a := command.ZRangeArgs{Dst: z.key(), Key: src.key()}
+	return zrangestore(ctx, &z.raw, &src.raw, r)
+}
+
+func zrangestore(ctx context.Context, h *rawHandle, src *rawHandle, r ZRange) (int64, error) {
+	a := command.ZRangeArgs{Dst: h.key(), Key: src.key()}
 	if err := fill(r, &a); err != nil {
 		return 0, err
 	}
-	return command.ValueKeys(ctx, z.tgt, command.ZRangeStore, []engine.Key{z.key(), src.key()}, a)
+	return command.ValueKeys(ctx, h.tgt, command.ZRangeStore, []engine.Key{h.key(), src.key()}, a)
 }

@@ -2,53 +2,54 @@ package types
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/engine"
 )
 
 // Len returns the number of members. O(1).
 //
 // Redis: ZCARD
 func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
-	return command.Value(ctx, z.tgt, command.ZCard, z.key(), command.KeyArgs{Key: z.key()})
+	return readLen(ctx, &z.raw, command.ZCard)
 }
 
 // Score returns the score of a member. ok is false if the member does not exist. O(1).
 //
 // Redis: ZSCORE
 func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, err error) {
-	var number [20]byte
-	if b, ok := fastBytes(&z.handle, z.format(), member, &number); ok {
-		if r, m, ok := command.ScoreFast(ctx, z.tgt.Engine, z.keyAt(new(engine.Key)), 0, b); ok {
-			return r.F, r.OK, z.finishRead(ctx, m.Position)
-		}
+	if score, ok, handled, err := zscoreFast(ctx, &z.raw, unsafe.Pointer(&member)); handled {
+		return score, ok, err
 	}
-	err = z.c().encode(member, func(b []byte) error {
-		r, err := command.Value(ctx, z.tgt, command.ZScore, z.key(), command.MemberArgs{Key: z.key(), Member: b})
-		score, ok = r.F, r.OK
-		return err
-	})
-	return score, ok, err
+	return zscore(ctx, &z.raw, encode(z.raw.codec(), member))
+}
+
+func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, ok bool, err error) {
+	defer member.free()
+	if err := member.err(); err != nil {
+		return 0, false, err
+	}
+	r, err := command.Value(ctx, h.tgt, command.ZScore, h.key(), command.MemberArgs{Key: h.key(), Member: member.data})
+	return r.F, r.OK, err
 }
 
 // Scores atomically returns the scores of the members, in argument order. O(1) per member.
 //
 // Redis: ZMSCORE
 func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float64], err error) {
-	if len(members) == 0 {
-		return nil, ctx.Err()
+	return zmscore(ctx, &z.raw, encodeAll(z.raw.codec(), members...))
+}
+
+func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []Maybe[float64], err error) {
+	defer members.free()
+	if ok, err := members.ready(ctx); !ok {
+		return nil, err
 	}
-	err = z.c().encodeAll(members, func(parts [][]byte) error {
-		a := command.MembersArgs{Key: z.key(), Members: parts}
-		return command.Do(ctx, z.tgt, command.ZMScore, z.key(), a, func(r []reply.MaybeDouble) error {
-			scores = make([]Maybe[float64], len(r))
-			for i, s := range r {
-				scores[i] = Maybe[float64]{s.F, s.OK}
-			}
-			return nil
-		})
+	a := command.MembersArgs{Key: h.key(), Members: members.parts}
+	err = command.Do(ctx, h.tgt, command.ZMScore, h.key(), a, func(r []reply.MaybeDouble) error {
+		scores = convertAll(r, func(s reply.MaybeDouble) Maybe[float64] { return Maybe[float64]{s.F, s.OK} })
+		return nil
 	})
 	return scores, err
 }
@@ -58,7 +59,7 @@ func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float
 //
 // Redis: ZRANK
 func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRank, member, false)
+	r, err := zrank(ctx, &z.raw, command.ZRank, encode(z.raw.codec(), member), false)
 	return r.Rank, r.OK, err
 }
 
@@ -67,7 +68,7 @@ func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err e
 //
 // Redis: ZREVRANK
 func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRevRank, member, false)
+	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(z.raw.codec(), member), false)
 	return r.Rank, r.OK, err
 }
 
@@ -75,7 +76,7 @@ func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, er
 //
 // Redis: ZRANK WITHSCORE
 func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRank, member, true)
+	r, err := zrank(ctx, &z.raw, command.ZRank, encode(z.raw.codec(), member), true)
 	return r.Rank, r.Score, r.OK, err
 }
 
@@ -83,14 +84,15 @@ func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score flo
 //
 // Redis: ZREVRANK WITHSCORE
 func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := z.rank(ctx, command.ZRevRank, member, true)
+	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(z.raw.codec(), member), true)
 	return r.Rank, r.Score, r.OK, err
 }
 
-func (z ZSet[T]) rank(ctx context.Context, row *command.Def[command.RankArgs, command.Ranked], member T, score bool) (r command.Ranked, err error) {
-	err = z.c().encode(member, func(b []byte) error {
-		r, err = command.Value(ctx, z.tgt, row, z.key(), command.RankArgs{Key: z.key(), Member: b, WithScore: score})
-		return err
-	})
-	return r, err
+func zrank(ctx context.Context, h *rawHandle, def *command.Def[command.RankArgs, command.Ranked], member operand, withScore bool) (command.Ranked, error) {
+	defer member.free()
+	if err := member.err(); err != nil {
+		return command.Ranked{}, err
+	}
+	a := command.RankArgs{Key: h.key(), Member: member.data, WithScore: withScore}
+	return command.Value(ctx, h.tgt, def, h.key(), a)
 }

@@ -10,7 +10,7 @@ import (
 //
 // Redis: ZRANDMEMBER
 func (z ZSet[T]) Random(ctx context.Context) (m Scored[T], ok bool, err error) {
-	return first(z.sample(ctx, 1))
+	return first(z.Sample(ctx, 1))
 }
 
 // Sample returns n distinct random members, or all members if there are fewer, in unspecified order. It returns
@@ -18,10 +18,8 @@ func (z ZSet[T]) Random(ctx context.Context) (m Scored[T], ok bool, err error) {
 //
 // Redis: ZRANDMEMBER with a positive count
 func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
-	if n <= 0 {
-		return nil, countError(ctx, n)
-	}
-	return z.sample(ctx, n)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(zrandmember(ctx, &z.raw, n, distinct, d.take))
 }
 
 // SampleRepeating returns n uniformly random members, chosen with replacement. It returns ErrCount if n is negative
@@ -29,15 +27,15 @@ func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
 //
 // Redis: ZRANDMEMBER with a negative count
 func (z ZSet[T]) SampleRepeating(ctx context.Context, n int64) ([]Scored[T], error) {
-	if n <= 0 || n > command.MaxPicks {
-		return nil, countError(ctx, n)
-	}
-	return z.sample(ctx, -n)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(zrandmember(ctx, &z.raw, n, repeating, d.take))
 }
 
-func (z ZSet[T]) sample(ctx context.Context, count int64) ([]Scored[T], error) {
-	a := command.SampleArgs{Key: z.key(), HasCount: true, Count: count, With: true}
-	var r scoredDecoder[T]
-	err := command.Do(ctx, z.tgt, command.ZRandMember, z.key(), a, func(s command.Scores) error { return r.take(z.c(), s) })
-	return r.members(z.c(), err)
+func zrandmember(ctx context.Context, h *rawHandle, n int64, s sampling, take func(command.Scores) error) error {
+	a, ok := s.args(h, n)
+	if !ok {
+		return countError(ctx, n)
+	}
+	a.With = true
+	return command.Do(ctx, h.tgt, command.ZRandMember, h.key(), a, take)
 }

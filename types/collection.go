@@ -1,0 +1,110 @@
+package types
+
+import (
+	"context"
+
+	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/store"
+)
+
+// This file has the functions that several types of collections share.
+
+// readLen runs a command that returns the size of a key's value, such as LLEN.
+func readLen(ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs, int64]) (int64, error) {
+	return command.Value(ctx, h.tgt, def, h.key(), command.KeyArgs{Key: h.key()})
+}
+
+// readAll runs a command that returns all elements of a collection, such as SMEMBERS.
+func readAll(ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs, [][]byte], take func([][]byte) error) error {
+	return command.Do(ctx, h.tgt, def, h.key(), command.KeyArgs{Key: h.key()}, take)
+}
+
+// changeMembers runs SADD, SREM or ZREM.
+func changeMembers(ctx context.Context, h *rawHandle, def *command.Def[command.MembersArgs, int64], members *operands) (int64, error) {
+	defer members.free()
+	if ok, err := members.ready(ctx); !ok {
+		return 0, err
+	}
+	return command.Value(ctx, h.tgt, def, h.key(), command.MembersArgs{Key: h.key(), Members: members.parts})
+}
+
+// popOne runs LPOP, RPOP or SPOP without a count.
+func popOne(ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, [][]byte], d *decoder) error {
+	return command.Do(ctx, h.tgt, def, h.key(), command.PopArgs{Key: h.key()}, d.takeFirst)
+}
+
+// popMany runs LPOP, RPOP or SPOP with the count n.
+func popMany(ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, [][]byte], n int64, take func([][]byte) error) error {
+	if n <= 0 {
+		return countError(ctx, n)
+	}
+	return command.Do(ctx, h.tgt, def, h.key(), command.PopArgs{Key: h.key(), HasCount: true, Count: n}, take)
+}
+
+// checkMultiPop validates a call that pops n elements from the first of several keys.
+func checkMultiPop(n int64, keys int) error {
+	if n <= 0 {
+		return store.ErrCount
+	}
+	if keys == 0 {
+		return store.ErrNoKeys
+	}
+	return nil
+}
+
+// A sampling specifies whether a random sample may contain an element more than once.
+type sampling bool
+
+const (
+	distinct  sampling = false
+	repeating sampling = true
+)
+
+// args returns the arguments for a sample of n elements. ok is false if n is zero or out of range.
+func (s sampling) args(h *rawHandle, n int64) (a command.SampleArgs, ok bool) {
+	a = command.SampleArgs{Key: h.key(), HasCount: true, Count: n}
+	if s == repeating {
+		a.Count = -n
+		return a, 0 < n && n <= command.MaxPicks
+	}
+	return a, n > 0
+}
+
+// interCard runs SINTERCARD or ZINTERCARD.
+func interCard(ctx context.Context, h *rawHandle, def *command.Def[command.CardArgs, int64], limit int64, keys []engine.Key) (int64, error) {
+	if limit < 0 {
+		return 0, store.ErrCount
+	}
+	return command.ValueKeys(ctx, h.tgt, def, keys, command.CardArgs{Keys: keys, Limit: limit, HasLimit: limit > 0})
+}
+
+// first returns the first element of list and passes err on. ok is false if list is empty or the call failed.
+func first[E any](list []E, err error) (e E, ok bool, _ error) {
+	if failed(err) || len(list) == 0 {
+		return e, false, err
+	}
+	return list[0], true, err
+}
+
+// countError returns the error result for a call that returns early because its count argument n is zero or out of
+// range. For an out-of-range count that is ErrCount. A count of 0 is valid and just leaves nothing to do, so
+// countError then returns ctx.Err(), which is normally nil.
+func countError(ctx context.Context, n int64) error {
+	if n != 0 {
+		return store.ErrCount
+	}
+	return ctx.Err()
+}
+
+// convertAll returns the result of convert for each element of list, or nil if there are none.
+func convertAll[From, To any](list []From, convert func(From) To) []To {
+	if len(list) == 0 {
+		return nil
+	}
+	results := make([]To, len(list))
+	for i, e := range list {
+		results[i] = convert(e)
+	}
+	return results
+}

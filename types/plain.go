@@ -1,0 +1,134 @@
+package types
+
+import (
+	"strconv"
+	"time"
+	"unsafe"
+
+	"github.com/residedb/reside/internal/engine"
+)
+
+// This file converts values of the plain formats. In each function, p must point to a variable of a type that d
+// describes. The variable does not escape to the heap, as it would with an interface or reflection.
+
+// maxScalarSize is enough bytes for any number, bool or time that appendPlain encodes.
+const maxScalarSize = 32
+
+// appendPlain appends the encoding of *p to dst. For a verbatim format it ignores dst and returns the value's own
+// bytes.
+func appendPlain(d descriptor, dst []byte, p unsafe.Pointer) ([]byte, error) {
+	switch d.format() {
+	case formatString, formatBytes:
+		return verbatim(d, p), nil
+	case formatBool:
+		if *(*bool)(p) {
+			return append(dst, '1'), nil
+		}
+		return append(dst, '0'), nil
+	case formatInt:
+		return strconv.AppendInt(dst, loadInt(d, p), 10), nil
+	case formatUint:
+		mask := ^uint64(0) >> (64 - d.width()) // undoes the sign extension
+		return strconv.AppendUint(dst, uint64(loadInt(d, p))&mask, 10), nil
+	case formatFloat:
+		if d.width() == 32 {
+			return strconv.AppendFloat(dst, float64(*(*float32)(p)), 'g', -1, 32), nil
+		}
+		return strconv.AppendFloat(dst, *(*float64)(p), 'g', -1, 64), nil
+	}
+	return (*time.Time)(p).AppendBinary(dst)
+}
+
+// verbatim returns the bytes of the string or byte slice *p, without copying them.
+func verbatim(d descriptor, p unsafe.Pointer) []byte {
+	if d.format() == formatString {
+		return unsafeBytes(*(*string)(p))
+	}
+	return *(*[]byte)(p)
+}
+
+// decodePlain decodes b into *p and does not retain b. If b is invalid, it leaves *p unchanged and returns false. It
+// gives no cause, because that would reveal the stored bytes.
+func decodePlain(d descriptor, b []byte, p unsafe.Pointer) bool {
+	switch d.format() {
+	case formatString:
+		*(*string)(p) = string(b)
+	case formatBytes:
+		*(*[]byte)(p) = []byte(unsafeString(b))
+	case formatBool:
+		v, err := strconv.ParseBool(unsafeString(b))
+		if err != nil {
+			return false
+		}
+		*(*bool)(p) = v
+	case formatInt:
+		n, ok := engine.ParseShortInt(b)
+		if !ok {
+			var err error
+			if n, err = strconv.ParseInt(unsafeString(b), 10, 64); err != nil {
+				return false
+			}
+		}
+		if !fitsInt(d, n) {
+			return false
+		}
+		storeInt(d, n, p)
+	case formatUint:
+		n, err := strconv.ParseUint(unsafeString(b), 10, d.width())
+		if err != nil {
+			return false
+		}
+		storeInt(d, int64(n), p)
+	case formatFloat:
+		x, err := strconv.ParseFloat(unsafeString(b), d.width())
+		if err != nil {
+			return false
+		}
+		if d.width() == 32 {
+			*(*float32)(p) = float32(x)
+		} else {
+			*(*float64)(p) = x
+		}
+	case formatTime:
+		var t time.Time
+		if t.UnmarshalBinary(b) != nil {
+			return false
+		}
+		*(*time.Time)(p) = t.UTC()
+	}
+	return true
+}
+
+// fitsInt reports whether n is in the range of a signed integer of d's width.
+func fitsInt(d descriptor, n int64) bool { return n>>uint(d.width()-1) == n>>63 }
+
+func loadInt(d descriptor, p unsafe.Pointer) int64 {
+	switch d.width() {
+	case 64:
+		return *(*int64)(p)
+	case 32:
+		return int64(*(*int32)(p))
+	case 16:
+		return int64(*(*int16)(p))
+	}
+	return int64(*(*int8)(p))
+}
+
+func storeInt(d descriptor, n int64, p unsafe.Pointer) {
+	switch d.width() {
+	case 64:
+		*(*int64)(p) = n
+	case 32:
+		*(*int32)(p) = int32(n)
+	case 16:
+		*(*int16)(p) = int16(n)
+	default:
+		*(*int8)(p) = int8(n)
+	}
+}
+
+// unsafeString returns a string that aliases b, which must not be modified afterward.
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// unsafeBytes returns a slice that aliases s, and must not be modified.
+func unsafeBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
