@@ -10,6 +10,8 @@
 //	content.jsonl.gz  the content of each of these, as sorted JSON lines of examples/dump
 //	flags.txt         the programs' output for -h
 //	formats.backup    a store with a queue, a lock and a limiter, if the release has them
+//	metadata.backup   a paused queue with job options and a schedule, since 342697c6
+//	cache.bin         the result of Cache.Save, since 342697c6
 //
 // The module store/cluster has samples and tests of its own, in the files named released_test.go.
 package compat

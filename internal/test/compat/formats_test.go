@@ -45,20 +45,28 @@ func newFormats(t *testing.T) formats {
 	return formats{s, clock, q, lock.New(s, "report", lock.Options{TTL: time.Hour}), l}
 }
 
+// samples returns the files of the given name from all releases. With -keep, it instead writes a new sample and returns
+// that file.
+func samples(t *testing.T, name string, newSample func(*testing.T) []byte) []string {
+	if *keep != "" {
+		require.NoError(t, os.WriteFile(*keep, newSample(t), 0o644))
+		return []string{*keep}
+	}
+	files, err := filepath.Glob("testdata/*/" + name)
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	return files
+}
+
+func releaseOf(sample string) string { return filepath.Base(filepath.Dir(sample)) }
+
 // TestStoredFormats continues to use the queue, lock and limiter of each released version.
 func TestStoredFormats(t *testing.T) {
-	samples, err := filepath.Glob("testdata/*/formats.backup")
-	require.NoError(t, err)
-	if *keep != "" {
-		samples = []string{*keep}
-		require.NoError(t, os.WriteFile(*keep, newFormats(t).sample(t), 0o644))
-	}
-	require.NotEmpty(t, samples)
-	for _, sample := range samples {
+	for _, sample := range samples(t, "formats.backup", formatsSample) {
 		for name, test := range map[string]func(formats, *testing.T){
 			"queue": formats.useQueue, "lock": formats.useLock, "limiter": formats.useLimiter,
 		} {
-			t.Run(filepath.Base(filepath.Dir(sample))+"/"+name, func(t *testing.T) {
+			t.Run(releaseOf(sample)+"/"+name, func(t *testing.T) {
 				f := newFormats(t)
 				require.NoError(t, f.store.Restore(t.Context(), open(t, sample)))
 				test(f, t)
@@ -67,8 +75,9 @@ func TestStoredFormats(t *testing.T) {
 	}
 }
 
-// sample returns a backup with a job in each state, a held lock and a partly empty bucket.
-func (f formats) sample(t *testing.T) []byte {
+// formatsSample returns a backup with a job in each state, a held lock and a partly empty bucket.
+func formatsSample(t *testing.T) []byte {
+	f := newFormats(t)
 	ctx := t.Context()
 	_, err := f.lock.Wait(ctx)
 	require.NoError(t, err)
@@ -79,7 +88,7 @@ func (f formats) sample(t *testing.T) []byte {
 	}
 	add("dead", 0)
 	add("running", 0)
-	f.runWorker(t, func(job queue.Job[mail]) error {
+	f.runWorker(t, func(_ context.Context, job queue.Job[mail]) error {
 		if job.Value.Subject == "dead" {
 			return queue.Permanent(errors.New("no such address"))
 		}
@@ -96,11 +105,11 @@ func (f formats) sample(t *testing.T) []byte {
 }
 
 // runWorker runs one worker until the test ends.
-func (f formats) runWorker(t *testing.T, handle func(queue.Job[mail]) error) {
+func (f formats) runWorker(t *testing.T, handle func(context.Context, queue.Job[mail]) error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = f.queue.Run(t.Context(), 1, func(_ context.Context, job queue.Job[mail]) error { return handle(job) })
+		_ = f.queue.Run(t.Context(), 1, handle)
 	}()
 	t.Cleanup(func() { <-done })
 }
@@ -127,7 +136,10 @@ func (f formats) useQueue(t *testing.T) {
 	}
 	f.clock.Advance(2 * time.Hour)
 	jobs, attempts := make(chan queue.Job[mail], 4), map[string]int{}
-	f.runWorker(t, func(job queue.Job[mail]) error { jobs <- job; return nil })
+	f.runWorker(t, func(_ context.Context, job queue.Job[mail]) error {
+		jobs <- job
+		return nil
+	})
 	f.awaitStats(t, queue.Stats{})
 	for range len(jobs) {
 		job := <-jobs

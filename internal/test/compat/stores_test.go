@@ -16,6 +16,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
+	"github.com/residedb/reside/store/script"
 )
 
 // release is the test data written by a released version.
@@ -111,6 +112,26 @@ func (k release) requireContent(t *testing.T, s *store.Store, want string) {
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 	k.requireFileContent(t, backup, want)
+	if strings.Contains(want, `"before:idempotent"`) {
+		requireProducersAndItems(t, s)
+	}
+}
+
+// requireProducersAndItems checks what equal JSON lines do not prove: that streams recognize their idempotent IDs, and
+// that Bloom filters find their items.
+func requireProducersAndItems(t *testing.T, s *store.Store) {
+	t.Helper()
+	addAgain := script.New[string](`return redis.call('XADD', KEYS[1], 'IDMP', 'producer', 'first', '*', 'f', 'b')`)
+	find := script.New[[]int64](`return redis.call('BF.MEXISTS', KEYS[1], 1, 120, 'absent')`)
+	for _, prefix := range []string{"before", "behind"} {
+		id, err := addAgain.Run(t.Context(), s, []string{prefix + ":idempotent"})
+		require.NoError(t, err)
+		require.Equal(t, "4102444800000-1", id)
+
+		found, err := find.Run(t.Context(), s, []string{prefix + ":bloom"})
+		require.NoError(t, err)
+		require.Equal(t, []int64{1, 1, 0}, found)
+	}
 }
 
 // requireFileContent checks that the content of a dump file equals the JSON lines in want.

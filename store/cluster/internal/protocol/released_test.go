@@ -53,13 +53,34 @@ func version1() []Message {
 	return messages
 }
 
-// TestReleasedFrames checks that this version and the released ones can decode each other's frames.
-func TestReleasedFrames(t *testing.T) {
-	files, err := filepath.Glob("../../testdata/*/frame.bin")
+// version2 is like version1 for the messages and fields that protocol version 2 adds, such as the feature level.
+func version2() []Message {
+	messages := []Message{{Kind: KindApplied, Shard: 1, Epoch: 2, Raft: pb.Message{To: sender.FirstMember(), Index: 3}}}
+	for i := range 6 {
+		old := version1()
+		report := old[len(old)-1].Report
+		report.Effects = 3
+		report.Extension = Extension{
+			Extended: true, NonVoter: i == 0, AutoRecover: i == 1, Young: i == 2, Added: i == 3, WasReady: i == 4,
+			Unreliable: i == 5, Stall: "slow disk", Level: 2, Published: 24, Departing: []NodeID{8, 9},
+		}
+		report.Copies[0].CopyExtension = CopyExtension{Corruption: "diverged", Routed: i == 0, Sent: 25}
+		messages = append(messages, Message{Kind: KindExtendedReport, Report: report})
+	}
+	return messages
+}
+
+func TestReleasedFrames(t *testing.T) { checkFrames(t, "frame.bin", version1()) }
+
+func TestReleasedFramesOfVersion2(t *testing.T) { checkFrames(t, "frame2.bin", version2()) }
+
+// checkFrames checks that this version and the released ones can decode each other's frames.
+func checkFrames(t *testing.T, name string, want []Message) {
+	files, err := filepath.Glob("../../testdata/*/" + name)
 	require.NoError(t, err)
 	if *keep != "" {
 		files = []string{*keep}
-		require.NoError(t, os.WriteFile(*keep, encode(version1()...), 0o644))
+		require.NoError(t, os.WriteFile(*keep, encode(want...), 0o644))
 	}
 	require.NotEmpty(t, files)
 	for _, file := range files {
@@ -67,7 +88,7 @@ func TestReleasedFrames(t *testing.T) {
 		require.NoError(t, err)
 		messages, err := decode(frame)
 		require.NoError(t, err, file)
-		require.Equal(t, version1(), messages, file)
+		require.Equal(t, want, messages, file)
 		require.Equal(t, frame, encode(messages...), file)
 	}
 }
