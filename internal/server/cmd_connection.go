@@ -1,12 +1,12 @@
 package server
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/command/reply"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/wire"
 )
@@ -124,28 +124,18 @@ func (c *conn) reset(command.NoArgs) (string, error) {
 
 func timeDefs() []command.Command {
 	return append(moduleDefs(),
-		command.DefineSession(command.Info{Name: "time", Group: "server", Since: "2.6.0", Flags: command.Loading | command.Stale | command.Fast,
-			Summary: "Returns the Unix time in seconds and microseconds."}, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),
+		command.DefineSession(scripting.TimeInfo, (*command.NoArgs).Walk, (*conn).time, &reply.Bulks),
 	)
 }
 
-// time implements TIME. Within a transaction the clock is frozen, so all calls return the same value. The
-// transaction's clock has only millisecond precision. The first call therefore reads the current time in
-// microseconds, and clamps it to the transaction's millisecond.
-func (c *conn) time(command.NoArgs) ([][]byte, error) {
-	micros := c.srv.eng.Wall().UnixMicro()
-	if c.tx != nil {
-		if c.txMicros == 0 {
-			from := c.tx.Wall() * 1000
-			c.txMicros = min(max(micros, from), from+999)
-		}
-		micros = c.txMicros
-	}
-	return [][]byte{strconv.AppendInt(nil, micros/1e6, 10), strconv.AppendInt(nil, micros%1e6, 10)}, nil
-}
+// time implements TIME.
+func (c *conn) time(command.NoArgs) ([][]byte, error) { return c.txClock.Time(c.srv.eng, c.tx), nil }
 
 // unbind makes the client's commands stop running in the transaction that was passed to c.bind.
-func (c *conn) unbind() { c.tx, c.txMicros = nil, 0 }
+func (c *conn) unbind() {
+	c.tx = nil
+	c.txClock.Reset()
+}
 
 // bind makes the client's commands run in tx until unbind is called.
 func (c *conn) bind(tx *engine.Tx) {

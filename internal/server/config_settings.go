@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/internal/wire/transport"
 )
@@ -63,7 +64,7 @@ func (o *Options) settings() *settings {
 			announced: true, priority: 100, shutdownTimeout: 10 * time.Second, disklessLoad: "swapdb",
 		},
 		version:     o.version(),
-		busyAfter:   5000,
+		busyAfter:   scripting.DefaultBusyThreshold,
 		trackedKeys: 1000000,
 		password:    o.Password,
 		maxClients:  min(cmp.Or(int64(o.MaxClients), 10000), maxClientsByFiles()),

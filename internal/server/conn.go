@@ -52,7 +52,7 @@ type conn struct {
 	multi         *multi    // between MULTI and EXEC
 	watches       watches
 	tx            *engine.Tx // while EXEC or a script runs
-	txMicros      int64      // result of TIME in tx; 0 until the first call
+	txClock       scripting.Clock
 	mute          replyMode
 	mark          int                // offset in out of the running command's reply
 	commitPoint   engine.CommitPoint // must be awaited before the replies in out are sent

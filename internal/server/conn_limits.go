@@ -6,6 +6,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/arg"
+	"github.com/residedb/reside/internal/command/scripting"
 	"github.com/residedb/reside/internal/engine"
 )
 
@@ -69,20 +70,10 @@ func (c *conn) dropReply() {
 	c.writeError(c.errReplySize())
 }
 
-// checkGrowth returns an OOM error if tx, the transaction of a script or EXEC, uses too much memory: either its
-// undo log is too large, or it has pushed memory use above maxmemory by more than script-memory-limit. After an
-// error the caller must roll tx back.
+// checkGrowth returns an OOM error if tx, the transaction of a script or EXEC, uses too much memory. The caller must
+// then roll tx back.
 func (c *conn) checkGrowth(tx *engine.Tx) error {
-	e := c.eng
-	limit := e.ScriptMemory()
-	// Undo may keep everything that the transaction deletes, and the log everything that it adds.
-	if undo := int64(tx.UndoBytes()); undo > limit && (undo-limit)/2 > e.PeakMemory() {
-		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: its undo log exceeds script-memory-limit"}
-	}
-	if maxMemory := e.Config().MaxMemory; maxMemory > 0 && tx.Changes() > 0 && e.Memory() > c.memoryAtBegin && e.Memory()-limit > maxMemory {
-		return arg.Error{Code: "OOM", Kind: engine.ErrNoMemory, Text: "transaction rolled back: memory use exceeds maxmemory by more than script-memory-limit"}
-	}
-	return nil
+	return scripting.CheckGrowth(c.eng, tx, c.memoryAtBegin)
 }
 
 // Estimates of the memory that the server needs in addition to the bytes of a name or an argument.

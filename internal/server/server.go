@@ -114,11 +114,17 @@ type engineState struct {
 	pushQueues
 	localScripts localScripts
 
-	scriptMemory atomic.Int64 // last measured memory of all running scripts, in bytes
+	scriptMemory *atomic.Int64 // see scripting.EngineState
 }
 
 func engineStateOf(e *engine.Engine) *engineState {
-	return e.Shared(func() any { return &engineState{pushQueues: pushQueues{&pushQueue{eng: e}, &pushQueue{eng: e}}} }).(*engineState)
+	shared := scripting.StateOf(e)
+	return shared.Servers(func() any {
+		return &engineState{
+			pushQueues:   pushQueues{&pushQueue{eng: e}, &pushQueue{eng: e}},
+			scriptMemory: &shared.Memory,
+		}
+	}).(*engineState)
 }
 
 // New returns a server for e. k manages the engine's persistence, and is nil for an in-memory store.
@@ -150,7 +156,7 @@ func New(e *engine.Engine, k *durable.Manager, o Options) *Server {
 	s.selectID, s.pingID = commandTable().Find("select").ID, s.table.Find("ping").ID
 	s.updateMonitoring()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.scripts.Init(s.ctx, e, s.table, &engineStateOf(e).scriptMemory)
+	s.scripts.Init(s.ctx, e, s.table, engineStateOf(e).scriptMemory)
 	s.scripts.SetRedisVersion(s.settings.Load().version)
 	s.following, s.unfollow = context.WithCancel(s.ctx)
 	return s

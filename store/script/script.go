@@ -34,8 +34,8 @@
 //
 // The result is decoded into a T. A bool is true for a nonzero number and for a status reply such as OK. An array
 // decodes into a slice. An array of names and values, as returned by HGETALL, also decodes into a map or a struct,
-// whose fields are named as for a [types.Stream]. A missing result, nil or false yields the zero value, which is nil
-// for a pointer. If T is any, the result is an int64, a string, a []any and so on.
+// whose fields are named as for a [github.com/residedb/reside/types.Stream]. A missing result, nil or false yields the
+// zero value, which is nil for a pointer. If T is any, the result is an int64, a string, a []any and so on.
 //
 // The values of a map or struct are decoded as a handle would decode them, so a pointer or an interface must be
 // MessagePack, and the text "5" would be read as 53. For text, use map[string]string or fields of concrete types.
@@ -53,30 +53,22 @@ package script
 
 import (
 	"context"
-	"errors"
-	"sync"
 
-	"github.com/residedb/reside/internal/bridge"
-	"github.com/residedb/reside/internal/bridge/codec"
-	"github.com/residedb/reside/internal/command"
-	"github.com/residedb/reside/internal/command/reply"
-	"github.com/residedb/reside/internal/engine"
-	"github.com/residedb/reside/internal/lua"
+	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/server"
-	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/store"
 )
 
 // A Script is a Lua script whose result is decoded into a T. Create it once and reuse it; it is safe for concurrent
 // use.
 type Script[T any] struct {
-	compiled func() (*lua.Script, error)
-	remote   *command.Lua
+	untyped *scriptrun.Script
 }
 
 // New returns a Script for source. The source is compiled on first use, and Run returns any compilation error.
 func New[T any](source string) *Script[T] {
-	return &Script[T]{sync.OnceValues(func() (*lua.Script, error) { return lua.Compile([]byte(source)) }), command.NewUserLua(source)}
+	return &Script[T]{scriptrun.New(source)}
 }
 
 // A Handle is any handle from package types that has a key.
@@ -103,61 +95,17 @@ func Keys(handles ...Handle) []string {
 //
 // Redis: EVAL, EVALSHA
 func (s *Script[T]) Run(ctx context.Context, db store.DB, keys []string, args ...any) (result T, err error) {
-	compiled, err := s.compiled()
-	if err != nil {
-		return result, newError(err.Error())
-	}
-	at := bridge.Target(db)
-	caller := server.ScriptCaller(at.Engine)
-	defer caller.Release()
-	for _, name := range keys {
-		if len(name) > engine.MaxString {
-			return result, store.ErrTooLong
-		}
-		caller.Keys = append(caller.Keys, engine.StringKey(name).In(at.DB))
-	}
-	for _, a := range args {
-		from := len(caller.Text)
-		if caller.Text, err = codec.Append(caller.Text, a); err != nil {
-			return result, err
-		}
-		text := caller.Text[from:len(caller.Text):len(caller.Text)]
-		if len(text) > engine.MaxString {
-			return result, store.ErrTooLong
-		}
-		caller.Args = append(caller.Args, text)
-	}
-	if at.Remote != nil && at.Tx == nil {
-		return s.runRemote(ctx, at, caller.Keys, caller.Args)
-	}
-	call := at.Engine.StartCall()
-	reply, err := caller.Run(ctx, at, compiled)
-	call.StopKeys(caller.Keys)
-	if err == nil {
-		err = decode(reply, &result)
-	}
-	if err != nil {
-		err = wrapError(err, caller)
-	}
+	err = run(ctx, db, s.untyped, keys, args, func(reply []byte) error { return scriptrun.Decode(reply, &result) })
 	return result, err
 }
 
-// runRemote runs the script on a remote server and decodes its result. A failed script is not rolled back there.
-func (s *Script[T]) runRemote(ctx context.Context, at *command.Target, keys []engine.Key, args [][]byte) (result T, err error) {
-	v, err := command.Eval(ctx, at, s.remote, keys, args)
-	if v.Kind == reply.Error {
-		e := newError(string(v.Text))
-		e.cause = err
-		return result, e
+// run runs s with all the commands of a server, and passes its reply to decode.
+func run(
+	ctx context.Context, db store.DB, s *scriptrun.Script, keys []string, args []any, decode func([]byte) error,
+) error {
+	err := scriptrun.RunWith(ctx, server.ScriptCaller, db, s, keys, args, decode)
+	if e, ok := err.(*scripterr.Error); ok { //nolint:errorlint // an error that wraps e must not be replaced
+		return publicError(e)
 	}
-	if err != nil && !command.Unconfirmed(err) {
-		return result, err
-	}
-	w := wire.Writer{Proto: 2}
-	v.Put(&w)
-	decodeErr := decode(w.Buf, &result)
-	if err == nil {
-		return result, decodeErr
-	}
-	return result, errors.Join(err, decodeErr)
+	return err
 }

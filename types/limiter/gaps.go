@@ -3,8 +3,8 @@ package limiter
 import (
 	"context"
 
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/cluster"
-	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
 )
 
@@ -46,7 +46,7 @@ end
 `
 
 // refundScript frees the range in ARGV[1].
-var refundScript = script.New[string](gapsPrelude + `
+var refundScript = scriptrun.New(gapsPrelude + `
 local from, fromFrac, to, toFrac = struct.unpack('<dddd', ARGV[1])
 if to < now or before(full, fullFrac, to, toFrac) then
 	return ''
@@ -76,7 +76,7 @@ return ''`)
 // claimScript takes a range from the first gap that has room for it. ARGV[1] holds its cost, the denominator of
 // fractions, and the time before which it must start. The script returns the state that takeScript would return for
 // that range, or the empty string. It examines only the first gaps, so that it takes constant time.
-var claimScript = script.New[string](gapsPrelude + `
+var claimScript = scriptrun.New(gapsPrelude + `
 local cost, costFrac, denom, latest = struct.unpack('<dddd', ARGV[1])
 for _, gap in ipairs(redis.call('ZRANGE', KEYS[2], 0, 15)) do
 	local from, fromFrac, to, toFrac = struct.unpack('>dddd', gap)
@@ -111,7 +111,7 @@ func (l *Limiter) refund(ctx context.Context, key string, r reservation) error {
 		return nil
 	}
 	args := pack(nil, r.before.full(), r.before.debt.frac, r.after.full(), r.after.debt.frac)
-	_, err := refundScript.Run(ctx, l.store, l.gapKeys(key), args)
+	_, err := scriptrun.Run[string](ctx, l.store, refundScript, l.gapKeys(key), args)
 	return err
 }
 
@@ -123,7 +123,7 @@ func (w waiter) claim(ctx context.Context, r reservation) (reservation, error) {
 		latest = r.before.at + slack.micros + w.maxDelay.Microseconds()
 	}
 	args := pack(nil, cost.micros, cost.frac, int64(w.interval.denom), latest)
-	reply, err := claimScript.Run(ctx, w.store, w.gapKeys(w.key), args)
+	reply, err := scriptrun.Run[string](ctx, w.store, claimScript, w.gapKeys(w.key), args)
 	if err != nil || reply == "" {
 		return reservation{}, err
 	}

@@ -7,8 +7,8 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 // The state of a key is its debt, the time until its bucket is full. Taking n tokens adds n intervals to the debt, and
@@ -26,7 +26,7 @@ const magic = 0xB7C1
 // takeScript adds a cost to the debt of KEYS[1], unless the debt exceeds a maximum. ARGV[1] holds the cost, the maximum
 // and the denominator of fractions. The script returns the resulting state, which begins with 0 instead of magic if the
 // cost was not added. request.decide must give the same results.
-var takeScript = script.New[string](`
+var takeScript = scriptrun.New(`
 local cost, costFrac, max, maxFrac, denom = struct.unpack('<ddddd', ARGV[1])
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/internal/engine/runner"
 	"github.com/residedb/reside/types"
@@ -35,7 +36,7 @@ func (l *Limiter) take(ctx context.Context, key string, q request) (after state,
 // runScript is like take, but always uses takeScript.
 func (l *Limiter) runScript(ctx context.Context, key string, q request) (after state, granted bool, err error) {
 	args := pack(make([]byte, 0, 40), q.cost.micros, q.cost.frac, q.maxDebt.micros, q.maxDebt.frac, q.denom)
-	reply, err := takeScript.Run(ctx, l.store, []string{key}, args)
+	reply, err := scriptrun.Run[string](ctx, l.store, takeScript, []string{key}, args)
 	if err != nil || len(reply) != stateSize {
 		return state{}, false, cmp.Or(err, types.ErrDecode)
 	}

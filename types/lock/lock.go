@@ -12,6 +12,7 @@ import (
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/evictable"
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
@@ -176,7 +177,7 @@ func (l *Lock) validity() time.Duration { return l.ttl - l.ttl/100 - 2*time.Mill
 
 // renew resets the key's TTL. It returns ErrLost if the key does not have the given value.
 func (l *Lock) renew(ctx context.Context, value string) error {
-	held, err := renewScript.Run(ctx, l.store, []string{l.key}, value, l.ttl.Milliseconds())
+	held, err := scriptrun.Run[int64](ctx, l.store, renewScript, []string{l.key}, value, l.ttl.Milliseconds())
 	if err == nil && held == 0 {
 		return ErrLost
 	}
@@ -198,12 +199,12 @@ func (l *Lock) release(callerCtx context.Context, value string) error {
 	if l.prefix != "" {
 		args = append(args, l.channel())
 	}
-	held, err := releaseScript.Run(ctx, l.store, keys, args...)
+	held, err := scriptrun.Run[int64](ctx, l.store, releaseScript, keys, args...)
 	switch {
 	case err == nil && held == 0:
 		return ErrLost
 	case errors.Is(err, command.ErrUnknown):
-		if _, err := releaseScript.Run(ctx, l.store, keys, args...); err == nil {
+		if _, err := scriptrun.Run[int64](ctx, l.store, releaseScript, keys, args...); err == nil {
 			return nil // even if the key is gone, because the first request may have deleted it
 		}
 	}

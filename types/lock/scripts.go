@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/residedb/reside/store/script"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 )
 
 // An acquireScript takes a lock and returns its fencing token. If it cannot, it returns 0, or the negated number of
@@ -12,7 +12,7 @@ import (
 //
 // KEYS begin with the lock and the counter, and ARGV with the random value and the TTL in milliseconds. In a local
 // store KEYS end with the floor. If the lock has a prefix, ARGV ends with the names of these counters without it.
-type acquireScript struct{ remote, local *script.Script[int64] }
+type acquireScript struct{ remote, local *scriptrun.Script }
 
 // newAcquireScript returns the script that runs body and then issues a token. body must return unless it has acquired
 // the lock. args is the length of ARGV for a lock without a prefix.
@@ -22,8 +22,8 @@ local time = redis.call('TIME')
 local token = time[1] * 1000000 + time[2]`
 	inherit := fmt.Sprintf(inheritToken, args+1)
 	return acquireScript{
-		script.New[int64](body + swapCounter + inherit + finishToken),
-		script.New[int64](body + swapCounterAndFloor + inherit + finishLocalToken),
+		scriptrun.New(body + swapCounter + inherit + finishToken),
+		scriptrun.New(body + swapCounterAndFloor + inherit + finishLocalToken),
 	}
 }
 
@@ -35,12 +35,12 @@ func (l *Lock) run(ctx context.Context, s acquireScript, value string, keys []st
 		args = append(args, l.counter[len(l.prefix):])
 	}
 	if l.remote {
-		return s.remote.Run(ctx, l.store, keys, args...)
+		return scriptrun.Run[int64](ctx, l.store, s.remote, keys, args...)
 	}
 	if l.prefix != "" {
 		args = append(args, l.floor[len(l.prefix):])
 	}
-	return s.local.Run(ctx, l.store, append(keys, l.floor), args...)
+	return scriptrun.Run[int64](ctx, l.store, s.local, append(keys, l.floor), args...)
 }
 
 const (
@@ -112,7 +112,7 @@ func (l *Lock) takeByScript(ctx context.Context, value string, yield bool) (int6
 
 // renewScript resets the TTL of the lock KEYS[1] to ARGV[2] milliseconds. It returns 0 if the lock does not have the
 // value ARGV[1]. It uses pcall because a key of another type is a lost lock too.
-var renewScript = script.New[int64](`
+var renewScript = scriptrun.New(`
 if redis.pcall('GET', KEYS[1]) ~= ARGV[1] then
 	return 0
 end
@@ -121,7 +121,7 @@ return redis.call('PEXPIRE', KEYS[1], ARGV[2])`)
 // releaseScript deletes the lock KEYS[1]. It returns 0 if the lock does not have the value ARGV[1]. It publishes only
 // if the waiting flag KEYS[2] exists, because a cluster sends each message to all nodes. An ACL may deny the channel,
 // so an error from PUBLISH is ignored. ARGV[2] is the channel, if it has a prefix.
-var releaseScript = script.New[int64](`
+var releaseScript = scriptrun.New(`
 if redis.pcall('GET', KEYS[1]) ~= ARGV[1] then
 	return 0
 end

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/residedb/reside/store/script"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 )
 
 // A lock's queue in the store is a sorted set with one entry for each process that waits. The score is the time at
@@ -84,7 +84,7 @@ end`)
 
 // withdrawScript removes the entry ARGV[1] from the queue KEYS[2]. If it was that entry's turn, it deletes the turn
 // KEYS[3], and announces on the channel ARGV[2] that the lock KEYS[1] is free.
-var withdrawScript = script.New[int64](`
+var withdrawScript = scriptrun.New(`
 local wasFirst = redis.call('ZRANGE', KEYS[2], 0, 0)[1] == ARGV[1]
 redis.call('ZREM', KEYS[2], ARGV[1])
 if wasFirst then
@@ -132,7 +132,7 @@ func (l *Lock) withdraw(ctx context.Context, entry string) {
 	wait, done := context.WithTimeout(ctx, withdrawWait)
 	go l.eng.Contained("lock withdrawal", func() {
 		defer done()
-		_, err := withdrawScript.Run(ctx, l.store, []string{l.key, l.queue, l.turn()}, entry, l.channel())
+		_, err := scriptrun.Run[int64](ctx, l.store, withdrawScript, []string{l.key, l.queue, l.turn()}, entry, l.channel())
 		l.log("lock: cannot leave the queue of waiters", err)
 	})()
 	<-wait.Done()

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
 )
 
@@ -40,19 +40,23 @@ type JobOptions struct {
 // ID. If the second request fails too, the job may or may not have been added: Add returns its ID with an error that
 // matches remote.ErrUnknown. With any other error the ID is empty.
 func (q *Queue[T]) Add(ctx context.Context, v T) (id string, err error) {
-	return q.addJob(ctx, q.store, v, JobOptions{})
+	return q.add(ctx, q.untyped.store, v, JobOptions{})
 }
 
 // AddAfter is like Add, but the job is not due until delay has elapsed. A negative delay is treated as zero.
 // O(log n).
 func (q *Queue[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	return q.addJob(ctx, q.store, v, JobOptions{Delay: delay})
+	return q.add(ctx, q.untyped.store, v, JobOptions{Delay: delay})
 }
 
 // AddWith is like Add, with options. If another job has o.UniqueID, AddWith returns that job's ID and an error that
 // matches [ErrDuplicate]. If o is invalid, the error matches [store.ErrOptions].
 func (q *Queue[T]) AddWith(ctx context.Context, v T, o JobOptions) (id string, err error) {
-	return q.addJob(ctx, q.store, v, o)
+	return q.add(ctx, q.untyped.store, v, o)
+}
+
+func (q *Queue[T]) add(ctx context.Context, db store.DB, v T, o JobOptions) (id string, err error) {
+	return q.untyped.add(ctx, db, o, func() ([]byte, error) { return q.codec.Append(nil, v) })
 }
 
 // A Tx adds jobs to a queue inside a transaction.
@@ -66,21 +70,21 @@ type Tx[T any] struct {
 // In the process, add them last in a slow transaction, because from then on the queue's other users wait for it. On a
 // remote store, adding a job causes no conflict, unless another client adds a job with the same unique ID. On a
 // cluster, the transaction's other keys need the queue's hash tag.
-func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(bridge.Target(q.store).DB)} }
+func (q *Queue[T]) In(tx *store.Tx) Tx[T] { return Tx[T]{q, tx.Select(q.untyped.db)} }
 
 // Add is like [Queue.Add].
 func (t Tx[T]) Add(ctx context.Context, v T) (id string, err error) {
-	return t.q.addJob(ctx, t.tx, v, JobOptions{})
+	return t.q.add(ctx, t.tx, v, JobOptions{})
 }
 
 // AddAfter is like [Queue.AddAfter].
 func (t Tx[T]) AddAfter(ctx context.Context, v T, delay time.Duration) (id string, err error) {
-	return t.q.addJob(ctx, t.tx, v, JobOptions{Delay: delay})
+	return t.q.add(ctx, t.tx, v, JobOptions{Delay: delay})
 }
 
 // AddWith is like [Queue.AddWith].
 func (t Tx[T]) AddWith(ctx context.Context, v T, o JobOptions) (id string, err error) {
-	return t.q.addJob(ctx, t.tx, v, o)
+	return t.q.add(ctx, t.tx, v, o)
 }
 
 // A newJob is a job that is about to be added.
@@ -97,8 +101,11 @@ func (j *newJob) record(now int64) []byte {
 	return append(append(record, ' '), j.payload...)
 }
 
+// An encodeFunc returns the encoding of one job's value.
+type encodeFunc func() ([]byte, error)
+
 // prepare checks and encodes a job.
-func (q *Queue[T]) prepare(v T, o JobOptions) (j newJob, err error) {
+func (q *queue) prepare(o JobOptions, encode encodeFunc) (j newJob, err error) {
 	j = newJob{id: newID(q.eng.Clock().Now()), uniqueID: o.UniqueID, delay: millis(o.Delay)}
 	j.metadata = metadata{uniqueID: o.UniqueID, timeout: o.Timeout, headers: encodeHeaders(o.Headers)}.encode()
 	switch {
@@ -108,7 +115,7 @@ func (q *Queue[T]) prepare(v T, o JobOptions) (j newJob, err error) {
 		return j, fmt.Errorf("%w: UniqueID and Headers have %d bytes, but the limit is %d",
 			store.ErrOptions, len(j.metadata), maxMetadata)
 	}
-	if j.payload, err = q.codec.Append(nil, v); err != nil {
+	if j.payload, err = encode(); err != nil {
 		return j, ensureIs(err, types.ErrEncode)
 	}
 	return j, q.checkSize(len(j.payload))
@@ -116,7 +123,7 @@ func (q *Queue[T]) prepare(v T, o JobOptions) (j newJob, err error) {
 
 // checkSize rejects a value that is too large for the scripts of an in-process store, because no worker could claim
 // the job or those after it.
-func (q *Queue[T]) checkSize(size int) error {
+func (q *queue) checkSize(size int) error {
 	if limit := q.eng.ScriptMemory() / 3; int64(size) > limit && bridge.Target(q.store).Remote == nil {
 		return fmt.Errorf("%w: the job has %d bytes, but store.Options.MaxScriptMemory allows only %d",
 			store.ErrNoMemory, size, limit)
@@ -124,9 +131,9 @@ func (q *Queue[T]) checkSize(size int) error {
 	return nil
 }
 
-// addJob adds a job through db, which is the queue's store or a transaction on it.
-func (q *Queue[T]) addJob(ctx context.Context, db store.DB, v T, o JobOptions) (id string, err error) {
-	j, err := q.prepareTraced(ctx, v, o)
+// add adds a job through db, which is the queue's store or a transaction on it.
+func (q *queue) add(ctx context.Context, db store.DB, o JobOptions, encode encodeFunc) (id string, err error) {
+	j, err := q.prepareTraced(ctx, o, encode)
 	if err != nil {
 		return "", q.wrap("add", err)
 	}
@@ -137,11 +144,13 @@ func (q *Queue[T]) addJob(ctx context.Context, db store.DB, v T, o JobOptions) (
 	case at.Remote == nil && j.metadata == "":
 		err = q.addDirectly(ctx, db, &j)
 	case j.metadata == "" && j.delay == 0:
-		_, err = runRepeatable(ctx, db, addReadyScript, q.keys[:readyKey+1], j.id, j.payload)
+		_, err = runRepeatable[int64](ctx, db, addReadyScript, q.keys[:readyKey+1], j.id, j.payload)
 	default:
-		id, err = runRepeatable(ctx, db, addScript, q.keys[:uniqueKey+1], j.id, j.payload, j.delay, j.metadata, j.uniqueID)
+		keys := q.keys[:uniqueKey+1]
+		id, err = runRepeatable[string](ctx, db, addScript, keys, j.id, j.payload, j.delay, j.metadata, j.uniqueID)
 	}
-	switch id, _, _ = strings.Cut(id, " "); {
+	id, _, _ = strings.Cut(id, " ")
+	switch {
 	case id != "" && id != j.id:
 		return id, q.annotate("add", ErrDuplicate)
 	case err == nil || errors.Is(err, command.ErrUnknown):
@@ -172,11 +181,11 @@ end
 `
 
 // addScript takes the arguments of luaAdd's function.
-var addScript = script.New[string](luaStart + luaAdd + `return add(unpack(ARGV))`)
+var addScript = scriptrun.New(luaStart + luaAdd + `return add(unpack(ARGV))`)
 
 // addReadyScript is the fast path of addScript. It takes an ID and an encoded value, and needs only the first key. It
 // computes the time as a string, because Redis is slow to format numbers.
-var addReadyScript = script.New[int64](`
+var addReadyScript = scriptrun.New(`
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
 if redis.call('RPUSH', KEYS[1], ARGV[1] .. ' 0 ' .. now .. ' ' .. ARGV[2]) == 1 then

@@ -14,7 +14,7 @@ import (
 // This file makes the same changes as addScript, without a script.
 
 // addDirectly adds a job without metadata to an in-process store. It is several times faster than the script.
-func (q *Queue[T]) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
+func (q *queue) addDirectly(ctx context.Context, db store.DB, j *newJob) error {
 	now := bridge.Target(db).Engine.WallMillis()
 	record := j.record(now)
 	if j.delay == 0 {
@@ -37,7 +37,7 @@ func (q *Queue[T]) addDirectly(ctx context.Context, db store.DB, j *newJob) erro
 
 // addInRemoteTx queues the writes of a job in a remote transaction, where a script or a handle would watch the
 // queue's keys. If the unique ID is taken, it returns the entry of the unique key instead.
-func (q *Queue[T]) addInRemoteTx(ctx context.Context, at *command.Target, j newJob) (existing string, err error) {
+func (q *queue) addInRemoteTx(ctx context.Context, at *command.Target, j newJob) (existing string, err error) {
 	if err := at.Tx.Check(runner.Writes); err != nil {
 		return "", err
 	}

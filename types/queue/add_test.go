@@ -91,7 +91,7 @@ func TestInvalidJobChangesNothing(t *testing.T) {
 			require.ErrorIs(t, err, store.ErrOptions)
 		}
 		requireNoKeys(t, s)
-		require.NoError(t, types.NewString[int](s, q.keys[metaKey]).Set(t.Context(), 1))
+		require.NoError(t, types.NewString[int](s, q.untyped.keys[metaKey]).Set(t.Context(), 1))
 		_, err := q.AddWith(t.Context(), 1, JobOptions{Timeout: math.MaxInt64})
 		require.ErrorIs(t, err, store.ErrWrongType)
 		requireStats(t, q, Stats{})
@@ -122,7 +122,7 @@ func TestOrphanedMetadataIsDeleted(t *testing.T) {
 		start(t, q, 1, func(_ context.Context, job Job[int]) error {
 			return []error{1: errFailed, 2: Permanent(errFailed)}[job.Value]
 		})
-		_, err := s.Delete(t.Context(), q.keys[scheduledKey], q.keys[deadKey])
+		_, err := s.Delete(t.Context(), q.untyped.keys[scheduledKey], q.untyped.keys[deadKey])
 		require.NoError(t, err)
 		pass(pollInterval)
 		requireNoKeys(t, s)
@@ -167,6 +167,6 @@ func FuzzParseRecord(f *testing.F) {
 		require.Equal(t, s.metadata, parseMetadata(s.encode()))
 		require.GreaterOrEqual(t, s.timeout, time.Duration(0))
 		s, _, _ = parseDeadLetter(record, meta)
-		newJobOf[int](s).Headers()
+		decodeHeaders(s.headers)
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/residedb/reside/store/script"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 )
 
 // ErrDead is passed to [Options.OnError] when a job becomes a dead letter. The error names the job's ID, and also
@@ -25,7 +25,7 @@ type DeadLetter[T any] struct {
 
 // listDeadScript takes the start of a lexicographical range and a count. It returns the first dead letters in the
 // range, each followed by its metadata.
-var listDeadScript = script.New[[]string](luaStart + `
+var listDeadScript = scriptrun.New(luaStart + `
 local page, from, size = {}, ARGV[1], 0
 while #page < 2 * ARGV[2] and size < maxBytes do
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
@@ -43,24 +43,30 @@ return page`)
 // matches types.ErrDecode, and continues. Any other error ends the iteration.
 func (q *Queue[T]) Dead(ctx context.Context) iter.Seq2[DeadLetter[T], error] {
 	return func(yield func(DeadLetter[T], error) bool) {
-		for from := "-"; ; {
-			page, err := runRepeatable(ctx, q.store, listDeadScript, q.keys, from, 100)
-			if err != nil {
-				yield(DeadLetter[T]{}, q.wrap("list dead letters", err))
-				return
+		err := q.untyped.eachDead(ctx, func(s stored, failed time.Time, lastError string) bool {
+			job, err := q.decode(&s)
+			return yield(DeadLetter[T]{job, failed, lastError}, q.untyped.wrap("read dead letter "+s.id, err))
+		})
+		if err != nil {
+			yield(DeadLetter[T]{}, err)
+		}
+	}
+}
+
+// eachDead calls visit for each dead letter, until visit returns false.
+func (q *queue) eachDead(ctx context.Context, visit func(s stored, failed time.Time, lastError string) bool) error {
+	from := "-"
+	for {
+		page, err := runRepeatable[[]string](ctx, q.store, listDeadScript, q.keys, from, 100)
+		if err != nil || len(page) == 0 {
+			return q.wrap("list dead letters", err)
+		}
+		for i := 0; i < len(page); i += 2 {
+			s, failed, lastError := parseDeadLetter(page[i], page[i+1])
+			if !visit(s, failed, lastError) {
+				return nil
 			}
-			if len(page) == 0 {
-				return
-			}
-			for i := 0; i < len(page); i += 2 {
-				s, failed, text := parseDeadLetter(page[i], page[i+1])
-				d := DeadLetter[T]{newJobOf[T](s), failed, text}
-				err := q.decode(&d.Job, s)
-				if !yield(d, q.wrap("read dead letter "+d.ID, err)) {
-					return
-				}
-				from = "[" + d.ID + "!" // the character after the space that ends the ID
-			}
+			from = "[" + s.id + "!" // the character after the space that ends the ID
 		}
 	}
 }
@@ -81,7 +87,7 @@ func parseDeadLetter(member, metadata string) (s stored, failed time.Time, lastE
 
 // removeDeadScript takes an ID, and optionally a record, metadata and a unique ID with which it requeues the job. It
 // returns 1 if the dead letter existed, 0 if it did not, and -1 if another job has the unique ID.
-var removeDeadScript = script.New[int](luaStart + luaSchedule + `
+var removeDeadScript = scriptrun.New(luaStart + luaSchedule + `
 local id, record, metadata, uniqueID = unpack(ARGV)
 if record and uniqueID ~= '' and call('HEXISTS', unique, uniqueID) == 1 then return -1 end
 if string.find(id, ' ', 1, true) or call('ZREMRANGEBYLEX', dead, '[' .. id .. ' ', '(' .. id .. '!') == 0 then
@@ -99,7 +105,11 @@ return 1`)
 // letter existed. If another job has its unique ID, the dead letter stays, and the error matches [ErrDuplicate].
 // O(log n).
 func (q *Queue[T]) Requeue(ctx context.Context, id string) (found bool, err error) {
-	page, err := runRepeatable(ctx, q.store, listDeadScript, q.keys, "["+id+" ", 1)
+	return q.untyped.requeue(ctx, id)
+}
+
+func (q *queue) requeue(ctx context.Context, id string) (found bool, err error) {
+	page, err := runRepeatable[[]string](ctx, q.store, listDeadScript, q.keys, "["+id+" ", 1)
 	if err != nil || len(page) == 0 {
 		return false, q.wrap("requeue", err)
 	}
@@ -111,7 +121,7 @@ func (q *Queue[T]) Requeue(ctx context.Context, id string) (found bool, err erro
 		return true, q.wrap("requeue", errCorrupt)
 	}
 	record := id + " 0 " + strconv.FormatInt(s.added, 10) + " " + s.payload
-	n, err := removeDeadScript.Run(ctx, q.store, q.keys, id, record, page[1], s.uniqueID)
+	n, err := scriptrun.Run[int](ctx, q.store, removeDeadScript, q.keys, id, record, page[1], s.uniqueID)
 	if n < 0 {
 		err = ErrDuplicate
 	}
@@ -120,6 +130,10 @@ func (q *Queue[T]) Requeue(ctx context.Context, id string) (found bool, err erro
 
 // DeleteDead deletes the dead letter with the given ID, and reports whether it existed. O(log n).
 func (q *Queue[T]) DeleteDead(ctx context.Context, id string) (found bool, err error) {
-	n, err := removeDeadScript.Run(ctx, q.store, q.keys, id)
+	return q.untyped.deleteDead(ctx, id)
+}
+
+func (q *queue) deleteDead(ctx context.Context, id string) (found bool, err error) {
+	n, err := scriptrun.Run[int](ctx, q.store, removeDeadScript, q.keys, id)
 	return n > 0, q.wrap("delete dead letter", err)
 }

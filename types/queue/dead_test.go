@@ -85,7 +85,7 @@ func TestUndecodableJobs(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{MaxAttempts: 2})
 		id := add(t, New[string](s, "q", Options{}), "text")
-		_, err := types.NewList[string](s, q.keys[readyKey]).PushBack(t.Context(), "corrupt")
+		_, err := types.NewList[string](s, q.untyped.keys[readyKey]).PushBack(t.Context(), "corrupt")
 		require.NoError(t, err)
 		add(t, q, 2)
 		var got recorder[int]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/residedb/reside/internal/base/asynclog"
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
@@ -37,7 +38,7 @@ type response struct {
 }
 
 // send runs exchangeScript, or its fast path.
-func (q *Queue[T]) send(ctx context.Context, r request) (response, error) {
+func (q *queue) send(ctx context.Context, r request) (response, error) {
 	const fixed = 7
 	args := make([]any, fixed, fixed+len(r.results))
 	for _, res := range r.results {
@@ -61,7 +62,7 @@ func (q *Queue[T]) send(ctx context.Context, r request) (response, error) {
 	if acks == len(r.results) && r.lostPrefix == "" && !r.scan {
 		code, keys = ackAndClaimScript, keys[:pausedKey+1]
 	}
-	reply, err := code.Run(ctx, q.store, keys, args...)
+	reply, err := scriptrun.Run[[]string](ctx, q.store, code, keys, args...)
 	if err != nil {
 		return response{}, err
 	}
@@ -97,7 +98,7 @@ func parseResponse(reply []string) response {
 }
 
 // nextBatch returns the results for the next call, and whether they are so large that the call must claim no jobs.
-func (p *pool[T]) nextBatch(now time.Time) (batch []result, large bool) {
+func (p *pool) nextBatch(now time.Time) (batch []result, large bool) {
 	n, size := 0, 0
 	for ; n < min(len(p.results), maxBatch) && size < maxBytes; n++ {
 		r := &p.results[n]
@@ -114,7 +115,7 @@ func (p *pool[T]) nextBatch(now time.Time) (batch []result, large bool) {
 // exchange stores the results, renews the leases if a heartbeat is due, and claims jobs for the free workers, all
 // in one call. Times are counted from now, which precedes the call, so that a handler is canceled by the time its
 // lease expires in the store.
-func (p *pool[T]) exchange(now time.Time) {
+func (p *pool) exchange(now time.Time) {
 	batch, large := p.nextBatch(now)
 	r := request{wanted: p.free(), scan: !now.Before(p.scanAt), results: batch}
 	switch {
@@ -167,7 +168,7 @@ func (p *pool[T]) exchange(now time.Time) {
 }
 
 // confirmed processes the results that the store has received.
-func (p *pool[T]) confirmed(results []result, reply response) {
+func (p *pool) confirmed(results []result, reply response) {
 	for _, r := range results {
 		switch {
 		case r.action == actionRetry:
@@ -184,7 +185,7 @@ func (p *pool[T]) confirmed(results []result, reply response) {
 }
 
 // backOff reports the error of a call and delays the next call.
-func (p *pool[T]) backOff(err error) {
+func (p *pool) backOff(err error) {
 	p.lastErr = err
 	p.failures++
 	limit := min(p.q.opts.Lease/6, 2*time.Second) // a heartbeat gets several tries
@@ -195,7 +196,7 @@ func (p *pool[T]) backOff(err error) {
 }
 
 // renewed processes the reply to a heartbeat that was sent at the given time.
-func (p *pool[T]) renewed(sent time.Time, lost []string) {
+func (p *pool) renewed(sent time.Time, lost []string) {
 	p.renewAt = sent.Add(p.q.opts.Lease / 3)
 	for _, name := range lost {
 		if l := p.running[name]; l != nil && l.stopTimer() {
@@ -210,7 +211,7 @@ func (p *pool[T]) renewed(sent time.Time, lost []string) {
 }
 
 // startAll starts the handlers for the jobs that were claimed by a call sent at the given time.
-func (p *pool[T]) startAll(sent time.Time, claimed []*lease) {
+func (p *pool) startAll(sent time.Time, claimed []*lease) {
 	if len(claimed) > 0 && p.stopCtx.Err() == nil && p.clock.Now().Sub(sent) > p.q.opts.Lease/2 {
 		p.unconfirmed = true                   // the leases may be about to expire, so the next call renews them first
 		if p.clock == (engine.SystemClock{}) { // otherwise a test has probably advanced the clock
@@ -230,21 +231,20 @@ func (p *pool[T]) startAll(sent time.Time, claimed []*lease) {
 		case l.crashed:
 			p.suspect = l
 		}
-		var ctx context.Context
-		ctx, l.cancel = context.WithCancelCause(p.workCtx)
+		l.ctx, l.cancel = context.WithCancelCause(p.workCtx)
 		p.running[l.name] = l
 		p.startTimer(l, sent)
-		p.dispatch(func() { p.work(ctx, l) })
+		p.dispatch(func() { p.work(l) })
 	}
 }
 
 // startTimer arranges for the handler to be canceled when a lease that was requested at the given time expires.
-func (p *pool[T]) startTimer(l *lease, requested time.Time) {
+func (p *pool) startTimer(l *lease, requested time.Time) {
 	l.timer = p.clock.AfterFunc(p.q.opts.Lease-p.clock.Now().Sub(requested), func() { p.lose(l) })
 }
 
 // lose cancels the handler of a lost lease. It may be called from any goroutine.
-func (p *pool[T]) lose(l *lease) {
+func (p *pool) lose(l *lease) {
 	l.lost.Store(true)
 	l.cancel(ErrLeaseLost)
 	p.q.reportStore("renew a lease", leaseLostError{l.id})

@@ -1,6 +1,6 @@
 package queue
 
-import "github.com/residedb/reside/store/script"
+import "github.com/residedb/reside/internal/bridge/scriptrun"
 
 // The actions that exchangeScript can apply to a lease.
 const (
@@ -15,7 +15,7 @@ const (
 // type request describes its arguments, and the type response its result.
 //
 // The script is safe to repeat. A lease's name is never reused, so an action on a lease that has ended has no effect.
-var exchangeScript = script.New[[]string](luaStart + luaRequest + luaSchedule + luaFirst + luaForget + luaTidy +
+var exchangeScript = scriptrun.New(luaStart + luaRequest + luaSchedule + luaFirst + luaForget + luaTidy +
 	luaShorten + `
 local lastRenewal, lostPrefix, scan = lastAck + ARGV[5], ARGV[6], ARGV[7] == '1'
 
@@ -102,7 +102,7 @@ return reply`)
 
 // ackAndClaimScript is the fast path of exchangeScript, for a request that only claims jobs and acknowledges jobs
 // without metadata. It claims first, so that the keys of running jobs are not deleted and created again.
-var ackAndClaimScript = script.New[[]string](luaStart + luaRequest + `local first = #reply` + luaCheckPaused +
+var ackAndClaimScript = scriptrun.New(luaStart + luaRequest + `local first = #reply` + luaCheckPaused +
 	luaClaim + luaAck + `return reply`)
 
 const luaRequest = `

@@ -79,27 +79,21 @@ func parseRecord(record, meta string) stored {
 	return stored{parseMetadata(meta), meta != "", false, id, int(n), int64(ms), rest}
 }
 
-// newJobOf returns the job s without its value. Its Attempt is the number of failed attempts.
-func newJobOf[T any](s stored) Job[T] {
-	if s.corrupt {
-		return Job[T]{ID: s.id}
-	}
-	return Job[T]{ID: s.id, Attempt: s.failures, Added: time.UnixMilli(s.added), UniqueID: s.uniqueID, headers: s.headers}
-}
-
 var errCorrupt = fmt.Errorf("%w: the job's record is corrupt", types.ErrDecode)
 
-// decode sets the job's value from s. Its errors match types.ErrDecode.
-func (q *Queue[T]) decode(job *Job[T], s stored) error {
+// decode converts s to a Job, whose Attempt is the number of failed attempts. If the value cannot be decoded, decode
+// returns the job without it, and an error that matches types.ErrDecode.
+func (q *Queue[T]) decode(s *stored) (Job[T], error) {
 	if s.corrupt {
-		return errCorrupt
+		return Job[T]{ID: s.id}, errCorrupt
 	}
+	job := Job[T]{ID: s.id, Attempt: s.failures, Added: time.UnixMilli(s.added), UniqueID: s.uniqueID, headers: s.headers}
 	v, err := q.codec.Decode([]byte(s.payload))
 	if err != nil {
-		return ensureIs(err, types.ErrDecode)
+		return job, ensureIs(err, types.ErrDecode)
 	}
 	job.Value = v
-	return nil
+	return job, nil
 }
 
 // A codecError is an error of a custom codec. Its message omits the cause, which may quote the value.

@@ -9,8 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 // A State selects the jobs that [Queue.Jobs] lists. [Stats] counts the jobs in each.
@@ -40,29 +41,41 @@ type Entry[T any] struct {
 // small batches, so it can miss or repeat jobs if the queue changes meanwhile. Errors are as for [Queue.Dead].
 func (q *Queue[T]) Jobs(ctx context.Context, state State) iter.Seq2[Entry[T], error] {
 	return func(yield func(Entry[T], error) bool) {
-		sources := map[State][]source{
-			Ready:   {{key: scheduledKey, when: "due"}, {key: leasesKey, when: "due"}, {key: readyKey}},
-			Delayed: {{key: scheduledKey, when: "later"}},
-			Running: {{key: leasesKey, when: "later"}},
-		}[state]
-		if sources == nil {
-			yield(Entry[T]{}, q.wrap("list jobs", fmt.Errorf("%w: unknown state %d", store.ErrOptions, state)))
+		err := q.untyped.eachJob(ctx, state, func(it item) bool {
+			job, err := q.decode(&it.stored)
+			job.Attempt++
+			return yield(Entry[T]{job, it.due, it.lastError}, q.untyped.wrap("read job "+it.id, err))
+		})
+		if err != nil {
+			yield(Entry[T]{}, err)
 		}
-		for _, src := range sources {
-			for it, err := range q.scan(ctx, src) {
-				if err != nil {
-					yield(Entry[T]{}, q.wrap("list jobs", err))
-					return
-				}
-				e := Entry[T]{newJobOf[T](it.stored), it.due, it.lastError}
-				e.Attempt++
-				err = q.decode(&e.Job, it.stored)
-				if !yield(e, q.wrap("read job "+e.ID, err)) {
-					return
-				}
+	}
+}
+
+// eachJob calls visit for each job in the given state, until visit returns false.
+func (q *queue) eachJob(ctx context.Context, state State, visit func(item) bool) error {
+	var sources []source
+	switch state {
+	case Ready:
+		sources = []source{{key: scheduledKey, when: "due"}, {key: leasesKey, when: "due"}, {key: readyKey}}
+	case Delayed:
+		sources = []source{{key: scheduledKey, when: "later"}}
+	case Running:
+		sources = []source{{key: leasesKey, when: "later"}}
+	default:
+		return q.wrap("list jobs", fmt.Errorf("%w: unknown state %d", store.ErrOptions, state))
+	}
+	for _, src := range sources {
+		for it, err := range q.scan(ctx, src) {
+			if err != nil {
+				return q.wrap("list jobs", err)
+			}
+			if !visit(it) {
+				return nil
 			}
 		}
 	}
+	return nil
 }
 
 // A source is a part of a key that holds jobs.
@@ -85,7 +98,7 @@ type item struct {
 //
 // A search reads the list backward, because claims move the remaining jobs forward. The cursor of a sorted set is a
 // score and the number of members with that score that have been read.
-var pageScript = script.New[[]string](luaStart + `
+var pageScript = scriptrun.New(luaStart + `
 local key, when, id, count, cursor, skip = KEYS[ARGV[1] + 1], ARGV[2], ARGV[3], ARGV[4] + 0, ARGV[5], ARGV[6] + 0
 local page, size, errorsAt, lastErrors = {'', 0}, 0
 
@@ -135,12 +148,13 @@ end
 return page`)
 
 // scan returns an iterator over the jobs of a source. An error ends the iteration.
-func (q *Queue[T]) scan(ctx context.Context, src source) iter.Seq2[item, error] {
+func (q *queue) scan(ctx context.Context, src source) iter.Seq2[item, error] {
 	return func(yield func(item, error) bool) {
 		// The size of a page starts small, because the jobs may be large. It doubles while pages fit in maxBytes.
 		for count, cursor, skip := 1, "", "0"; ; {
-			page, err := runRepeatable(ctx, q.store, pageScript, q.keys, src.key, src.when, src.id, count, cursor, skip)
-			if count > 1 && (errors.Is(err, store.ErrNoMemory) || errors.As(err, new(*script.Error))) {
+			page, err := runRepeatable[[]string](ctx, q.store, pageScript, q.keys,
+				src.key, src.when, src.id, count, cursor, skip)
+			if count > 1 && (errors.Is(err, store.ErrNoMemory) || errors.As(err, new(*scripterr.Error))) {
 				count = 1 // the page may have exceeded the script's memory
 				continue
 			}

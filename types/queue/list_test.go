@@ -41,7 +41,7 @@ func TestJobsListsEachState(t *testing.T) {
 		})
 		for state, want := range map[State]Entry[int]{
 			Delayed: {Job[int]{ID: failing, Value: 1, Attempt: 2, Added: now}, now.Add(time.Hour), "failed"},
-			Running: {Job[int]{ID: running, Value: 2, Attempt: 1, Added: now, UniqueID: "two"}, now.Add(q.opts.Lease), ""},
+			Running: {Job[int]{ID: running, Value: 2, Attempt: 1, Added: now, UniqueID: "two"}, now.Add(q.untyped.opts.Lease), ""},
 			Ready:   {Job[int]{ID: ready, Value: 3, Attempt: 1, Added: now}, now, ""},
 		} {
 			require.Equal(t, []Entry[int]{want}, entries(t, q, state))
@@ -110,7 +110,7 @@ func TestCancelFreesOrphanedUniqueID(t *testing.T) {
 		q := New[int](s, "q", Options{})
 		addWith(t, q, 1, JobOptions{Delay: time.Hour})
 		addWith(t, q, 2, JobOptions{UniqueID: "a"})
-		_, err := s.Delete(t.Context(), q.keys[readyKey])
+		_, err := s.Delete(t.Context(), q.untyped.keys[readyKey])
 		require.NoError(t, err)
 		requireCancel(t, q, "a", false)
 		addWith(t, q, 2, JobOptions{UniqueID: "a"})

@@ -124,7 +124,7 @@ func deadLetters[T any](t *testing.T, q *Queue[T]) (all []DeadLetter[T]) {
 // claim claims one job as a pool that then dies would. Its lease lasts one second, and is named prefix+"1".
 func claim[T any](t *testing.T, q *Queue[T], prefix string) stored {
 	t.Helper()
-	other := *q
+	other := q.untyped
 	other.opts.Lease = time.Second
 	for r := (request{wanted: 1, prefix: prefix, scan: true}); ; {
 		reply, err := other.send(t.Context(), r)

@@ -73,11 +73,14 @@ func encodeHeaders(headers map[string]string) string {
 }
 
 // Headers returns a copy of the job's [JobOptions.Headers], or nil if it has none.
-func (j Job[T]) Headers() map[string]string {
-	if j.headers == "" {
+func (j Job[T]) Headers() map[string]string { return decodeHeaders(j.headers) }
+
+// decodeHeaders is the inverse of encodeHeaders.
+func decodeHeaders(encoded string) map[string]string {
+	if encoded == "" {
 		return nil
 	}
-	values, _ := url.ParseQuery(j.headers) // it skips malformed parameters
+	values, _ := url.ParseQuery(encoded) // it skips malformed parameters
 	headers := make(map[string]string, len(values))
 	for name := range values {
 		headers[strings.TrimPrefix(name, headerPrefix)] = values.Get(name)

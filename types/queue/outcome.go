@@ -68,7 +68,7 @@ type result struct {
 }
 
 // outcome returns the result of an attempt whose handler returned err. cause is that of the handler's context.
-func (q *Queue[T]) outcome(l *lease, err, cause error) result {
+func (q *queue) outcome(l *lease, err, cause error) result {
 	if cause == ErrCanceled {
 		return result{lease: l, action: actionAck}
 	}
@@ -90,7 +90,7 @@ func (q *Queue[T]) outcome(l *lease, err, cause error) result {
 }
 
 // failed returns the result of an attempt that counts as failed.
-func (q *Queue[T]) failed(l *lease, err error, backoff func(attempt int) time.Duration) result {
+func (q *queue) failed(l *lease, err error, backoff func(attempt int) time.Duration) result {
 	r := result{lease: l, action: actionBury, counted: true, err: err, text: truncate(err.Error(), maxErrorText)}
 	if attempt := l.failures + 1; attempt < q.opts.MaxAttempts && !errors.As(err, new(permanentError)) {
 		r.action, r.delay = actionRetry, backoff(attempt)
@@ -103,7 +103,7 @@ func (q *Queue[T]) failed(l *lease, err error, backoff func(attempt int) time.Du
 
 // undecodable returns the result of a job whose value cannot be decoded. During a deployment only some workers know
 // the job's type, and the others fail so quickly that they would use up all its attempts.
-func (q *Queue[T]) undecodable(l *lease, err error) result {
+func (q *queue) undecodable(l *lease, err error) result {
 	age := q.eng.Clock().Now().Sub(time.UnixMilli(l.added))
 	switch {
 	case l.corrupt:
@@ -119,7 +119,7 @@ func (q *Queue[T]) undecodable(l *lease, err error) result {
 
 // expired returns the result of a job whose lease has expired. The job may have crashed its process, so the jobs that
 // expired together are retried at random times. alone reports whether it is the only one.
-func (q *Queue[T]) expired(l *lease, alone bool) result {
+func (q *queue) expired(l *lease, alone bool) result {
 	l.crashed = l.failures+2 == q.opts.MaxAttempts
 	return q.failed(l, expiredError{}, func(attempt int) time.Duration {
 		if alone && attempt == 1 {

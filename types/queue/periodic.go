@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/residedb/reside/internal/base/tracing"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types/queue/internal/cron"
 )
 
@@ -61,7 +61,7 @@ func (s Schedule) next() (func(time.Time) time.Time, error) {
 // It adds the job if the schedule's last time is still the given one. It returns the current time, the last time,
 // whether that time is of the same specification, and whether the job was a duplicate. The last time of a new schedule
 // is the current time.
-var repeatScript = script.New[[]int64](luaStart + luaAdd + `
+var repeatScript = scriptrun.New(luaStart + luaAdd + `
 local field, duplicate = 'repeat:' .. ARGV[1], 0
 local last, spec = string.match(call('HGET', state, field) or '', '^(%d+) (.*)')
 if last and last == ARGV[3] then
@@ -80,11 +80,15 @@ return {now, last + 0, spec == ARGV[2] and 1 or 0, duplicate}`)
 // A changed schedule starts at its next time. The store's errors are handled as in [Queue.Run]. If s is invalid, the
 // error matches [store.ErrOptions].
 func (q *Queue[T]) Repeat(ctx context.Context, s Schedule, v T) error {
+	return q.untyped.repeat(ctx, s, func() ([]byte, error) { return q.codec.Append(nil, v) })
+}
+
+func (q *queue) repeat(ctx context.Context, s Schedule, encode encodeFunc) error {
 	next, err := s.next()
 	if err != nil {
 		return q.wrap("repeat", fmt.Errorf("%w: %w", store.ErrOptions, err))
 	}
-	job, err := q.prepare(v, s.Job)
+	job, err := q.prepare(s.Job, encode)
 	if err == nil && q.eng.InTx(ctx) {
 		err = store.ErrInTx
 	}
@@ -129,9 +133,9 @@ type repeater struct {
 }
 
 // addIfDue adds a copy of r.job if the schedule is due, and returns the time until it is due next.
-func (q *Queue[T]) addIfDue(ctx context.Context, r *repeater) (time.Duration, error) {
+func (q *queue) addIfDue(ctx context.Context, r *repeater) (time.Duration, error) {
 	for args := []any{r.name, r.spec}; ; {
-		reply, err := repeatScript.Run(ctx, q.store, q.keys, args...)
+		reply, err := scriptrun.Run[[]int64](ctx, q.store, repeatScript, q.keys, args...)
 		if err != nil {
 			return 0, err
 		}

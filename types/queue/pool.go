@@ -32,16 +32,20 @@ type lease struct {
 	lost      atomic.Bool             // the lease could not be renewed
 	undecoded bool                    // the handler was not called, because the value cannot be decoded
 	span      tracing.Span            // of the attempt; nil unless the store has a tracer
+
+	// These fields belong to the worker once the job has been dispatched.
+	ctx    context.Context // the handler's context
+	inTime func() bool     // stops the timeout, and reports whether the handler was not abandoned; nil without a timeout
 }
 
 // A pool is the state of one call of Run. One goroutine owns it and makes all calls to the store, so that the
 // results that accumulate during one call share the next. A call can block for long, so timers cancel the handlers
 // without that goroutine.
-type pool[T any] struct {
-	q       *Queue[T]
+type pool struct {
+	q       *queue
 	clock   store.Clock
 	workers int
-	handler func(context.Context, Job[T]) error
+	attempt attemptFunc
 
 	wake     chan struct{} // signals that a job may have become the next to run
 	finished chan result   // has room for every worker
@@ -79,10 +83,10 @@ type pool[T any] struct {
 	shutdownErr error // ErrShutdownTimeout if the timeout has interrupted a handler
 }
 
-func newPool[T any](q *Queue[T], workers int, handler func(context.Context, Job[T]) error) *pool[T] {
+func newPool(q *queue, workers int, attempt attemptFunc) *pool {
 	clock := q.eng.Clock()
-	return &pool[T]{
-		q: q, clock: clock, workers: workers, handler: handler,
+	return &pool{
+		q: q, clock: clock, workers: workers, attempt: attempt,
 		wake:     make(chan struct{}, 1),
 		finished: make(chan result, workers),
 		tasks:    make(chan func()),
@@ -94,7 +98,7 @@ func newPool[T any](q *Queue[T], workers int, handler func(context.Context, Job[
 }
 
 // run runs jobs until ctx is done and the shutdown is complete, or until the store is closed.
-func (p *pool[T]) run(ctx context.Context) (err error) {
+func (p *pool) run(ctx context.Context) (err error) {
 	var cancelWork, cancelCalls, cancelIdle context.CancelCauseFunc
 	p.stopCtx = ctx
 	p.callCtx, cancelCalls = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -139,7 +143,7 @@ func (p *pool[T]) run(ctx context.Context) (err error) {
 
 // cancelAfter calls cancel when ctx has been done for d, unless the pool has stopped by then. It ignores the store's
 // clock, so that a test can stop a pool without advancing that clock.
-func (p *pool[T]) cancelAfter(ctx context.Context, d time.Duration, cancel context.CancelCauseFunc) {
+func (p *pool) cancelAfter(ctx context.Context, d time.Duration, cancel context.CancelCauseFunc) {
 	go p.q.eng.Contained("queue shutdown", func() {
 		select {
 		case <-ctx.Done():
@@ -152,7 +156,7 @@ func (p *pool[T]) cancelAfter(ctx context.Context, d time.Duration, cancel conte
 }
 
 // collect takes the pending results and the pending wake-up, without blocking.
-func (p *pool[T]) collect() {
+func (p *pool) collect() {
 	for len(p.finished) > 0 {
 		p.finish(<-p.finished)
 	}
@@ -166,14 +170,14 @@ func (p *pool[T]) collect() {
 }
 
 // cancel cancels the handler of a job that Queue.Cancel has deleted, if it runs in this pool.
-func (p *pool[T]) cancel(name string) {
+func (p *pool) cancel(name string) {
 	if l := p.running[name]; l != nil && l.stopTimer() {
 		l.cancel(ErrCanceled)
 	}
 }
 
 // finish frees the worker of a handler that has returned, and queues its result.
-func (p *pool[T]) finish(r result) {
+func (p *pool) finish(r result) {
 	if p.running[r.name] == nil { // released by releaseAll
 		return
 	}
@@ -190,17 +194,17 @@ func (p *pool[T]) finish(r result) {
 }
 
 // releaseAll gives back the jobs of all running handlers.
-func (p *pool[T]) releaseAll() {
+func (p *pool) releaseAll() {
 	for _, l := range p.running {
 		p.finish(result{lease: l, action: actionRelease})
 	}
 }
 
 // idle reports whether the pool has neither running handlers nor results to store.
-func (p *pool[T]) idle() bool { return len(p.running)+len(p.results) == 0 }
+func (p *pool) idle() bool { return len(p.running)+len(p.results) == 0 }
 
 // free returns the number of jobs that the pool can claim.
-func (p *pool[T]) free() int {
+func (p *pool) free() int {
 	if p.stopping {
 		return 0
 	}
@@ -209,7 +213,7 @@ func (p *pool[T]) free() int {
 }
 
 // nextCall returns the time at which the pool must next call the store.
-func (p *pool[T]) nextCall() time.Time {
+func (p *pool) nextCall() time.Time {
 	switch {
 	case p.failures > 0:
 		return p.retryAt
@@ -224,7 +228,7 @@ func (p *pool[T]) nextCall() time.Time {
 }
 
 // wait blocks until the given time, or until an event may have changed the pool's next step.
-func (p *pool[T]) wait(until time.Time) {
+func (p *pool) wait(until time.Time) {
 	p.alarm.set(until)
 	var wake <-chan struct{}
 	if p.free() > 0 {
@@ -247,7 +251,7 @@ func (p *pool[T]) wait(until time.Time) {
 }
 
 // nextPhase returns a channel that is closed when the shutdown enters its next phase.
-func (p *pool[T]) nextPhase() <-chan struct{} {
+func (p *pool) nextPhase() <-chan struct{} {
 	switch {
 	case !p.stopping:
 		return p.stopCtx.Done()

@@ -5,16 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/bridge/scripterr"
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
 )
 
@@ -72,16 +73,24 @@ func backoff(n int, first, limit time.Duration) time.Duration {
 
 // A Queue is a handle for a queue of jobs with values of type T. It is safe for concurrent use.
 type Queue[T any] struct {
+	untyped queue
+	codec   types.Codec[T]
+}
+
+// A queue implements a Queue for encoded values. Go compiles the methods of a generic type again in each package that
+// can reach the type, so those of Queue only convert values and call the methods of queue.
+type queue struct {
 	store  *store.Store
 	eng    *engine.Engine
 	client *engine.Engine // has the tracer and the list of queues; both stores of a cluster node share it
 	db     int
 	name   string
 	keys   []string // the KEYS of the scripts
-	codec  types.Codec[T]
 	opts   Options
 
-	shared *atomic.Pointer[engine.QueueCounts] // holds nil until the queue is first used
+	checksFields bool // the values are structs with the default codec; see warnUnknownFields
+
+	shared *atomic.Value // holds a *engine.QueueCounts once the queue has been used
 }
 
 var tagEscaper = strings.NewReplacer("%", "%25", "}", "%7D")
@@ -94,9 +103,15 @@ func New[T any](s *store.Store, name string, o Options) *Queue[T] {
 
 // NewCodec is like New, but uses a custom codec.
 func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *Queue[T] {
+	q := &Queue[T]{untyped: newQueue(s, name, o), codec: c}
 	if c == nil {
-		c = defaultCodec[T]{}
+		q.codec = defaultCodec[T]{}
+		q.untyped.checksFields = isStruct(reflect.TypeFor[T]())
 	}
+	return q
+}
+
+func newQueue(s *store.Store, name string, o Options) queue {
 	o.MaxAttempts = cmp.Or(o.MaxAttempts, 20)
 	o.Lease = cmp.Or(o.Lease, 30*time.Second)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 10*time.Second)
@@ -109,14 +124,14 @@ func NewCodec[T any](s *store.Store, name string, c types.Codec[T], o Options) *
 		keys[i] = p + suffix
 	}
 	client, _ := bridge.Target(s).Client()
-	return &Queue[T]{
-		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, codec: c, opts: o,
-		client: client, shared: new(atomic.Pointer[engine.QueueCounts]),
+	return queue{
+		store: s, eng: bridge.Engine(s), db: bridge.Target(s).DB, name: name, keys: keys, opts: o,
+		client: client, shared: new(atomic.Value),
 	}
 }
 
 // wrap rewords and annotates an error of the store. It returns nil if err is nil.
-func (q *Queue[T]) wrap(op string, err error) error {
+func (q *queue) wrap(op string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -124,22 +139,22 @@ func (q *Queue[T]) wrap(op string, err error) error {
 }
 
 // annotate adds the operation and the queue's name to err.
-func (q *Queue[T]) annotate(op string, err error) error {
+func (q *queue) annotate(op string, err error) error {
 	return fmt.Errorf("queue %.100q: %s: %w", q.name, op, err)
 }
 
-func (q *Queue[T]) reword(err error) error {
+func (q *queue) reword(err error) error {
 	pattern := strings.TrimSuffix(q.keys[readyKey], "ready") + "*"
 	return scripterr.Reword(err, fmt.Sprintf("one of the keys %.100q", pattern))
 }
 
 // runRepeatable runs a script that is safe to repeat, and repeats it once if its outcome is unknown.
 func runRepeatable[R any](
-	ctx context.Context, s store.DB, code *script.Script[R], keys []string, args ...any,
+	ctx context.Context, s store.DB, code *scriptrun.Script, keys []string, args ...any,
 ) (R, error) {
-	result, err := code.Run(ctx, s, keys, args...)
+	result, err := scriptrun.Run[R](ctx, s, code, keys, args...)
 	if errors.Is(err, command.ErrUnknown) {
-		if result, err := code.Run(ctx, s, keys, args...); err == nil {
+		if result, err := scriptrun.Run[R](ctx, s, code, keys, args...); err == nil {
 			return result, nil
 		}
 	}
@@ -160,7 +175,7 @@ type Stats struct {
 }
 
 // statsScript returns the fields of Stats.
-var statsScript = script.New[[]int64](luaStart + luaFirst + `
+var statsScript = scriptrun.New(luaStart + luaFirst + `
 local due, expired = call('ZCOUNT', scheduled, '-inf', now), call('ZCOUNT', leases, '-inf', now)
 local oldest = math.min(now, firstAdded(), due > 0 and firstScore(scheduled) or now, firstScore(leases))
 return {
@@ -170,7 +185,11 @@ return {
 
 // Stats returns the depth of the queue and the age of its oldest ready job. O(log n).
 func (q *Queue[T]) Stats(ctx context.Context) (Stats, error) {
-	n, err := runRepeatable(ctx, q.store, statsScript, q.keys[:deadKey+1])
+	return q.untyped.stats(ctx)
+}
+
+func (q *queue) stats(ctx context.Context) (Stats, error) {
+	n, err := runRepeatable[[]int64](ctx, q.store, statsScript, q.keys[:deadKey+1])
 	if err != nil {
 		return Stats{}, q.wrap("stats", err)
 	}

@@ -131,7 +131,7 @@ func TestStoredFormat(t *testing.T) {
 			_, err := types.NewZSet[string](s, p+key).Add(t.Context(), member, 0)
 			require.NoError(t, err)
 		}
-		pass(pollInterval + 2*q.opts.Lease) // the delay after the second failed attempt
+		pass(pollInterval + 2*q.untyped.opts.Lease) // the delay after the second failed attempt
 		require.Equal(t, []Job[string]{
 			{ID: "b", Attempt: 5, Added: time.UnixMilli(1)},
 			{ID: "a", Value: "v a", Attempt: 1, Added: time.UnixMilli(2)},
@@ -147,7 +147,7 @@ func TestKeysAreInOneSlot(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		seen := map[string]bool{}
 		for _, name := range []string{"", "%", "}", "%7D", "{}", "{a}b", "}a", "a"} {
-			keys := New[int](s, name, Options{}).keys
+			keys := New[int](s, name, Options{}).untyped.keys
 			for _, key := range keys {
 				require.Equal(t, cluster.KeySlot([]byte(keys[0])), cluster.KeySlot([]byte(key)), key)
 				require.False(t, seen[key], key)

@@ -26,13 +26,17 @@ type Counts struct {
 
 // Counts returns the queue's counters. It does not access the store.
 func (q *Queue[T]) Counts() Counts {
+	return q.untyped.loadCounts()
+}
+
+func (q *queue) loadCounts() Counts {
 	c := q.counts()
 	return Counts{c.Succeeded.Load(), c.Failed.Load(), c.TimedOut.Load(), c.Dead.Load(), c.StoreErrors.Load()}
 }
 
-func (q *Queue[T]) counts() *engine.QueueCounts {
-	c := q.shared.Load()
-	if c == nil {
+func (q *queue) counts() *engine.QueueCounts {
+	c, ok := q.shared.Load().(*engine.QueueCounts)
+	if !ok {
 		c = q.client.AddQueue(engine.QueueName{DB: q.db, Prefix: q.opts.Prefix, Name: q.name})
 		q.shared.Store(c)
 	}
@@ -40,25 +44,25 @@ func (q *Queue[T]) counts() *engine.QueueCounts {
 }
 
 // register makes the queue known to the debug page, and warns if the store could evict it.
-func (q *Queue[T]) register() {
+func (q *queue) register() {
 	q.counts()
 	evictable.Warn(q.store, "queue", q.name, q.keys[readyKey], false)
 }
 
 // log logs a message with the queue's name. Each message of each queue has its own rate limit.
-func (q *Queue[T]) log(level slog.Level, message string, args ...any) {
+func (q *queue) log(level slog.Level, message string, args ...any) {
 	q.logKind("", level, message, args...)
 }
 
 // logKind is like log, but each kind of the message has its own rate limit.
-func (q *Queue[T]) logKind(kind string, level slog.Level, message string, args ...any) {
+func (q *queue) logKind(kind string, level slog.Level, message string, args ...any) {
 	if log := q.eng.Log(); log != nil {
 		log.Emit(q.keys[readyKey]+message+kind, level, "queue: "+message, append([]any{"queue", q.name}, args...)...)
 	}
 }
 
 // logAttempt logs a message about a failed attempt. A frequent error does not use up the rate limit of a rare one.
-func (q *Queue[T]) logAttempt(r result, level slog.Level, message string, args ...any) {
+func (q *queue) logAttempt(r result, level slog.Level, message string, args ...any) {
 	if q.eng.Log() != nil {
 		text := r.logText()
 		q.logKind(kindOf(text), level, message, append(args, "error", text)...)
@@ -66,7 +70,7 @@ func (q *Queue[T]) logAttempt(r result, level slog.Level, message string, args .
 }
 
 // report passes an error from which the queue recovers to Options.OnError, or logs it.
-func (q *Queue[T]) report(op string, err error) {
+func (q *queue) report(op string, err error) {
 	if q.opts.OnError == nil {
 		q.log(slog.LevelWarn, "cannot "+op, "error", scripterr.ForLog(err))
 		return
@@ -75,13 +79,13 @@ func (q *Queue[T]) report(op string, err error) {
 }
 
 // reportStore is like report, for an error of the store.
-func (q *Queue[T]) reportStore(op string, err error) {
+func (q *queue) reportStore(op string, err error) {
 	q.counts().StoreErrors.Add(1)
 	q.report(op, q.reword(err))
 }
 
 // reportFailure counts a failed attempt, and logs it if the job will be retried.
-func (q *Queue[T]) reportFailure(r result) {
+func (q *queue) reportFailure(r result) {
 	q.counts().Failed.Add(1)
 	if r.action == actionRetry {
 		q.logAttempt(r, slog.LevelWarn, "job failed", "job", r.id, "attempt", r.failures+1, "retry_in", r.delay)
@@ -89,7 +93,7 @@ func (q *Queue[T]) reportFailure(r result) {
 }
 
 // reportDead reports that the store has made a job a dead letter.
-func (q *Queue[T]) reportDead(r result) {
+func (q *queue) reportDead(r result) {
 	q.counts().Dead.Add(1)
 	if q.opts.OnError != nil {
 		q.report("finish a job", fmt.Errorf("%w: ID %s: %w", ErrDead, r.id, r.err))
@@ -98,17 +102,21 @@ func (q *Queue[T]) reportDead(r result) {
 	}
 }
 
-// warnUnknownFields logs the fields of a job that decoding it into the struct v has dropped, as after a field was
-// renamed. The job still runs, because a field may have been removed on purpose.
-func (q *Queue[T]) warnUnknownFields(l *lease, v T) {
-	t := reflect.TypeFor[T]()
+// isStruct reports whether t is a struct or a pointer to one.
+func isStruct(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if _, ok := q.codec.(defaultCodec[T]); !ok || t.Kind() != reflect.Struct || q.eng.Log() == nil {
+	return t.Kind() == reflect.Struct
+}
+
+// warnUnknownFields logs the fields of a job that decoding it into a struct has dropped, as after a field was renamed.
+// encode encodes that struct. The job still runs, because a field may have been removed on purpose.
+func (q *queue) warnUnknownFields(l *lease, encode encodeFunc) {
+	if !q.checksFields || q.eng.Log() == nil {
 		return
 	}
-	again, err := q.codec.Append(nil, v)
+	again, err := encode()
 	if err != nil || string(again) == l.payload {
 		return
 	}

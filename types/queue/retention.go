@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 // This file limits the memory of dead letters.
@@ -28,7 +28,7 @@ const (
 // limitDeadScript takes the start of a lexicographical range and MaxDead, and deletes a batch of the dead letters over
 // that limit. It returns their number, and the start of the next batch if there is one. The letters are sorted by the
 // time added, so it chooses among the first 256 those that failed first.
-var limitDeadScript = script.New[[]string](luaStart + `
+var limitDeadScript = scriptrun.New(luaStart + `
 local excess, ids, failed, from, size = call('ZCARD', dead) - ARGV[2], {}, {}, ARGV[1], 0
 while excess > 0 and #ids < 256 and size < maxBytes do
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
@@ -46,7 +46,7 @@ return {deleted, deleted > 0 and deleted < excess and '-' or nil}`)
 
 // expireDeadScript is like limitDeadScript, but takes MaxDeadAge. A letter's time added precedes its time failed, so
 // the search ends at the first that was added later.
-var expireDeadScript = script.New[[]string](luaStart + `
+var expireDeadScript = scriptrun.New(luaStart + `
 local from, cutoff, deleted, size = ARGV[1], now - ARGV[2], 0, 0
 for _ = 1, 256 do
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
@@ -65,7 +65,7 @@ return {deleted, from}`)
 
 // shortenDeadScript takes the start of a lexicographical range and a count. It shortens the errors of that many dead
 // letters, looking at one batch at most, and returns the start of the rest. It skips letters with large values.
-var shortenDeadScript = script.New[string](luaStart + luaShorten + `
+var shortenDeadScript = scriptrun.New(luaStart + luaShorten + `
 local from, wanted, size = ARGV[1], ARGV[2] + 0, 0
 for _ = 1, math.min(4 * wanted, 4096) do
 	local letter = call('ZRANGEBYLEX', dead, from, '+', 'LIMIT', '0', '1')[1]
@@ -88,7 +88,7 @@ type janitor struct {
 }
 
 // sweep runs the pool's janitor until ctx is done.
-func (p *pool[T]) sweep(ctx context.Context) {
+func (p *pool) sweep(ctx context.Context) {
 	o, shortenFrom := p.q.opts, "-"
 	timer := alarm{clock: p.clock, rang: make(chan struct{}, 1)}
 	defer timer.stop()
@@ -101,7 +101,7 @@ func (p *pool[T]) sweep(ctx context.Context) {
 			p.q.trimDead(ctx, limitDeadScript, "MaxDead", int64(o.MaxDead)))
 		if n := p.janitor.debt.Swap(0); n > 0 && err == nil {
 			var next string
-			if next, err = shortenDeadScript.Run(ctx, p.q.store, p.q.keys, shortenFrom, n); err == nil {
+			if next, err = scriptrun.Run[string](ctx, p.q.store, shortenDeadScript, p.q.keys, shortenFrom, n); err == nil {
 				shortenFrom = next
 			}
 		}
@@ -121,9 +121,9 @@ func (p *pool[T]) sweep(ctx context.Context) {
 }
 
 // trimDead runs limitDeadScript or expireDeadScript to the end, unless limit is zero.
-func (q *Queue[T]) trimDead(ctx context.Context, code *script.Script[[]string], option string, limit int64) error {
+func (q *queue) trimDead(ctx context.Context, code *scriptrun.Script, option string, limit int64) error {
 	for from := "-"; limit > 0; {
-		reply, err := runRepeatable(ctx, q.store, code, q.keys, from, limit)
+		reply, err := runRepeatable[[]string](ctx, q.store, code, q.keys, from, limit)
 		if err != nil {
 			return err
 		}

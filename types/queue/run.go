@@ -41,11 +41,27 @@ const maxWorkers = 10_000
 // Until then, Run passes the store's errors to [Options.OnError] and retries with backoff. If the store is closed,
 // Run cancels its handlers and returns store.ErrClosed.
 func (q *Queue[T]) Run(ctx context.Context, workers int, handler func(context.Context, Job[T]) error) error {
-	if err := q.checkRun(ctx, workers, handler); err != nil {
+	if handler == nil {
+		return q.untyped.run(ctx, workers, nil) // fails with store.ErrOptions
+	}
+	return q.untyped.run(ctx, workers, func(p *pool, l *lease) error {
+		job, err := q.decode(&l.stored)
+		if err != nil {
+			l.undecoded = true
+			return err
+		}
+		job.Attempt++
+		ctx := p.beginHandler(l, func() ([]byte, error) { return q.codec.Append(nil, job.Value) })
+		return handler(ctx, job)
+	})
+}
+
+func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error {
+	if err := q.checkRun(ctx, workers, attempt); err != nil {
 		return q.wrap("run", err)
 	}
 	q.register()
-	p := newPool(q, workers, handler)
+	p := newPool(q, workers, attempt)
 	listenCtx, stopListening := context.WithCancel(tracing.Background(ctx))
 	var background sync.WaitGroup
 	background.Go(q.eng.Contained("queue subscription", func() { p.listen(listenCtx) }))
@@ -55,11 +71,11 @@ func (q *Queue[T]) Run(ctx context.Context, workers int, handler func(context.Co
 	return q.wrap("run", q.eng.Contain("queue", func() error { return p.run(ctx) }))
 }
 
-func (q *Queue[T]) checkRun(ctx context.Context, workers int, handler func(context.Context, Job[T]) error) error {
+func (q *queue) checkRun(ctx context.Context, workers int, attempt attemptFunc) error {
 	switch {
 	case workers < 1 || workers > maxWorkers:
 		return fmt.Errorf("%w: the number of workers must be from 1 to %d", store.ErrOptions, maxWorkers)
-	case handler == nil:
+	case attempt == nil:
 		return fmt.Errorf("%w: the handler is nil", store.ErrOptions)
 	case q.opts.MaxAttempts < 0 || q.opts.MaxDead < 0:
 		return fmt.Errorf("%w: MaxAttempts and MaxDead must not be negative", store.ErrOptions)
@@ -78,7 +94,7 @@ func (q *Queue[T]) checkRun(ctx context.Context, workers int, handler func(conte
 
 // listen wakes the pool whenever a job may have become the next to run, and passes on the names of canceled leases,
 // until ctx is done.
-func (p *pool[T]) listen(ctx context.Context) {
+func (p *pool) listen(ctx context.Context) {
 	topic := types.NewTopic[string](p.q.store, p.q.keys[readyKey])
 	for failures := 1; ; failures++ {
 		messages := topic.Subscribe(ctx)

@@ -86,7 +86,7 @@ func TestStaleActionsAreIgnored(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		apply := func(name, action string) (lost []string) {
-			reply, err := q.send(t.Context(), request{results: []result{{lease: &lease{name: name}, action: action}}})
+			reply, err := q.untyped.send(t.Context(), request{results: []result{{lease: &lease{name: name}, action: action}}})
 			require.NoError(t, err)
 			return reply.lost
 		}
@@ -112,7 +112,7 @@ func TestHeartbeatDetectsLostLease(t *testing.T) {
 		add(t, q, 7)
 		start(t, q, 1, recordCause(&causes))
 		require.NoError(t, s.Flush(t.Context()))
-		pass(q.opts.Lease / 3)
+		pass(q.untyped.opts.Lease / 3)
 		require.Equal(t, []error{ErrLeaseLost}, causes.take())
 		require.ErrorIs(t, errs.take()[0], ErrLeaseLost)
 		requireNoKeys(t, s)
@@ -122,10 +122,10 @@ func TestHeartbeatDetectsLostLease(t *testing.T) {
 // block holds the queue's keys in a transaction for d, so that a pool's calls wait.
 func block[T any](t *testing.T, q *Queue[T], d time.Duration) {
 	go func() {
-		if err := q.store.Update(t.Context(), func(context.Context, *store.Tx) error {
+		if err := q.untyped.store.Update(t.Context(), func(context.Context, *store.Tx) error {
 			time.Sleep(d)
 			return nil
-		}, q.keys...); err != nil {
+		}, q.untyped.keys...); err != nil {
 			t.Error(err)
 		}
 	}()
@@ -139,7 +139,7 @@ func TestLeaseExpiresWhileStoreHangs(t *testing.T) {
 		var causes recorder[error]
 		start(t, q, 1, recordCause(&causes))
 		block(t, q, time.Minute)
-		pass(q.opts.Lease - time.Millisecond)
+		pass(q.untyped.opts.Lease - time.Millisecond)
 		require.Empty(t, causes.take())
 		pass(time.Millisecond)
 		require.Equal(t, []error{ErrLeaseLost}, causes.take())
@@ -223,7 +223,7 @@ func TestShutdownTimeoutReleasesJobs(t *testing.T) {
 		})
 		began := time.Now()
 		require.ErrorIs(t, stop(), ErrShutdownTimeout)
-		require.Equal(t, q.opts.ShutdownTimeout, time.Since(began))
+		require.Equal(t, q.untyped.opts.ShutdownTimeout, time.Since(began))
 		require.Equal(t, ErrShutdownTimeout, causes.take()[0])
 		requireStats(t, q, Stats{Ready: 20})
 		start(t, q, 1, func(_ context.Context, job Job[int]) error {
@@ -273,7 +273,7 @@ func TestShutdownWhileStoreHangs(t *testing.T) {
 		block(t, q, time.Minute)
 		began := time.Now()
 		require.ErrorIs(t, stop(), ErrShutdownTimeout)
-		require.Equal(t, q.opts.ShutdownTimeout+releaseTimeout, time.Since(began))
+		require.Equal(t, q.untyped.opts.ShutdownTimeout+releaseTimeout, time.Since(began))
 		pass(time.Minute)
 	})
 }
@@ -300,7 +300,7 @@ func TestClockAdvancesDuringClaim(t *testing.T) {
 		add(t, q, 7)
 		block(t, q, time.Second)
 		stop := start(t, q, 1, recordCause(&causes))
-		clock.Advance(q.opts.Lease * 2 / 3)
+		clock.Advance(q.untyped.opts.Lease * 2 / 3)
 		pass(time.Second)
 		require.ErrorIs(t, stop(), ErrShutdownTimeout)
 		require.Equal(t, []error{ErrShutdownTimeout}, causes.take())

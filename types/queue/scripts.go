@@ -11,7 +11,7 @@ var keySuffixes = []string{
 	"ready", "scheduled", "running", "leases", "meta", "paused", "dead", "errors", "unique", "deadmeta", "state",
 }
 
-// Indexes into Queue.keys.
+// Indexes into queue.keys.
 const (
 	readyKey = iota
 	scheduledKey

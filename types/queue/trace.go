@@ -9,21 +9,21 @@ import (
 )
 
 // prepareTraced is like prepare, but adds the trace context of ctx to the job's headers if it fits.
-func (q *Queue[T]) prepareTraced(ctx context.Context, v T, o JobOptions) (newJob, error) {
+func (q *queue) prepareTraced(ctx context.Context, o JobOptions, encode encodeFunc) (newJob, error) {
 	if t := q.client.Tracer(); t != nil {
 		traced := o
 		traced.Headers = t.Inject(ctx, o.Headers)
-		if j, err := q.prepare(v, traced); !errors.Is(err, store.ErrOptions) {
+		if j, err := q.prepare(traced, encode); !errors.Is(err, store.ErrOptions) {
 			return j, err
 		}
 	}
-	return q.prepare(v, o)
+	return q.prepare(o, encode)
 }
 
 // startSpan starts the span of an attempt if the store has a tracer, and returns the handler's context.
-func (q *Queue[T]) startSpan(ctx context.Context, l *lease) context.Context {
+func (q *queue) startSpan(ctx context.Context, l *lease) context.Context {
 	if t := q.client.Tracer(); t != nil {
-		j := tracing.Job{Queue: q.name, Attempt: l.failures + 1, Headers: Job[struct{}]{headers: l.headers}.Headers()}
+		j := tracing.Job{Queue: q.name, Attempt: l.failures + 1, Headers: decodeHeaders(l.headers)}
 		if !l.corrupt { // otherwise the ID may be any part of a value
 			j.ID = l.id
 		}

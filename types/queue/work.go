@@ -34,7 +34,7 @@ type panicError struct {
 func (e panicError) Error() string { return e.text }
 
 // dispatch runs task in an idle worker goroutine, or in a new one. Reusing goroutines avoids growing a stack per job.
-func (p *pool[T]) dispatch(task func()) {
+func (p *pool) dispatch(task func()) {
 	select {
 	case p.tasks <- task:
 	default:
@@ -47,39 +47,44 @@ func (p *pool[T]) dispatch(task func()) {
 	}
 }
 
+// An attemptFunc is the part of an attempt that depends on the type of the values. It decodes the job of l, calls
+// p.beginHandler and then the handler, and returns the handler's error. If it cannot decode the job, it sets
+// l.undecoded and returns the reason.
+type attemptFunc func(p *pool, l *lease) error
+
 // work runs one attempt of a job and passes its result to the pool.
-func (p *pool[T]) work(ctx context.Context, l *lease) {
-	ctx = p.q.startSpan(ctx, l)
-	err, returned := errGoexit, func() bool { return true }
+func (p *pool) work(l *lease) {
+	l.ctx = p.q.startSpan(l.ctx, l)
+	err := errGoexit
 	defer func() {
 		if v := recover(); v != nil {
 			err = p.q.recovered(l.id, v)
 		}
-		cause := context.Cause(ctx)
+		cause := context.Cause(l.ctx)
 		switch {
-		case !returned():
+		case l.inTime != nil && !l.inTime(): // the timeout has already settled the attempt
 		case l.undecoded:
 			p.settle(l, func() result { return p.q.undecodable(l, err) })
 		default:
 			p.settle(l, func() result { return p.q.outcome(l, err, cause) })
 		}
 	}()
-	job := newJobOf[T](l.stored)
-	job.Attempt++
-	if decodeErr := p.q.decode(&job, l.stored); decodeErr != nil {
-		err, l.undecoded = decodeErr, true
-		return
-	}
-	p.q.warnUnknownFields(l, job.Value)
+	err = p.attempt(p, l)
+}
+
+// beginHandler starts the timeout of a job that has been decoded, and returns its handler's context. encode encodes
+// the decoded value.
+func (p *pool) beginHandler(l *lease, encode encodeFunc) context.Context {
+	p.q.warnUnknownFields(l, encode)
 	if timeout := p.q.timeout(l); timeout > 0 {
-		ctx, returned = p.limit(ctx, l, timeout)
+		l.ctx, l.inTime = p.limit(l.ctx, l, timeout)
 	}
-	err = p.handler(ctx, job)
+	return l.ctx
 }
 
 // settle passes the result of decide to the pool. If decide panics, as Options.Backoff or the Error method of a
 // handler's error can, the attempt fails with that panic.
-func (p *pool[T]) settle(l *lease, decide func() result) {
+func (p *pool) settle(l *lease, decide func() result) {
 	res := result{lease: l, action: actionRetry}
 	defer func() {
 		if v := recover(); v != nil {
@@ -92,7 +97,7 @@ func (p *pool[T]) settle(l *lease, decide func() result) {
 }
 
 // recovered reports a panic, and returns it as an error. It must be called by the deferred function that recovered v.
-func (q *Queue[T]) recovered(id string, v any) error {
+func (q *queue) recovered(id string, v any) error {
 	err := panicError{fmt.Sprintf("panic: %v\n\n%s", v, debug.Stack()), "panic: " + asynclog.DescribePanic(v)}
 	if q.opts.OnError == nil {
 		q.eng.Log().EmitPanic(fmt.Sprintf("handler of queue %.100q", q.name), v)
@@ -103,14 +108,14 @@ func (q *Queue[T]) recovered(id string, v any) error {
 }
 
 // timeout returns the job's timeout, or zero.
-func (q *Queue[T]) timeout(l *lease) time.Duration {
+func (q *queue) timeout(l *lease) time.Duration {
 	return min(cmp.Or(l.timeout, q.opts.Timeout), maxTimeout)
 }
 
 // limit applies a timeout to a handler's context. If the handler ignores it, limit ends the attempt without
-// the handler. The function returned must be called when the handler has returned, and reports whether that was in
+// the handler. The function inTime must be called when the handler has returned, and reports whether that was in
 // time.
-func (p *pool[T]) limit(ctx context.Context, l *lease, timeout time.Duration) (_ context.Context, returned func() bool) {
+func (p *pool) limit(ctx context.Context, l *lease, timeout time.Duration) (_ context.Context, inTime func() bool) {
 	var stop func()
 	if p.clock == (engine.SystemClock{}) { // a deadline also reaches the servers that the handler calls
 		ctx, stop = context.WithTimeoutCause(ctx, timeout, ErrTimeout)

@@ -151,7 +151,7 @@ func TestJobsThatExpireTogetherAreSpread(t *testing.T) {
 			times.add(time.Now())
 			return nil
 		})
-		pass(time.Second + q.opts.Lease)
+		pass(time.Second + q.untyped.opts.Lease)
 		for _, at := range times.take() {
 			seconds[at.Unix()] = true
 		}

@@ -1,4 +1,5 @@
-// Package scripterr interprets the errors of the scripts that implement the lock, the limiter and the queue.
+// Package scripterr defines the error of a script that Go code runs, and interprets the errors of the scripts that
+// implement the lock, the limiter and the queue.
 package scripterr
 
 import (
@@ -11,19 +12,18 @@ import (
 	"github.com/residedb/reside/internal/command/arg"
 	"github.com/residedb/reside/internal/sharding"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 // MayHaveWritten reports whether a script that failed with err may have changed s. A server does not roll a script
 // back, and an in-process store applies a write before it waits for the fsync, which can fail.
 func MayHaveWritten(s *store.Store, err error) bool {
-	return bridge.Target(s).Remote == nil || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*script.Error))
+	return bridge.Target(s).Remote == nil || errors.Is(err, command.ErrUnknown) || errors.As(err, new(*Error))
 }
 
 // Reword wraps err in an error whose message suits a caller that does not know of the script. The message omits the
 // script's SHA1 and line. keys describes the script's keys. Reword returns nil if err is nil.
 func Reword(err error, keys string) error {
-	var raised *script.Error
+	var raised *Error
 	switch {
 	case errors.Is(err, store.ErrWrongType):
 		return &rewordedError{"reside: " + keys + " holds another type; use another name, or delete the key", err}
@@ -51,7 +51,7 @@ func ForLog(err error) error {
 			return asynclog.Errorf("%v", known)
 		}
 	}
-	var raised *script.Error
+	var raised *Error
 	var reply arg.Error
 	switch {
 	case errors.As(err, &raised):

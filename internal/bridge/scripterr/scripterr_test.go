@@ -10,7 +10,6 @@ import (
 	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/store"
-	"github.com/residedb/reside/store/script"
 )
 
 const (
@@ -25,7 +24,7 @@ func TestOnlyTheScriptPositionIsRemoved(t *testing.T) {
 		"plain":                              "plain",
 	} {
 		for _, suffix := range []string{"", position, " script: on @user_script:2."} {
-			raised := &script.Error{Code: "ERR", Text: text + suffix}
+			raised := &scripterr.Error{Code: "ERR", Text: text + suffix}
 			require.EqualError(t, scripterr.Reword(raised, ""), "reside: "+want)
 			require.EqualError(t, command.ParseError("ERR "+text+suffix), text)
 		}
@@ -39,11 +38,11 @@ func TestForLogDescribesWithoutData(t *testing.T) {
 		err  error
 		want string
 	}{
-		{&script.Error{Code: "ERR", Text: "ACL failure in script: " + denial + position}, denied},
-		{&script.Error{Code: "ERR", Text: "The user executing the script can't run this command"}, denied},
+		{&scripterr.Error{Code: "ERR", Text: "ACL failure in script: " + denial + position}, denied},
+		{&scripterr.Error{Code: "ERR", Text: "The user executing the script can't run this command"}, denied},
 		{command.ParseError("NOPERM no permissions to access the 'secret' key"), denied},
 		{command.ParseError("LOADING secret"), "error reply LOADING (text withheld)"},
-		{&script.Error{Code: "secret"}, "error reply ERR (text withheld)"},
+		{&scripterr.Error{Code: "secret"}, "error reply ERR (text withheld)"},
 		{scripterr.Reword(store.ErrWrongType, "secret"), store.ErrWrongType.Error()},
 	} {
 		require.Equal(t, c.want, log.Cause(scripterr.ForLog(c.err)))

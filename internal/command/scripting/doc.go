@@ -4,11 +4,12 @@
 //
 //	server (EVAL, FCALL) ─┐
 //	                      ├─▸ Evaluator ▸ lua.Interp ▸ redis.call ▸ Evaluator.Do ▸ Session.Call
-//	Caller (store/script) ┘
+//	Caller (Go code) ─────┘
 //
 // Each server has one [Runtime], and so its own script cache, compiled functions and BUSY state. The runtimes of an
 // engine share the library sources, which the engine stores, and the memory budget of running scripts.
 //
-// The package does not execute commands itself. A script may call commands that describe a server or a connection,
-// such as INFO, COMMAND and SELECT, so the server executes all of them through the [Session] interface.
+// A script may call commands that describe a server or a connection, such as INFO, COMMAND and SELECT, so the server
+// executes all of its commands through the [Session] interface. Reside's own scripts need no such commands. They use
+// [DataCaller], so that a program that runs only those does not link the server.
 package scripting

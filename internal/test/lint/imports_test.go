@@ -23,13 +23,16 @@ func layers() []row {
 	const btree, xxhash, msgpack = "github.com/google/btree", "github.com/cespare/xxhash/v2", "github.com/vmihailenco/msgpack/v5"
 	const s2 = "github.com/klauspost/compress/s2"
 	return []row{
-		{"internal/base/invariants", nil}, // any package may import it
-		{"internal/base/asynclog", nil},   // any package may import it
-		{"internal/base/neterr", nil},     // any package may import it
-		{"internal/base/fpmath", nil},     // any package may import it
-		{"internal/base/tracing", nil},    // any package may import it
+		{"internal/base/invariants", nil},  // any package may import it
+		{"internal/base/asynclog", nil},    // any package may import it
+		{"internal/base/neterr", nil},      // any package may import it
+		{"internal/base/fpmath", nil},      // any package may import it
+		{"internal/base/tracing", nil},     // any package may import it
+		{"internal/test/propagation", nil}, // tests only
 		{"internal/test/lint", nil},
 		{"internal/test/compat", nil},   // tests only
+		{"internal/test/aoftest", nil},  // for tests
+		{"internal/test/commands", nil}, // tests only
 		{"internal/test/exchange", nil}, // tests only
 		{"internal/test/traffic", nil},  // tests only
 		{"internal/test/testenv", nil},  // for tests
@@ -77,7 +80,7 @@ func layers() []row {
 		{"internal/command/replay/omit", []string{"internal/command", "internal/command/replay", "internal/engine", "persist/..."}},
 		{"internal/command/replay/eval", []string{"internal/command", "internal/command/arg",
 			"internal/command/replay", "internal/engine", "internal/lua", "internal/wire", "persist/..."}},
-		{"internal/command/scripting", []string{"internal/command", "internal/command/arg", "internal/engine", "internal/engine/runner", "internal/lua", "internal/lua/shebang", "internal/wire"}},
+		{"internal/command/scripting", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/engine/runner", "internal/lua", "internal/lua/shebang", "internal/wire"}},
 		{"internal/acl", []string{"internal/command", "internal/command/arg", "internal/base/glob", "internal/base/redisconf", "internal/base/splitargs"}},
 		{"replicate/...", []string{"internal/effect", "internal/wire", "persist/..."}},
 		{"internal/repl/changefeed", []string{"internal/engine", "internal/durable", "internal/base/ctxcall", "persist/...", "replicate/..."}},
@@ -95,13 +98,15 @@ func layers() []row {
 		{"replicate/psync", []string{"internal/bridge", "store", "internal/engine", "internal/repl", "internal/engine/runner", "internal/repl/replica", "replicate/..."}},
 		{"types", []string{"internal/bridge", "store", "internal/cache", "internal/command", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/pubsub", "internal/msgpack"}},
 		{"internal/bridge/codec", []string{"types"}},
-		{"store/script", []string{"internal/bridge", "internal/bridge/codec", "types", "store", "internal/server", "internal/command", "internal/command/scripting", "internal/command/arg", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
 		{"internal/bridge/evictable", []string{"internal/bridge", "internal/command", "internal/command/reply", "internal/engine", "store"}},
-		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "internal/command/arg", "internal/sharding", "store", "store/script"}},
-		{"types/lock", []string{"internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "store/script", "internal/cluster"}},
-		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "store/script"}},
+		{"internal/bridge/scripterr", []string{"internal/bridge", "internal/command", "internal/command/arg", "internal/sharding", "store"}},
+		{"internal/bridge/scriptrun", []string{"internal/bridge", "internal/bridge/codec", "internal/bridge/scripterr", "types", "store", "internal/command", "internal/command/scripting",
+			"internal/command/arg", "internal/command/replay/eval", "internal/command/reply", "internal/engine", "internal/lua", "internal/wire"}},
+		{"store/script", []string{"internal/bridge/scripterr", "internal/bridge/scriptrun", "store", "internal/server"}},
+		{"types/lock", []string{"internal/bridge/evictable", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/command", "internal/engine", "types", "store", "internal/bridge/scriptrun", "internal/cluster"}},
+		{"types/limiter", []string{"internal/base/ctxcall", "internal/cluster", "internal/command", "internal/bridge", "internal/bridge/scripterr", "internal/engine", "internal/engine/runner", "types", "store", "internal/bridge/scriptrun"}},
 		{"types/queue/internal/cron", nil},
-		{"types/queue", []string{xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "store/script", "internal/command", "internal/engine"}},
+		{"types/queue", []string{xxhash, "internal/bridge/evictable", "types/queue/internal/cron", "internal/engine/runner", "internal/bridge", "internal/bridge/scripterr", "internal/bridge/codec", "types", "store", "internal/bridge/scriptrun", "internal/command", "internal/engine"}},
 		{"store/debug", []string{"internal/sharding", "internal/bridge", "store", "replicate/psync", "internal/server", "internal/engine",
 			"internal/base/glob", "internal/ds/...", "internal/command", "internal/command/arg", "types", "types/queue"}},
 		{"store/remote/internal/txn", []string{"internal/command", "internal/command/arg", "internal/command/reply", "internal/effect", "internal/engine", "internal/engine/event",

@@ -1,4 +1,4 @@
-package script
+package scriptrun
 
 import (
 	"reflect"
@@ -6,28 +6,42 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge/codec"
+	"github.com/residedb/reside/internal/bridge/scripterr"
 	"github.com/residedb/reside/internal/wire"
 	"github.com/residedb/reside/types"
 )
 
-// decode decodes the RESP reply in b into *p, which must be the zero value.
-func decode[T any](b []byte, p *T) error {
-	if n, ok := any(p).(*int64); ok && wire.Kind(b[0]) == wire.KindInteger { // fast path: most scripts return an integer
-		r, _ := wire.CutToken(b)
-		var err error
-		*n, err = strconv.ParseInt(unsafe.String(unsafe.SliceData(r.Text), len(r.Text)), 10, 64)
+// Decode decodes the RESP reply in b into *p, which must be the zero value.
+func Decode[T any](b []byte, p *T) error {
+	if ok, err := decodeFast(b, p); ok {
 		return err
 	}
-	if s, ok := any(p).(*string); ok && wire.Kind(b[0]) == wire.KindBulk {
+	v := new(T) // reflection would move *p to the heap, also for the fast paths
+	if err := decodeAny(b, v); err != nil {
+		return err
+	}
+	*p = *v
+	return nil
+}
+
+// decodeFast decodes the most common results without reflection. If ok is false, the caller must use decodeAny.
+func decodeFast(b []byte, p any) (ok bool, err error) {
+	if n, ok := p.(*int64); ok && wire.Kind(b[0]) == wire.KindInteger {
+		r, _ := wire.CutToken(b)
+		*n, err = strconv.ParseInt(unsafe.String(unsafe.SliceData(r.Text), len(r.Text)), 10, 64)
+		return true, err
+	}
+	if s, ok := p.(*string); ok && wire.Kind(b[0]) == wire.KindBulk {
 		r, _ := wire.CutToken(b)
 		*s = string(r.Text)
-		return nil
+		return true, nil
 	}
-	v := new(T) // reflection would move *p to the heap, also for the fast paths
-	_, err := read(b, reflect.ValueOf(v).Elem())
-	if err == nil {
-		*p = *v
-	}
+	return false, nil
+}
+
+// decodeAny decodes the reply in b into the zero value that p points to.
+func decodeAny(b []byte, p any) error {
+	_, err := read(b, reflect.ValueOf(p).Elem())
 	return err
 }
 
@@ -36,7 +50,7 @@ func read(b []byte, v reflect.Value) (rest []byte, err error) {
 	r, rest := wire.CutToken(b)
 	switch {
 	case r.Kind == wire.KindError:
-		return rest, newError(string(r.Text))
+		return rest, scripterr.New(string(r.Text), nil)
 	case r.Len < 0:
 		return rest, nil
 	case v.Kind() == reflect.Pointer:
@@ -85,7 +99,8 @@ func readFields(n int, rest []byte, v reflect.Value) ([]byte, error) {
 	pairs := make([][]byte, n)
 	for i := range pairs {
 		var r wire.Token
-		if r, rest = wire.CutToken(rest); r.Kind == wire.KindArray || r.Kind == wire.KindError || r.Len < 0 {
+		r, rest = wire.CutToken(rest)
+		if r.Kind == wire.KindArray || r.Kind == wire.KindError || r.Len < 0 {
 			return rest, types.ErrDecode
 		}
 		pairs[i] = r.Text
