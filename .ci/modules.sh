@@ -1,19 +1,34 @@
-# Shared by .ci/pin and .ci/install, which source it from the repository's root.
+# Shared by .ci/pin, .ci/install, .ci/keep and .ci/promises, which source it from the repository's root.
 # shellcheck shell=bash
 
 module=github.com/residedb/reside
 dependents=(store/remote store/metrics store/miniredis) # the modules that users import and that require only the root
+nested=("${dependents[@]}" store/cluster)               # all modules that users import, except the root
+public=("$module"/{persist,replicate,store,types}/...)  # in the workspace, these match the packages of all five
 modcache=$(go env GOMODCACHE)
 
 # serve_head DIR makes the go command fetch Reside's modules from a new git repository in DIR, as it would fetch
-# them from their URL. The repository has the history of HEAD on main, and no tags. Other modules come as usual.
+# them from their URL. The repository has the history of HEAD on main, and the tags in that history, from which the go
+# command derives pseudo-versions. Other modules come as usual.
 serve_head() {
+	local tags
+	tags=$(git for-each-ref --merged HEAD --format='%(refname)' refs/tags)
 	git init -q --bare -b main "$1"
-	git push -q --no-verify --no-follow-tags "$1" HEAD:refs/heads/main
+	# shellcheck disable=SC2086 # one argument for each tag
+	git push -q --no-verify --no-follow-tags "$1" HEAD:refs/heads/main $tags
 	export GOWORK=off GONOPROXY=$module GONOSUMDB=$module GIT_ALLOW_PROTOCOL=file
 	export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$1.insteadOf" GIT_CONFIG_VALUE_0="https://$module"
 	uncache
 }
+
+# served_version MODULE QUERY prints the version of a served module for a query such as main or latest.
+served_version() { go -C / list -m -f '{{.Version}}' "$1@$2"; }
+
+# pin_of DIR MODULE prints the version of MODULE that the module in DIR requires at HEAD.
+pin_of() { git show "HEAD:$1/go.mod" | sed -nE "s|^(require)?[[:space:]]$2 (v[^ ]+).*|\2|p"; }
+
+# sorts_below A B reports whether version A is lower than B. To sort -V, a tilde marks a pre-release.
+sorts_below() { ! printf '%s\n' "$2" "$1" | sed 's/-/~/' | sort -C -V; }
 
 # uncache removes Reside's modules, and no others, from the module cache, so that the go command has to fetch
 # them again. The scripts share that cache because the build cache depends on the paths in it.

@@ -9,7 +9,7 @@ import (
 	"github.com/residedb/reside/store/cluster"
 )
 
-// TestStatusFields uses the members of aliased internal types, which an API comparison does not see. Their JSON form is
+// TestStatusFields uses the members of aliased internal types. Their JSON form, which an API comparison does not see, is
 // part of the protocol and of the output of reside-cluster. This file is never changed to fit a later version.
 func TestStatusFields(t *testing.T) {
 	var got cluster.Status

@@ -17,7 +17,7 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// This file uses public types that are aliases of internal ones, whose members an API comparison does not see. It
+// This file uses public types that are aliases of internal ones, whose behavior an API comparison does not see. It
 // is written against the first released version, and .ci/promises also runs it there. It is never changed to fit a
 // later version.
 

@@ -8,6 +8,7 @@
 //	store.backup      a backup
 //	store.rdb         an RDB file
 //	content.jsonl.gz  the content of each of these, as sorted JSON lines of examples/dump
+//	api.txt           the exported API of all modules, which .ci/promises checks
 //	flags.txt         the programs' output for -h
 //	formats.backup    a store with a queue, a lock and a limiter, if the release has them
 //	metadata.backup   a paused queue with job options and a schedule, since 342697c6
