@@ -16,8 +16,19 @@ var required = regexp.MustCompile(`(?m)^(?:require )?\t?([^\s/]+\.[^\s]+) v\S+$`
 // importers to upgrade needlessly.
 var language = regexp.MustCompile(`(?m)^go (1\.\d+)\.0$`)
 
-// pseudoVersion matches the pseudo-version of a commit with no earlier tag.
-const pseudoVersion = `v0\.0\.0-\d{14}-[0-9a-f]{12}`
+// pin matches a version that users can fetch: the pseudo-version of a commit with no earlier tag, or a version above
+// v0.0.0, which is a tag or the pseudo-version of a later commit.
+const pin = `v(0\.0\.0-\d{14}-[0-9a-f]{12}|(0\.0\.[1-9]\d*|0\.[1-9]\d*\.\d+|1\.\d+\.\d+)(-[\w.-]+)?)`
+
+func TestPinPattern(t *testing.T) {
+	const commit = "20261231153532-342697c69f73"
+	for _, version := range []string{"v0.0.0-" + commit, "v0.1.0", "v0.1.1-0." + commit, "v1.0.0-rc.1.0." + commit} {
+		require.Regexp(t, "^"+pin+"$", version)
+	}
+	for _, version := range []string{"v0.0.0", "v0.1", "v2.0.0", "main"} {
+		require.NotRegexp(t, "^"+pin+"$", version)
+	}
+}
 
 // TestRequirements checks that the library's go.mod requires only the allowed modules. Other dependencies belong in
 // nested modules.
@@ -36,7 +47,7 @@ func TestRequirements(t *testing.T) {
 }
 
 // TestModules checks that each nested module is in go.work and uses the Go version of the library and the README.
-// Modules that users import must pin the library to a commit; the others must replace it with this tree.
+// Modules that users import must pin the library to a commit or tag; the others must replace it with this tree.
 func TestModules(t *testing.T) {
 	version := language.FindStringSubmatch(readFile(t, "go.mod"))
 	require.NotNil(t, version)
@@ -51,7 +62,7 @@ func TestModules(t *testing.T) {
 		require.Contains(t, text, version[0], name)
 		require.Contains(t, work, "\t./"+path.Dir(name)+"\n")
 		if !strings.HasPrefix(name, "internal/") && !strings.HasPrefix(name, "examples/") { // users import it
-			require.Regexp(t, module+` `+pseudoVersion+`\n`, text, "%s: run .ci/pin", name)
+			require.Regexp(t, module+` `+pin+`\n`, text, "%s: run .ci/pin", name)
 			require.NotContains(t, text, "\nreplace", "%s: go get ignores replace directives", name)
 			return
 		}
