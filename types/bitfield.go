@@ -74,7 +74,10 @@ func (f BitField) change(ctx context.Context, do command.IntOpKind, n int64) (in
 	return r, err
 }
 
-func runBitField(ctx context.Context, f BitField, def *command.Def[command.BitFieldArgs, []command.MaybeInt], do command.IntOpKind, n int64) (r int64, ok bool, err error) {
+func runBitField(
+	ctx context.Context, f BitField, def *command.Def[command.BitFieldArgs, []command.MaybeInt],
+	do command.IntOpKind, n int64,
+) (r int64, ok bool, err error) {
 	switch {
 	case f.width < 1 || int64(f.width) > command.MaxWidth(f.signed):
 		return 0, false, store.ErrWidth

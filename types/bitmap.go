@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 	"github.com/residedb/reside/store"
 )
 
@@ -125,7 +126,11 @@ func (b Bitmap) combine(ctx context.Context, op command.Bitwise, srcs []Bitmap) 
 	if len(srcs) == 0 {
 		return store.ErrNoKeys
 	}
-	keys := keysOf(&b.raw, srcs)
+	keys := make([]engine.Key, 1, len(srcs)+1)
+	keys[0] = b.raw.key()
+	for _, src := range srcs {
+		keys = append(keys, src.raw.key())
+	}
 	_, err := command.ValueKeys(ctx, b.raw.tgt, command.BitOp, keys, command.BitOpArgs{Op: op, Dst: keys[0], Keys: keys[1:]})
 	return err
 }

@@ -16,12 +16,16 @@ func readLen(ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs
 }
 
 // readAll runs a command that returns all elements of a collection, such as SMEMBERS.
-func readAll(ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs, [][]byte], take func([][]byte) error) error {
+func readAll(
+	ctx context.Context, h *rawHandle, def *command.Def[command.KeyArgs, [][]byte], take func([][]byte) error,
+) error {
 	return command.Do(ctx, h.tgt, def, h.key(), command.KeyArgs{Key: h.key()}, take)
 }
 
 // changeMembers runs SADD, SREM or ZREM.
-func changeMembers(ctx context.Context, h *rawHandle, def *command.Def[command.MembersArgs, int64], members *operands) (int64, error) {
+func changeMembers(
+	ctx context.Context, h *rawHandle, def *command.Def[command.MembersArgs, int64], members *operands,
+) (int64, error) {
 	defer members.free()
 	if ok, err := members.ready(ctx); !ok {
 		return 0, err
@@ -35,7 +39,9 @@ func popOne(ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs,
 }
 
 // popMany runs LPOP, RPOP or SPOP with the count n.
-func popMany(ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, [][]byte], n int64, take func([][]byte) error) error {
+func popMany(
+	ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, [][]byte], n int64, take func([][]byte) error,
+) error {
 	if n <= 0 {
 		return countError(ctx, n)
 	}
@@ -72,7 +78,9 @@ func (s sampling) args(h *rawHandle, n int64) (a command.SampleArgs, ok bool) {
 }
 
 // interCard runs SINTERCARD or ZINTERCARD.
-func interCard(ctx context.Context, h *rawHandle, def *command.Def[command.CardArgs, int64], limit int64, keys []engine.Key) (int64, error) {
+func interCard(
+	ctx context.Context, h *rawHandle, def *command.Def[command.CardArgs, int64], limit int64, keys []engine.Key,
+) (int64, error) {
 	if limit < 0 {
 		return 0, store.ErrCount
 	}

@@ -1,7 +1,6 @@
 package types
 
 import (
-	"bytes"
 	"errors"
 	"reflect"
 	"sync"
@@ -108,14 +107,14 @@ var copyPool = sync.Pool{New: func() any { return new([]byte) }}
 // bytes to user code that retains them.
 func (c *copyBuffer) copy(f format, b []byte) []byte {
 	if f != formatMsgpack || len(b) == 0 {
-		return bytes.Clone(b)
+		return cloneBytes(b)
 	}
 	if c.pooled == nil {
 		c.pooled = copyPool.Get().(*[]byte)
 	}
 	start := len(*c.pooled)
 	if start+len(b) > maxPooledBytes {
-		return bytes.Clone(b)
+		return cloneBytes(b)
 	}
 	*c.pooled = append(*c.pooled, b...)
 	return (*c.pooled)[start:]

@@ -201,3 +201,35 @@ func TestEmptyIsNotMissing(t *testing.T) {
 		require.Equal(t, want, vs)
 	}
 }
+
+func TestListWithSeveralUndecodableElements(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	newList(t, s, "list", "1", "x", "2", "y", "z", "3", "4")
+	numbers := types.NewList[int](s, "list")
+	require.Equal(t, []int{1}, until(t, numbers.All(ctx)))
+	require.Equal(t, []int{4, 3}, until(t, numbers.Backward(ctx)))
+	all, err := numbers.Range(ctx, 0, -1)
+	require.ErrorIs(t, err, types.ErrDecode)
+	require.Equal(t, []int{1, 2, 3, 4}, all)
+}
+
+func TestLimitsOfNumericTypes(t *testing.T) {
+	requireLimit[int8](t, -128, "-128", "-129")
+	requireLimit[int16](t, 32767, "32767", "32768")
+	requireLimit[int32](t, -2147483648, "-2147483648", "-2147483649")
+	requireLimit[int64](t, 9223372036854775807, "9223372036854775807", "9223372036854775808")
+	requireLimit[uint8](t, 255, "255", "256")
+	requireLimit[uint32](t, 4294967295, "4294967295", "4294967296")
+	requireLimit[float32](t, 3e38, "3e+38", "4e+38")
+}
+
+// requireLimit checks that limit is stored as text, and that beyond is out of T's range.
+func requireLimit[T any](t *testing.T, limit T, text, beyond string) {
+	t.Helper()
+	s := newStore(t)
+	form("limit", limit, text).check(t, s)
+	require.NoError(t, putValue(t, s, nil, "beyond", beyond))
+	v, _, err := getValue[T](t, s, nil, "beyond")
+	require.ErrorIs(t, err, types.ErrDecode)
+	require.Zero(t, v)
+}

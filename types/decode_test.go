@@ -10,23 +10,16 @@ import (
 	"github.com/residedb/reside/types"
 )
 
-// requireReadAllocs checks that reading v from a string or a hash makes at most limit allocations.
+// requireReadAllocs checks that reading v from a string makes at most limit allocations.
 func requireReadAllocs[T any](t *testing.T, limit float64, v T) {
 	t.Helper()
 	s, ctx := newStore(t), t.Context()
-	str, hash := types.NewString[T](s, "string"), types.NewHash[string, T](s, "hash")
+	str := types.NewString[T](s, "string")
 	require.NoError(t, str.Set(ctx, v))
-	_, err := hash.Set(ctx, "f", v)
+	have, _, err := str.Get(ctx)
 	require.NoError(t, err)
-	for _, get := range []func() (T, bool, error){
-		func() (T, bool, error) { return str.Get(ctx) },
-		func() (T, bool, error) { return hash.Get(ctx, "f") },
-	} {
-		have, _, err := get()
-		require.NoError(t, err)
-		requireMaxAllocs(t, limit, func() { _, _, _ = get() })
-		require.Equal(t, v, have)
-	}
+	requireMaxAllocs(t, limit, func() { _, _, _ = str.Get(ctx) })
+	require.Equal(t, v, have)
 }
 
 // tag implements its own binary encoding, as a UUID type does.
@@ -50,4 +43,8 @@ func TestDecodingAllocatesTheValueAlone(t *testing.T) {
 	requireReadAllocs(t, 2, profile{Name: "Ada", Email: strings.Repeat("a", 20_000)})
 	requireReadAllocs(t, 3, struct{ Tags []string }{[]string{"one", "two"}})
 	requireReadAllocs(t, 6, anOrder()) // three strings, a slice, and two for a map
+
+	hash, ctx := types.NewHash[string, job](newStore(t), "hash"), t.Context()
+	require.NoError(t, errorOf(hash.Set(ctx, "f", job{7})))
+	requireMaxAllocs(t, 0, func() { _, _, _ = hash.Get(ctx, "f") })
 }

@@ -132,7 +132,9 @@ func (d Document[T]) Delete(ctx context.Context) (bool, error) {
 type jsonCommand = *command.Def[command.JSONArgs, command.JSONResult]
 
 // run runs c on the values at p. Of the items in the result, the caller may use only numbers.
-func (p *documentPath) run(ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs) (command.JSONResult, error) {
+func (p *documentPath) run(
+	ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs,
+) (command.JSONResult, error) {
 	if a.Key, a.Path = h.key(), p.text; p.err != nil {
 		return command.JSONResult{}, command.WithKeys(p.err, a.Key)
 	}
@@ -174,7 +176,9 @@ func (p *documentPath) store(ctx context.Context, h *rawHandle, c jsonCommand, v
 }
 
 // first runs c and returns the result for the first match that has the type that c needs, which is named want.
-func (p *documentPath) first(ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs, want string) (command.JSONItem, error) {
+func (p *documentPath) first(
+	ctx context.Context, h *rawHandle, c jsonCommand, a command.JSONArgs, want string,
+) (command.JSONItem, error) {
 	r, err := p.run(ctx, h, c, a)
 	if failed(err) {
 		return command.JSONItem{}, err

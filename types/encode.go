@@ -131,19 +131,17 @@ type operand struct {
 
 func encode[T any](c codec, v T) operand {
 	if c.isVerbatim() {
-		if b := verbatim(c.descriptor, unsafe.Pointer(&v)); len(b) <= engine.MaxString {
-			return operand{data: b}
-		}
+		return operand{data: verbatim(c.descriptor, unsafe.Pointer(&v))}
 	}
 	o := newOperands()
-	addValue(o, c, v)
-	if o.err != nil {
-		return operand{pooled: o}
-	}
-	return operand{o.parts[0], o}
+	o.buf, o.err = appendValue(c, o.buf, v)
+	return operand{o.buf, o}
 }
 
 func (o operand) err() error {
+	if len(o.data) > engine.MaxString {
+		return store.ErrTooLong
+	}
 	if o.pooled == nil {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// The functions whose names end in Fast run a command without a transaction or an encoding buffer. They take pointers
-// to the caller's values, which must have the handle's types. If handled is false, the store is unchanged and the
+// The functions whose names end in Fast run a command without a transaction or an encoding buffer. An unsafe.Pointer
+// must point to a value of the handle's type. If handled is false, the store is unchanged and the
 // caller must run the command.
 
 // A numberBuffer holds the decimal text of any int64.
@@ -41,7 +41,9 @@ func (h *rawHandle) fastBytes(d descriptor, p unsafe.Pointer, number *numberBuff
 }
 
 // removeFast removes a single field or member from a collection of the given kind.
-func removeFast(ctx context.Context, h *rawHandle, kind engine.Kind, member unsafe.Pointer) (removed int64, handled bool, err error) {
+func removeFast(
+	ctx context.Context, h *rawHandle, kind engine.Kind, member unsafe.Pointer,
+) (removed int64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok {
 		return 0, false, nil

@@ -73,7 +73,9 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Locati
 }
 
 // geoadd completes members, which have only positions, with their names, and runs GEOADD.
-func geoadd(ctx context.Context, h *rawHandle, when Condition, members []command.GeoMember, names *operands) (added, moved int64, err error) {
+func geoadd(
+	ctx context.Context, h *rawHandle, when Condition, members []command.GeoMember, names *operands,
+) (added, moved int64, err error) {
 	defer names.free()
 	if ok, err := names.ready(ctx); !ok {
 		return 0, 0, err

@@ -116,7 +116,9 @@ func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nea
 	return d.finish(geosearchFromMember(ctx, &g.raw, encode(g.raw.codec(), member), in, d.take))
 }
 
-func geosearchFromMember(ctx context.Context, h *rawHandle, member operand, in Area, take func(command.GeoResult) error) error {
+func geosearchFromMember(
+	ctx context.Context, h *rawHandle, member operand, in Area, take func(command.GeoResult) error,
+) error {
 	defer member.free()
 	if err := member.err(); err != nil {
 		return err

@@ -16,7 +16,8 @@ import (
 //		return smove(ctx, &s.raw, &dst.raw, encode(s.raw.codec(), v))
 //	}
 //
-// All other work is in a function without type parameters, which is usually named after its Redis command.
+// All other work is in a function without type parameters, which is usually named after its Redis command. Only
+// the fast paths of the most frequent calls are partly generic, where another call would be measurable.
 
 // handle is embedded in the typed handles, and has the methods that apply to a key of any type. It must have no
 // unexported methods, because the compiler generates wrappers for each promoted method in each instantiation.

@@ -11,15 +11,19 @@ import (
 //
 // Redis: HGET
 func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) {
-	ok, handled, err := hgetFast(ctx, &h.raw, unsafe.Pointer(&field), unsafe.Pointer(&v))
-	if err != nil {
-		var zero V
-		return zero, false, err
-	}
-	if handled {
-		return v, ok, nil
+	name, fast := h.raw.fastBytes(h.raw.descriptor(), unsafe.Pointer(&field), new(numberBuffer))
+	if fast && h.raw.valueDescriptor().format() == formatString { // needs no decoder
+		if ok, handled, err := hgetStringFast(ctx, &h.raw, name, (*string)(unsafe.Pointer(&v))); handled {
+			return v, ok, err
+		}
+		fast = false
 	}
 	d := decoder{codec: h.raw.valueCodec()}
+	if fast {
+		if handled, err := hgetFast(ctx, &h.raw, name, &d); handled {
+			return decode[V](&d, err)
+		}
+	}
 	return decode[V](&d, hget(ctx, &h.raw, encode(h.raw.codec(), field), &d))
 }
 
@@ -28,8 +32,10 @@ func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
 	if err := field.err(); err != nil {
 		return err
 	}
-	if handled, err := hgetCopyFast(ctx, h, field.data, d); handled {
-		return err
+	if h.tgt.Tx == nil && !h.descriptor().hasFastBytes() { // otherwise Get has tried the fast path
+		if handled, err := hgetFast(ctx, h, field.data, d); handled {
+			return err
+		}
 	}
 	return command.Do(ctx, h.tgt, command.HGet, h.key(), command.FieldArgs{Key: h.key(), Field: field.data}, d.take)
 }

@@ -49,7 +49,10 @@ func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.
 	return hexpire(ctx, &h.raw, command.HPExpireAt, command.MillisAt(t), when, encodeAll(h.raw.codec(), fields...))
 }
 
-func hexpire(ctx context.Context, h *rawHandle, def *command.Def[command.HExpireArgs, []int64], ms int64, when store.When, fields *operands) ([]FieldResult, error) {
+func hexpire(
+	ctx context.Context, h *rawHandle, def *command.Def[command.HExpireArgs, []int64],
+	ms int64, when store.When, fields *operands,
+) ([]FieldResult, error) {
 	defer fields.free()
 	if ok, err := fields.ready(ctx); !ok {
 		return nil, err
@@ -119,7 +122,9 @@ func hpexpiretime(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[
 }
 
 // queryFields runs a hash command that replies with one integer per field.
-func queryFields(ctx context.Context, h *rawHandle, def *command.Def[command.HFieldsArgs, []int64], fields *operands) ([]int64, error) {
+func queryFields(
+	ctx context.Context, h *rawHandle, def *command.Def[command.HFieldsArgs, []int64], fields *operands,
+) ([]int64, error) {
 	defer fields.free()
 	if ok, err := fields.ready(ctx); !ok {
 		return nil, err

@@ -55,7 +55,7 @@ func (h HyperLogLog[T]) Count(ctx context.Context) (int64, error) {
 //
 // Redis: PFCOUNT
 func (h HyperLogLog[T]) CountUnion(ctx context.Context, others ...HyperLogLog[T]) (int64, error) {
-	return pfcount(ctx, &h.raw, keysOf(&h.raw, others))
+	return pfcount(ctx, &h.raw, hyperLogLogKeys(&h.raw, others))
 }
 
 func pfcount(ctx context.Context, h *rawHandle, keys []engine.Key) (int64, error) {
@@ -70,7 +70,7 @@ func pfcount(ctx context.Context, h *rawHandle, keys []engine.Key) (int64, error
 //
 // Redis: PFMERGE
 func (h HyperLogLog[T]) Merge(ctx context.Context, others ...HyperLogLog[T]) error {
-	return pfmerge(ctx, &h.raw, keysOf(&h.raw, others))
+	return pfmerge(ctx, &h.raw, hyperLogLogKeys(&h.raw, others))
 }
 
 // pfmerge merges keys[1:] into keys[0].
@@ -80,4 +80,14 @@ func pfmerge(ctx context.Context, h *rawHandle, keys []engine.Key) error {
 	}
 	_, err := command.ValueKeys(ctx, h.tgt, command.PFMerge, keys, command.PFMergeArgs{Dst: keys[0], Keys: keys[1:]})
 	return err
+}
+
+// hyperLogLogKeys returns the key of first, followed by the keys of others.
+func hyperLogLogKeys[T any](first *rawHandle, others []HyperLogLog[T]) []engine.Key {
+	keys := make([]engine.Key, 1+len(others))
+	keys[0] = first.key()
+	for i := range others {
+		keys[1+i] = others[i].raw.key()
+	}
+	return keys
 }

@@ -78,7 +78,9 @@ func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64,
 	return push(ctx, &l.raw, command.LPushX, encodeAll(l.raw.codec(), vs...))
 }
 
-func push(ctx context.Context, h *rawHandle, def *command.Def[command.PushArgs, int64], elements *operands) (length int64, err error) {
+func push(
+	ctx context.Context, h *rawHandle, def *command.Def[command.PushArgs, int64], elements *operands,
+) (length int64, err error) {
 	defer elements.free()
 	if elements.err != nil {
 		return 0, elements.err

@@ -8,7 +8,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-func pushFast(ctx context.Context, h *rawHandle, end End, element unsafe.Pointer) (length int64, handled bool, err error) {
+func pushFast(
+	ctx context.Context, h *rawHandle, end End, element unsafe.Pointer,
+) (length int64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), element, new(numberBuffer))
 	if !ok {
 		return 0, false, nil

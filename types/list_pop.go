@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/engine"
 )
 
 // PopBack removes and returns the last element. ok is false if the list is empty. An element that cannot be decoded
@@ -78,13 +79,18 @@ func lmpop(ctx context.Context, at *command.Target, a command.MPopArgs, take fun
 // A multiPop runs LMPOP, ZMPOP or one of their blocking forms, whose result has type R.
 type multiPop[R any] func(ctx context.Context, at *command.Target, a command.MPopArgs, take func(R) error) error
 
-func popFirst[T any](ctx context.Context, run multiPop[command.Popped], end End, n int64, lists []List[T]) (which int, items []T, err error) {
+func popFirst[T any](
+	ctx context.Context, run multiPop[command.Popped], end End, n int64, lists []List[T],
+) (which int, items []T, err error) {
 	if err := checkMultiPop(n, len(lists)); err != nil {
 		return -1, nil, err
 	}
 	which = -1
 	var d listDecoder[T]
-	a := command.MPopArgs{Keys: keysOf(nil, lists), Where: uint8(end.side()), HasCount: true, Count: n}
+	a := command.MPopArgs{Keys: make([]engine.Key, len(lists)), Where: uint8(end.side()), HasCount: true, Count: n}
+	for i := range lists {
+		a.Keys[i] = lists[i].raw.key()
+	}
 	err = run(ctx, lists[0].raw.tgt, a, func(p command.Popped) error {
 		if len(p.Items) == 0 {
 			return nil

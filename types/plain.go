@@ -54,7 +54,7 @@ func decodePlain(d descriptor, b []byte, p unsafe.Pointer) bool {
 	case formatString:
 		*(*string)(p) = string(b)
 	case formatBytes:
-		*(*[]byte)(p) = []byte(unsafeString(b))
+		*(*[]byte)(p) = cloneBytes(b)
 	case formatBool:
 		v, err := strconv.ParseBool(unsafeString(b))
 		if err != nil {
@@ -125,6 +125,13 @@ func storeInt(d descriptor, n int64, p unsafe.Pointer) {
 	default:
 		*(*int8)(p) = int8(n)
 	}
+}
+
+// cloneBytes is faster than bytes.Clone, and never returns nil.
+func cloneBytes(b []byte) []byte {
+	clone := make([]byte, len(b))
+	copy(clone, b)
+	return clone
 }
 
 // unsafeString returns a string that aliases b, which must not be modified afterward.

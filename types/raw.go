@@ -79,19 +79,6 @@ func (h *rawHandle) keyAt(k *engine.Key) *engine.Key {
 	return k
 }
 
-// keysOf returns the key of first, unless first is nil, followed by the keys of others.
-func keysOf[H ~struct{ handle }](first *rawHandle, others []H) []engine.Key {
-	keys := make([]engine.Key, 0, 1+len(others))
-	if first != nil {
-		keys = append(keys, first.key())
-	}
-	for _, h := range others {
-		untyped := struct{ handle }(h)
-		keys = append(keys, untyped.raw.key())
-	}
-	return keys
-}
-
 func (h *rawHandle) descriptor() descriptor      { return descriptor(h.bits >> codecShift) }
 func (h *rawHandle) valueDescriptor() descriptor { return descriptor(h.bits >> valueCodecShift) }
 
@@ -101,6 +88,9 @@ func (h *rawHandle) codec() codec { return h.codecAt(0) }
 // valueCodec returns the codec of a hash's values.
 func (h *rawHandle) valueCodec() codec { return h.codecAt(1) }
 
+// codecAt is not inlined, because nearly every typed method would get a copy.
+//
+//go:noinline
 func (h *rawHandle) codecAt(i uint) codec {
 	c := codec{key: h.name(), descriptor: descriptor(h.bits >> (codecShift + 8*i))}
 	if c.descriptor == customDescriptor {

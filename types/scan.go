@@ -41,10 +41,12 @@ func (s *scanner) next(ctx context.Context) (page command.Page, err error) {
 }
 
 // scan returns an iterator over the pages of start. Each element consists of step items, and is decoded by a call of
-// element with the index of the first.
+// element with the index of the first. scan is not inlined, because each caller would get a copy of the closure.
 //
 //go:noinline
-func scan[E any](ctx context.Context, start scanner, step int, element func(rawHandle, command.Page, int) (E, error)) iter.Seq2[E, error] {
+func scan[E any](
+	ctx context.Context, start scanner, step int, element func(rawHandle, command.Page, int) (E, error),
+) iter.Seq2[E, error] {
 	return func(yield func(E, error) bool) {
 		var zero E
 		s := start // a copy, so that the iterator can be reused

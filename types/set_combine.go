@@ -15,12 +15,22 @@ import (
 // source implements Source, so that a Set can be combined with sorted sets.
 func (s Set[T]) source(T) engine.Key { return s.raw.key() }
 
+// setKeys returns the key of first, followed by the keys of others.
+func setKeys[T any](first *rawHandle, others []Set[T]) []engine.Key {
+	keys := make([]engine.Key, 1+len(others))
+	keys[0] = first.key()
+	for i := range others {
+		keys[1+i] = others[i].raw.key()
+	}
+	return keys
+}
+
 // Inter returns the intersection of the set and others. O(n*m), for m sets of which the smallest has n members.
 //
 // Redis: SINTER
 func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](s.raw.codec())
-	return d.finish(combineSets(ctx, &s.raw, command.SInter, keysOf(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, &s.raw, command.SInter, setKeys(&s.raw, others), d.take))
 }
 
 // Union returns the union of the set and others. O(n) in the total number of members.
@@ -28,7 +38,7 @@ func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 // Redis: SUNION
 func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](s.raw.codec())
-	return d.finish(combineSets(ctx, &s.raw, command.SUnion, keysOf(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, &s.raw, command.SUnion, setKeys(&s.raw, others), d.take))
 }
 
 // Diff returns the members of the set that are in none of the others. O(n*m), for n members and m sets.
@@ -36,13 +46,16 @@ func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 // Redis: SDIFF
 func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
 	d := newListDecoder[T](s.raw.codec())
-	return d.finish(combineSets(ctx, &s.raw, command.SDiff, keysOf(&s.raw, others), d.take))
+	return d.finish(combineSets(ctx, &s.raw, command.SDiff, setKeys(&s.raw, others), d.take))
 }
 
 // combineSets is not inlined, because its callers would then instantiate command.DoKeys.
 //
 //go:noinline
-func combineSets(ctx context.Context, h *rawHandle, def *command.Def[command.KeysArgs, [][]byte], keys []engine.Key, take func([][]byte) error) error {
+func combineSets(
+	ctx context.Context, h *rawHandle, def *command.Def[command.KeysArgs, [][]byte],
+	keys []engine.Key, take func([][]byte) error,
+) error {
 	return command.DoKeys(ctx, h.tgt, def, keys, command.KeysArgs{Keys: keys}, take)
 }
 
@@ -51,7 +64,7 @@ func combineSets(ctx context.Context, h *rawHandle, def *command.Def[command.Key
 //
 // Redis: SINTERCARD
 func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (int64, error) {
-	return interCard(ctx, &s.raw, command.SInterCard, limit, keysOf(&s.raw, others))
+	return interCard(ctx, &s.raw, command.SInterCard, limit, setKeys(&s.raw, others))
 }
 
 // StoreInter stores the intersection of sets at the receiver's key, overwriting any value there, and returns its
@@ -60,14 +73,14 @@ func (s Set[T]) InterLen(ctx context.Context, limit int64, others ...Set[T]) (in
 //
 // Redis: SINTERSTORE
 func (s Set[T]) StoreInter(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, &s.raw, command.SInterStore, keysOf(&s.raw, sets))
+	return storeSets(ctx, &s.raw, command.SInterStore, setKeys(&s.raw, sets))
 }
 
 // StoreUnion is like StoreInter, but stores the union. O(n) in the total number of members.
 //
 // Redis: SUNIONSTORE
 func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, &s.raw, command.SUnionStore, keysOf(&s.raw, sets))
+	return storeSets(ctx, &s.raw, command.SUnionStore, setKeys(&s.raw, sets))
 }
 
 // StoreDiff is like StoreInter, but stores the members of the first set that are in none of the others. O(n*m), for
@@ -75,11 +88,13 @@ func (s Set[T]) StoreUnion(ctx context.Context, sets ...Set[T]) (int64, error) {
 //
 // Redis: SDIFFSTORE
 func (s Set[T]) StoreDiff(ctx context.Context, sets ...Set[T]) (int64, error) {
-	return storeSets(ctx, &s.raw, command.SDiffStore, keysOf(&s.raw, sets))
+	return storeSets(ctx, &s.raw, command.SDiffStore, setKeys(&s.raw, sets))
 }
 
 // storeSets combines the sets keys[1:], and stores the result at keys[0].
-func storeSets(ctx context.Context, h *rawHandle, def *command.Def[command.StoreArgs, int64], keys []engine.Key) (int64, error) {
+func storeSets(
+	ctx context.Context, h *rawHandle, def *command.Def[command.StoreArgs, int64], keys []engine.Key,
+) (int64, error) {
 	if len(keys) == 1 {
 		return 0, store.ErrNoKeys
 	}

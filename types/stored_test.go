@@ -28,13 +28,13 @@ type storedForm struct {
 // form returns a storedForm that checks that v encodes to b and b decodes to v.
 func form[T any](name string, v T, b string) storedForm {
 	return storedForm{name, func(t *testing.T, s *store.Store) {
-		raw, h := types.NewString[string](s, name), types.NewString[T](s, name)
-		require.NoError(t, h.Set(t.Context(), v))
+		raw := types.NewString[string](s, name)
+		require.NoError(t, putValue(t, s, nil, name, v))
 		have, _, err := raw.Get(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprintf("%q", b), fmt.Sprintf("%q", have))
 		require.NoError(t, raw.Set(t.Context(), b))
-		got, ok, err := h.Get(t.Context())
+		got, ok, err := getValue[T](t, s, nil, name)
 		require.NoError(t, err)
 		require.True(t, ok)
 		require.Equal(t, v, got)

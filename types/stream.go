@@ -67,7 +67,7 @@ type Entry[T any] struct {
 //
 // Redis: XADD
 func (s Stream[T]) Add(ctx context.Context, v T) (EntryID, error) {
-	return xadd(ctx, &s.raw, command.XAddArgs{ID: []byte("*")}, encodeEntry(&s.raw, v))
+	return xadd(ctx, &s.raw, &command.XAddArgs{ID: []byte("*")}, encodeEntry(&s.raw, v))
 }
 
 // AddAs is like Add, but uses the given ID. It returns ErrOldID unless id is greater than every ID that the stream
@@ -75,7 +75,7 @@ func (s Stream[T]) Add(ctx context.Context, v T) (EntryID, error) {
 //
 // Redis: XADD
 func (s Stream[T]) AddAs(ctx context.Context, id EntryID, v T) error {
-	_, err := xadd(ctx, &s.raw, command.XAddArgs{ID: []byte(id.String())}, encodeEntry(&s.raw, v))
+	_, err := xadd(ctx, &s.raw, &command.XAddArgs{ID: []byte(id.String())}, encodeEntry(&s.raw, v))
 	return err
 }
 
@@ -87,15 +87,15 @@ func (s Stream[T]) AddCapped(ctx context.Context, maxLen int64, v T) (EntryID, e
 	return xadd(ctx, &s.raw, cappedArgs(maxLen), encodeEntry(&s.raw, v))
 }
 
-func cappedArgs(maxLen int64) command.XAddArgs {
-	a := command.XAddArgs{ID: []byte("*")}
+func cappedArgs(maxLen int64) *command.XAddArgs {
+	a := &command.XAddArgs{ID: []byte("*")}
 	a.ByLen = true
 	a.MaxLen = max(maxLen, 0)
 	a.Operator = 2 // "~"
 	return a
 }
 
-func xadd(ctx context.Context, h *rawHandle, a command.XAddArgs, pairs *operands) (EntryID, error) {
+func xadd(ctx context.Context, h *rawHandle, a *command.XAddArgs, pairs *operands) (EntryID, error) {
 	defer pairs.free()
 	if pairs.err != nil {
 		return EntryID{}, pairs.err
@@ -105,7 +105,7 @@ func xadd(ctx context.Context, h *rawHandle, a command.XAddArgs, pairs *operands
 		return EntryID{}, err
 	}
 	a.Pairs = pairs.parts
-	r, err := command.Value(ctx, h.tgt, command.XAdd, h.key(), a)
+	r, err := command.Value(ctx, h.tgt, command.XAdd, h.key(), *a)
 	if err != nil {
 		return EntryID{}, err
 	}

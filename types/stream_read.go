@@ -39,7 +39,10 @@ func (r *entries) pairs(i int) [][]byte {
 }
 
 // xrange runs XRANGE or XREVRANGE.
-func xrange(ctx context.Context, h *rawHandle, def *command.Def[command.XRangeArgs, command.Entries], first, last EntryID, n int64) (r entries, err error) {
+func xrange(
+	ctx context.Context, h *rawHandle, def *command.Def[command.XRangeArgs, command.Entries],
+	first, last EntryID, n int64,
+) (r entries, err error) {
 	a := command.XRangeArgs{Key: h.key()}
 	a.SetRange(command.EntryID(first), command.EntryID(last), n)
 	err = command.Do(ctx, h.tgt, def, h.key(), a, func(all command.Entries) error {

@@ -16,9 +16,9 @@ import (
 func strictCase[T any](v T, wantErr string) func(*testing.T) {
 	return func(t *testing.T) {
 		s, ctx := newStore(t), t.Context()
-		strict := types.NewStringCodec(s, "strict", types.Strict[T]{})
-		require.NoError(t, types.NewString[T](s, "default").Set(ctx, v))
-		for _, err := range []error{strict.Set(ctx, v), errorOf(types.NewStreamCodec(s, "x", types.Strict[T]{}).Add(ctx, v))} {
+		strict := types.Strict[T]{}
+		require.NoError(t, putValue(t, s, nil, "default", v))
+		for _, err := range []error{putValue(t, s, strict, "strict", v), errorOf(types.NewStreamCodec(s, "x", strict).Add(ctx, v))} {
 			if wantErr == "" {
 				require.NoError(t, err)
 				continue
@@ -30,7 +30,7 @@ func strictCase[T any](v T, wantErr string) func(*testing.T) {
 		stored, err := types.GetMany[string](ctx, s, "default", "strict")
 		require.NoError(t, err)
 		require.Equal(t, wantErr == "", stored[0] == stored[1])
-		_, ok, err := strict.Get(ctx)
+		_, ok, err := getValue(t, s, strict, "strict")
 		require.NoError(t, err)
 		require.Equal(t, wantErr == "", ok)
 	}

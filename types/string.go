@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"strings"
 	"time"
 	"unsafe"
 
@@ -30,25 +31,47 @@ func (s String[T]) In(tx store.DB) String[T] { return String[T]{s.raw.in(tx)} }
 //
 // Redis: GET
 func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
-	ok, handled, err := getFast(ctx, s.raw, unsafe.Pointer(&v))
-	if err != nil {
-		var zero T
-		return zero, false, err
+	// The lock-free read of plain formats is not a function of its own, because a call would slow it by a tenth.
+	h := &s.raw
+	d := h.descriptor()
+	if !d.isPlain() || !h.readsOptimistically() {
+		return getValue[T](ctx, h)
 	}
-	if handled {
-		return v, ok, nil
+	value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash)
+	switch {
+	case seen == engine.NeedsLock:
+		return getValue[T](ctx, h)
+	case d.format() == formatString:
+		*(*string)(unsafe.Pointer(&v)) = strings.Clone(value)
+	case seen == engine.Present && !decodeUnvalidated(d, unsafeBytes(value), unsafe.Pointer(&v)):
+		return getValue[T](ctx, h) // which reports the error, unless a writer has caused it
 	}
-	d := decoder{codec: s.raw.codec()}
-	return decode[T](&d, get(ctx, &s.raw, &d))
+	position, consistent := h.tgt.Engine.Validate(at, version, seen)
+	if !consistent {
+		return getValue[T](ctx, h)
+	}
+	if position != 0 || h.tgt.Engine.Observed() { // finishRead is not inlined
+		if err := h.finishRead(ctx, position); err != nil {
+			var zero T
+			return zero, false, err
+		}
+	}
+	return v, seen == engine.Present, nil
+}
+
+func getValue[T any](ctx context.Context, h *rawHandle) (v T, ok bool, err error) {
+	d := decoder{codec: h.codec()}
+	handled, err := getFast(ctx, h, &d)
+	if !handled {
+		err = get(ctx, h, &d)
+	}
+	return decode[T](&d, err)
 }
 
 func get(ctx context.Context, h *rawHandle, d *decoder) error {
 	k := h.keyAt(new(engine.Key))
 	if h.tgt.InLocalTx(k) {
 		return command.GetInTx(ctx, h.tgt, k, d.take)
-	}
-	if handled, err := getCopyFast(ctx, h, k, d); handled {
-		return err
 	}
 	return command.Do(ctx, h.tgt, command.Get, *k, command.KeyArgs{Key: *k}, d.take)
 }
@@ -57,8 +80,12 @@ func get(ctx context.Context, h *rawHandle, d *decoder) error {
 //
 // Redis: SET
 func (s String[T]) Set(ctx context.Context, v T) error {
-	if handled, err := setFast(ctx, &s.raw, unsafe.Pointer(&v)); handled {
-		return err
+	h := &s.raw
+	if b, ok := h.fastBytes(h.descriptor(), unsafe.Pointer(&v), new(numberBuffer)); ok {
+		call := h.tgt.Engine.StartFastWrite()
+		if m, ok := h.tgt.Engine.SetFast(ctx, h.keyAt(new(engine.Key)), b, 0, 0); ok {
+			return h.finishWrite(ctx, call, m)
+		}
 	}
 	_, err := s.SetWith(ctx, v, SetOptions{})
 	return err

@@ -70,7 +70,9 @@ func reencode[T any](c codec, stored []byte) (value operand, ok bool) {
 
 // ifHolds changes the key if it holds old, and reports whether it did. change must modify the key only if its bytes
 // equal match, and report whether they did.
-func ifHolds(ctx context.Context, h *rawHandle, old operand, reencode reencoder, change func(match []byte) (bool, error)) (bool, error) {
+func ifHolds(
+	ctx context.Context, h *rawHandle, old operand, reencode reencoder, change func(match []byte) (bool, error),
+) (bool, error) {
 	if err := old.err(); err != nil {
 		return false, err
 	}

@@ -3,6 +3,7 @@ package types
 import (
 	"bytes"
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/bridge"
 	"github.com/residedb/reside/internal/command"
@@ -30,15 +31,21 @@ func GetMany[T any](ctx context.Context, db store.DB, keys ...string) ([]Maybe[T
 // Redis: MGET
 func GetManyWith[T any](ctx context.Context, db store.DB, custom Codec[T], keys ...string) ([]Maybe[T], error) {
 	d := newMaybeDecoder[T](codecFor(custom))
-	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.batch.codec.descriptor, d.take))
+	var texts *[]Maybe[string]
+	if d.batch.codec.format() == formatString {
+		texts = (*[]Maybe[string])(unsafe.Pointer(&d.list))
+	}
+	values, err := d.finish(mget(ctx, bridge.Target(db), keys, d.take, texts))
 	if len(d.batch.gaps) > 0 {
 		err = withErrorKey(err, keys[d.batch.gaps[0]])
 	}
 	return values, err
 }
 
-// mget passes the values of the keys to take, which decodes them as d specifies. Only the last call of take counts.
-func mget(ctx context.Context, at *command.Target, keys []string, d descriptor, take func([][]byte) error) error {
+// mget passes the values of the keys to take. If texts is not nil, it may store them there instead, which saves a copy.
+func mget(
+	ctx context.Context, at *command.Target, keys []string, take func([][]byte) error, texts *[]Maybe[string],
+) error {
 	if len(keys) == 0 {
 		return ctx.Err()
 	}
@@ -60,7 +67,7 @@ func mget(ctx context.Context, at *command.Target, keys []string, d descriptor, 
 		}
 	}
 	if at.Tx == nil {
-		if handled, err := mgetFast(ctx, at.Engine, m, d, take); handled {
+		if handled, err := mgetFast(ctx, at.Engine, m, take, texts); handled {
 			return err
 		}
 	}
@@ -76,7 +83,7 @@ func getEach(ctx context.Context, at *command.Target, keys []string) ([][]byte, 
 		return nil
 	}
 	for i := range keys {
-		if err := mget(ctx, at, keys[i:i+1], descriptor(formatBytes), take); err != nil {
+		if err := mget(ctx, at, keys[i:i+1], take, nil); err != nil {
 			return nil, err
 		}
 		values = append(values, value)

@@ -33,6 +33,17 @@ func (s *secret) UnmarshalBinary(b []byte) error             { return fmt.Errorf
 func (panickingCodec) Append([]byte, string) ([]byte, error) { panic(unreadable) }
 func (panickingCodec) Decode(b []byte) (string, error)       { panic(string(b)) }
 
+// putValue and getValue are like String.Set and String.Get. Tests of many types use them, because a handle makes the
+// compiler generate over a hundred functions for each type.
+func putValue[T any](t *testing.T, s *store.Store, c types.Codec[T], key string, v T) error {
+	return types.SetManyWith(t.Context(), s, c, types.Expiry{}, types.Pair[string, T]{Key: key, Value: v})
+}
+
+func getValue[T any](t *testing.T, s *store.Store, c types.Codec[T], key string) (v T, ok bool, err error) {
+	values, err := types.GetManyWith(t.Context(), s, c, key)
+	return values[0].V, values[0].OK, err
+}
+
 // TestErrorsShowNoValue checks that encoding and decoding errors for many types do not contain the value.
 func TestErrorsShowNoValue(t *testing.T) {
 	s := newStore(t)
@@ -50,11 +61,11 @@ func TestErrorsShowNoValue(t *testing.T) {
 	requireRedacted(t, err, types.ErrDecode)
 	requireRedacted(t, types.NewStringCodec(s, "token", panickingCodec{}).Set(t.Context(), unreadable), types.ErrEncode)
 	requireRedacted(t, types.NewString[secret](s, "token").Set(t.Context(), secret{unreadable}), types.ErrEncode)
-	requireRedacted(t, types.NewString[[]secret](s, "token").Set(t.Context(), []secret{{unreadable}}), types.ErrEncode)
+	requireRedacted(t, putValue(t, s, nil, "token", []secret{{unreadable}}), types.ErrEncode)
 }
 
 func hidesValue[T any](t *testing.T, s *store.Store) {
-	_, ok, err := types.NewString[T](s, "token").Get(t.Context())
+	_, ok, err := getValue[T](t, s, nil, "token")
 	require.False(t, ok)
 	requireRedacted(t, err, types.ErrDecode)
 	require.ErrorContains(t, err, reflect.TypeFor[T]().String())
@@ -151,19 +162,19 @@ func FuzzGet(f *testing.F) {
 func reads[T any](t *testing.T, s *store.Store, limit uint64) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	v, ok, err := types.NewString[T](s, "k").Get(t.Context())
+	v, ok, err := getValue[T](t, s, nil, "k")
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, limit, "%T: %v", v, err)
 	require.Equal(t, ok, err == nil)
-	h, raw := types.NewString[T](s, "again"), types.NewString[string](s, "again")
-	if !ok || h.Set(t.Context(), v) != nil {
+	raw := types.NewString[string](s, "again")
+	if !ok || putValue(t, s, nil, "again", v) != nil {
 		return
 	}
 	want, _, err := raw.Get(t.Context())
 	require.NoError(t, err)
-	v, _, err = h.Get(t.Context())
+	v, _, err = getValue[T](t, s, nil, "again")
 	require.NoError(t, err)
-	require.NoError(t, h.Set(t.Context(), v))
+	require.NoError(t, putValue(t, s, nil, "again", v))
 	have, _, err := raw.Get(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, want, have)

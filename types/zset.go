@@ -83,7 +83,9 @@ func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]
 }
 
 // zadd completes a with the key, the options and the members, and runs ZADD.
-func zadd(ctx context.Context, h *rawHandle, a *command.ZAddArgs, o AddOptions, members *operands) (command.ZAddResult, error) {
+func zadd(
+	ctx context.Context, h *rawHandle, a *command.ZAddArgs, o AddOptions, members *operands,
+) (command.ZAddResult, error) {
 	defer members.free()
 	a.NX, a.XX = o.If == IfAbsent, o.If == IfPresent
 	a.GT, a.LT = o.Only == Higher, o.Only == Lower

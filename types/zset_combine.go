@@ -92,7 +92,10 @@ func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], er
 	return d.finish(combineZSets(ctx, &z.raw, command.ZDiff, CombineOptions{}, sourceKeys(&z.raw, others), d.take))
 }
 
-func combineZSets(ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, command.Scores], o CombineOptions, keys []engine.Key, take func(command.Scores) error) error {
+func combineZSets(
+	ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, command.Scores],
+	o CombineOptions, keys []engine.Key, take func(command.Scores) error,
+) error {
 	a, err := o.args(engine.Key{}, keys)
 	if err != nil {
 		return err
@@ -126,7 +129,10 @@ func (z ZSet[T]) StoreDiff(ctx context.Context, sources ...Source[T]) (int64, er
 }
 
 // storeZSets combines the sets keys[1:], and stores the result at keys[0].
-func storeZSets(ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, int64], o CombineOptions, keys []engine.Key) (int64, error) {
+func storeZSets(
+	ctx context.Context, h *rawHandle, def *command.Def[command.ZAlgebraArgs, int64],
+	o CombineOptions, keys []engine.Key,
+) (int64, error) {
 	a, err := o.args(keys[0], keys[1:])
 	if err != nil {
 		return 0, err

@@ -55,7 +55,8 @@ func copyStringMembers(entries []command.Entry) []Scored[string] {
 		for ; from < to; from++ {
 			e := &entries[from]
 			n := copy(memory, e.Member)
-			list[from] = Scored[string]{unsafeString(memory[:n]), e.Score}
+			list[from].Member = unsafeString(memory[:n])
+			list[from].Score = e.Score
 			memory = memory[n:]
 		}
 	}

@@ -9,7 +9,9 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-func zaddFast(ctx context.Context, h *rawHandle, member unsafe.Pointer, score float64) (added, handled bool, err error) {
+func zaddFast(
+	ctx context.Context, h *rawHandle, member unsafe.Pointer, score float64,
+) (added, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok || math.IsNaN(score) {
 		return false, false, nil
@@ -22,7 +24,9 @@ func zaddFast(ctx context.Context, h *rawHandle, member unsafe.Pointer, score fl
 	return r.Added > 0, true, h.finishWrite(ctx, call, m)
 }
 
-func zincrbyFast(ctx context.Context, h *rawHandle, member unsafe.Pointer, by float64) (score float64, handled bool, err error) {
+func zincrbyFast(
+	ctx context.Context, h *rawHandle, member unsafe.Pointer, by float64,
+) (score float64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok || math.IsNaN(by) {
 		return 0, false, nil
@@ -47,16 +51,27 @@ func zscoreFast(ctx context.Context, h *rawHandle, member unsafe.Pointer) (score
 	return r.F, r.OK, true, h.finishRead(ctx, m.Position)
 }
 
-// zrangeFast passes a short range to d. It is generic because its buffer would escape to the heap through a callback.
-func zrangeFast[T any](ctx context.Context, h *rawHandle, a *command.ZRangeArgs, d *scoredDecoder[T]) (handled bool, err error) {
+// zrangeFast reads a short range. It is generic because its buffer would escape to the heap through a callback.
+func zrangeFast[T any](
+	ctx context.Context, h *rawHandle, a *command.ZRangeArgs,
+) (list []Scored[T], handled bool, err error) {
 	if h.tgt.Tx != nil {
-		return false, nil
+		return nil, false, nil
 	}
 	var buf [command.MaxFastRange]command.Entry
 	entries, guard, ok := command.AcquireZRange(ctx, h.tgt.Engine, a, buf[:0])
 	if !ok {
-		return false, nil
+		return nil, false, nil
 	}
+	if h.descriptor().format() == formatString { // needs no decoder
+		*(*[]Scored[string])(unsafe.Pointer(&list)) = copyStringMembers(entries)
+		if err := h.finishRead(ctx, guard.Release()); err != nil {
+			return nil, true, err
+		}
+		return list, true, nil
+	}
+	d := newScoredDecoder[T](h.codec())
 	_ = d.take(command.Scores{Entries: entries})
-	return true, h.finishRead(ctx, guard.Release())
+	list, err = d.finish(h.finishRead(ctx, guard.Release()))
+	return list, true, err
 }

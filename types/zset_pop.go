@@ -39,7 +39,10 @@ func (z ZSet[T]) PopMaxN(ctx context.Context, n int64) ([]Scored[T], error) {
 	return d.finish(zpop(ctx, &z.raw, command.ZPopMax, n, d.take))
 }
 
-func zpop(ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, command.Scores], n int64, take func(command.Scores) error) error {
+func zpop(
+	ctx context.Context, h *rawHandle, def *command.Def[command.PopArgs, command.Scores],
+	n int64, take func(command.Scores) error,
+) error {
 	if n <= 0 {
 		return countError(ctx, n)
 	}
@@ -62,14 +65,19 @@ func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
 	return waitPopScored[T](ctx, &z.raw, command.BZPopMax)
 }
 
-func waitPopScored[T any](ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped]) (Scored[T], error) {
+func waitPopScored[T any](
+	ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped],
+) (Scored[T], error) {
 	d := newScoredDecoder[T](h.codec())
 	err := bzpop(ctx, h, def, func(p command.ZPopped) error { return d.take(command.Scores{Entries: p.Entries}) })
 	m, _, err := first(d.finish(err))
 	return m, err
 }
 
-func bzpop(ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped], take func(command.ZPopped) error) error {
+func bzpop(
+	ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped],
+	take func(command.ZPopped) error,
+) error {
 	return command.DoWait(ctx, h.tgt, def, command.BPopArgs{Keys: []engine.Key{h.key()}}, take)
 }
 
@@ -107,13 +115,18 @@ func bzmpop(ctx context.Context, at *command.Target, a command.MPopArgs, take fu
 	return command.DoWait(ctx, at, command.BZMPop, a, take)
 }
 
-func popFirstScored[T any](ctx context.Context, run multiPop[command.ZPopped], end ScoreEnd, n int64, sets []ZSet[T]) (which int, popped []Scored[T], err error) {
+func popFirstScored[T any](
+	ctx context.Context, run multiPop[command.ZPopped], end ScoreEnd, n int64, sets []ZSet[T],
+) (which int, popped []Scored[T], err error) {
 	if err := checkMultiPop(n, len(sets)); err != nil {
 		return -1, nil, err
 	}
 	which = -1
 	var d scoredDecoder[T]
-	a := command.MPopArgs{Keys: keysOf(nil, sets), Where: uint8(end) + 1, HasCount: true, Count: n}
+	a := command.MPopArgs{Keys: make([]engine.Key, len(sets)), Where: uint8(end) + 1, HasCount: true, Count: n}
+	for i := range sets {
+		a.Keys[i] = sets[i].raw.key()
+	}
 	err = run(ctx, sets[0].raw.tgt, a, func(p command.ZPopped) error {
 		if len(p.Entries) == 0 {
 			return nil

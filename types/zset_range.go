@@ -179,12 +179,11 @@ func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 	if err := fill(r, &a); err != nil {
 		return nil, err
 	}
-	d := newScoredDecoder[T](z.raw.codec())
-	handled, err := zrangeFast(ctx, &z.raw, &a, d)
-	if !handled {
-		err = zrange(ctx, &z.raw, &a, d.take)
+	if list, handled, err := zrangeFast[T](ctx, &z.raw, &a); handled {
+		return list, err
 	}
-	return d.finish(err)
+	d := newScoredDecoder[T](z.raw.codec())
+	return d.finish(zrange(ctx, &z.raw, &a, d.take))
 }
 
 func zrange(ctx context.Context, h *rawHandle, a *command.ZRangeArgs, take func(command.Scores) error) error {

@@ -88,7 +88,10 @@ func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score 
 	return r.Rank, r.Score, r.OK, err
 }
 
-func zrank(ctx context.Context, h *rawHandle, def *command.Def[command.RankArgs, command.Ranked], member operand, withScore bool) (command.Ranked, error) {
+func zrank(
+	ctx context.Context, h *rawHandle, def *command.Def[command.RankArgs, command.Ranked],
+	member operand, withScore bool,
+) (command.Ranked, error) {
 	defer member.free()
 	if err := member.err(); err != nil {
 		return command.Ranked{}, err
