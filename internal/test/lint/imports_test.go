@@ -30,6 +30,7 @@ func layers() []row {
 		{"internal/base/tracing", nil},     // any package may import it
 		{"internal/test/propagation", nil}, // tests only
 		{"internal/test/lint", nil},
+		{"internal/test/footprint", nil},
 		{"internal/test/typecheck", nil},
 		{"internal/test/compat", nil},   // tests only
 		{"internal/test/aoftest", nil},  // for tests
