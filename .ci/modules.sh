@@ -18,6 +18,8 @@ serve_head() {
 	git push -q --no-verify --no-follow-tags "$1" HEAD:refs/heads/main $tags
 	export GOWORK=off GONOPROXY=$module GONOSUMDB=$module GIT_ALLOW_PROTOCOL=file
 	export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$1.insteadOf" GIT_CONFIG_VALUE_0="https://$module"
+	# The build cache has an index of each version's files, but an unpublished tag may name other files next time.
+	export GODEBUG=goindex=0
 	uncache
 }
 
