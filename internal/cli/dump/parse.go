@@ -60,14 +60,27 @@ func (p *parser) atBracket() bool {
 // unchanged.
 func (p *parser) withLineNumber(err error) error {
 	var syntax *json.SyntaxError
-	switch {
-	case err == io.ErrUnexpectedEOF || err == io.EOF && p.inArray:
+	truncated := err == io.ErrUnexpectedEOF || (err == io.EOF && p.inArray)
+	if errors.As(err, &syntax) {
+		truncated = syntax.Error() == "unexpected end of JSON input" // since Go 1.27
+	}
+	if truncated {
 		return fmt.Errorf("line %d: %w", p.text.at(p.text.read), io.ErrUnexpectedEOF)
-	case !errors.As(err, &syntax):
+	}
+	if syntax == nil {
 		return err
 	}
-	offset := p.json.InputOffset() // the error's own offset excludes the input consumed by Token
-	if again := json.NewDecoder(p.json.Buffered()).Decode(new(json.RawMessage)); errors.As(again, &syntax) {
+
+	// The error's offset depends on the version of Go, and so does whether the decoder has consumed the separator
+	// before the record. So the record is parsed again by itself.
+	rest, _ := io.ReadAll(p.json.Buffered()) // reading memory cannot fail
+	rest = bytes.TrimLeft(rest, " \t\r\n")
+	if p.inArray {
+		rest = bytes.TrimPrefix(rest, []byte(","))
+	}
+	offset := p.text.read - int64(len(rest))
+	again := json.NewDecoder(bytes.NewReader(rest)).Decode(new(json.RawMessage))
+	if errors.As(again, &syntax) {
 		offset += syntax.Offset - 1
 	}
 	return fmt.Errorf("line %d: %w", p.text.at(offset), err)

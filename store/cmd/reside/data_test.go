@@ -76,6 +76,7 @@ func TestJSONIsReadExactly(t *testing.T) {
 	for text, why := range map[string]string{
 		strings.TrimSuffix(sh.stdin, "]"): "line 3: unexpected EOF", `{"key":"\ude00"}`: "surrogate",
 		`{"key":"a","K\u0065y":"b"}`: "duplicate", "{\n\n\"key\" 1}": "line 3", "[}": "line 1",
+		strings.TrimSuffix(sh.stdin, "]") + ",\n{\n\"key\" 1\n}]": "line 5", "\n\n\n{1\n\n\n}": "line 4",
 	} {
 		sh.stdin = text
 		sh.requireOutput(exitFailure, "keys -", why)
