@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/aoftest"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/aof"
@@ -48,17 +49,17 @@ func readAll(t testing.TB, text string, o aof.Options) (again string, report aof
 			return again, r.Report(), err
 		}
 		if len(commands) != 1 {
-			again += respCommand("MULTI")
+			again += aoftest.Command("MULTI")
 		}
 		for _, c := range commands {
 			var words []string
 			for _, a := range c.Args {
 				words = append(words, string(a))
 			}
-			again += respCommand(words...)
+			again += aoftest.Command(words...)
 		}
 		if len(commands) != 1 {
-			again += respCommand("EXEC")
+			again += aoftest.Command("EXEC")
 		}
 	}
 }
@@ -66,11 +67,11 @@ func readAll(t testing.TB, text string, o aof.Options) (again string, report aof
 // FuzzRead checks that reading arbitrary bytes terminates, that errors are of a known kind, and that accepted
 // commands survive a round trip.
 func FuzzRead(f *testing.F) {
-	f.Add([]byte(small["appendonly.aof.1.incr.aof"]))
-	f.Add([]byte("#TS:17\r\n" + respCommand("MULTI") + respCommand("EXEC") + respCommand("multi") + respCommand("SET", "a", "b") + "*1\r\n$4\r\nEX"))
-	f.Add([]byte("REDIS0009\xff\x00\x00\x00\x00\x00\x00\x00\x00" + respCommand("SET", "a", "b")))
-	for _, d := range corruptInputs {
-		f.Add([]byte(respCommand("SET", "a", "1") + d.text))
+	f.Add([]byte(aoftest.Small["appendonly.aof.1.incr.aof"]))
+	f.Add([]byte("#TS:17\r\n" + aoftest.Command("MULTI") + aoftest.Command("EXEC") + aoftest.Command("multi") + aoftest.Command("SET", "a", "b") + "*1\r\n$4\r\nEX"))
+	f.Add([]byte("REDIS0009\xff\x00\x00\x00\x00\x00\x00\x00\x00" + aoftest.Command("SET", "a", "b")))
+	for _, d := range aoftest.CorruptInputs {
+		f.Add([]byte(aoftest.Command("SET", "a", "1") + d.Text))
 	}
 	f.Add([]byte("*1\r\n$777777773\r\n"))
 	known := []error{persist.ErrCorrupt, persist.ErrVersion, persist.ErrTooLong, rdb.ErrUnsupported}
@@ -94,8 +95,8 @@ func FuzzRead(f *testing.F) {
 
 // FuzzManifest checks that an arbitrary manifest is either accepted or reported as corrupt.
 func FuzzManifest(f *testing.F) {
-	for _, m := range manifests {
-		f.Add(m.text)
+	for _, m := range aoftest.Manifests {
+		f.Add(m.Text)
 	}
 	for _, s := range []string{`file "a\n\r\t\b\a\\\"\x7F\x7g\q" seq 1 type b`, `'it\'s' "" ''`, `a"b c"`, `'a'b`, `"\`, `"\x`, "\v a\fb", "file .. seq 1 type i"} {
 		f.Add(s)
