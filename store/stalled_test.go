@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 	"github.com/residedb/reside/persist/rdb"
 	"github.com/residedb/reside/replicate"
@@ -219,6 +220,7 @@ func TestStalledSnapshotBackend(t *testing.T) {
 
 // TestFollowersThatStall checks that Replicate ends with its context, whichever follower call is blocked.
 func TestFollowersThatStall(t *testing.T) {
+	testenv.Slow(t)
 	for _, call := range []string{"state", "create", "write", "commit", "append"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(call)

@@ -108,6 +108,7 @@ func requireResumes(t *testing.T, s *store.Store) {
 
 // TestSmallVolumeAcceptsAllWrites overwrites data many times on a volume of three times its size plus 4 MiB.
 func TestSmallVolumeAcceptsAllWrites(t *testing.T) {
+	testenv.Slow(t)
 	scale := testenv.Long(8, 1)
 	for name, c := range map[string]struct {
 		keys, size, writers int

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 const coldKeys = 6400
@@ -125,7 +127,8 @@ func TestEvictionSparesHotKeysDuringLease(t *testing.T) {
 
 func TestLeaseOfFewStripesDoesNotBlockWriters(t *testing.T) {
 	forEachHolder(t, func(t *testing.T, hold holder) {
-		for _, p := range []Policy{AllKeysLRU, AllKeysRandom, AllKeysTinyLFU} {
+		policies := []Policy{AllKeysLRU, AllKeysRandom, AllKeysTinyLFU}
+		for _, p := range testenv.Short(policies, policies[:1]) {
 			for _, stripes := range []int{1, 4} {
 				e := fullOfColdKeys(t, p)
 				release := hold(t, e, stripes)

@@ -64,6 +64,8 @@ func newProtectedEngine(t *testing.T, p Policy, n int) (*Engine, *fakeClock) {
 }
 
 func TestEvictionRemovesExactlyTheUnprotectedKeys(t *testing.T) {
+	testenv.Slow(t)
+	testenv.Sequential(t)
 	forPolicies(t, evictingPolicies, func(t *testing.T, p Policy) {
 		for _, n := range []int{2, 1000} {
 			e, _ := newProtectedEngine(t, p, n)
@@ -83,6 +85,7 @@ func TestEvictionRemovesExactlyTheUnprotectedKeys(t *testing.T) {
 }
 
 func TestEvictionAmongProtectedKeysSparesHotKeys(t *testing.T) {
+	testenv.Sequential(t)
 	for _, n := range []int{2, 5, 20} {
 		e, clock := newProtectedEngine(t, AllKeysLRU, n)
 		clock.advance(time.Minute)

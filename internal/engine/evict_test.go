@@ -203,6 +203,7 @@ func BenchmarkMakeRoom(b *testing.B) {
 // TestPoliciesSwitchAtRunTime checks that cold keys written under one policy are evicted before hot keys written
 // under the next, whatever their old access stamps.
 func TestPoliciesSwitchAtRunTime(t *testing.T) {
+	testenv.Sequential(t)
 	for _, from := range []Policy{NoEviction, AllKeysLRU, AllKeysLFU, AllKeysRandom, AllKeysTinyLFU} {
 		for _, to := range []Policy{AllKeysLRU, AllKeysLFU, AllKeysTinyLFU} {
 			clock := newFakeClock()

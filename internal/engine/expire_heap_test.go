@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // TestExtendedTTL checks that extending a TTL leaves the expiry heap unchanged, and that the key nevertheless expires
@@ -93,6 +95,7 @@ func (m *ttlModel) expire(t *testing.T, d time.Duration) {
 }
 
 func TestExpiryHeapWithHolesMatchesModel(t *testing.T) {
+	testenv.Sequential(t)
 	for keys, rounds := range map[int]int{20: 1000, 200: 200, 12 * maxHoles: 20} {
 		r, clock, mostHoles := rand.New(rand.NewPCG(1, 2)), newFakeClock(), 0
 		m := ttlModel{newEngine(t, Options{Clock: clock, Stripes: 1}), clock, map[string]int64{}}

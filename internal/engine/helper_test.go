@@ -140,11 +140,13 @@ func putUntil(t testing.TB, e *Engine, name string, deadline int64) {
 
 // exists reports whether k exists, without counting an access.
 func exists(t testing.TB, e *Engine, k Key) bool {
-	t.Helper()
 	tx := e.BeginKey(k)
 	ent, err := tx.LookupNoEffects(k)
 	tx.Commit()
-	require.NoError(t, err)
+	if err != nil { // Helper costs a stack trace per call
+		t.Helper()
+		require.NoError(t, err)
+	}
 	return ent != nil
 }
 
@@ -205,12 +207,20 @@ func checkSpace(t testing.TB, sp *space) {
 		if d, ok := e.Collection().(hasFieldTTL); ok && d.NextDeadline() != 0 && (at == 0 || d.NextDeadline() < at) {
 			at = d.NextDeadline()
 		}
-		require.Equal(t, at, e.dueAt(), "due time of %q", e.Key())
-		require.Equal(t, at == 0, sp.expiryOf(e) == 0)
-		require.LessOrEqual(t, sp.expiryOf(e), at, "the expiry heap must not schedule %q after its due time", e.Key())
-		if at != 0 {
-			due++
-			require.Same(t, e, sp.keys.entry(sp.expiries.refs[*e.heapPos()-1]))
+		// Package require takes a stack trace in each call, which is too slow for this loop.
+		if e.dueAt() != at {
+			t.Fatalf("%q is due at %d, want %d", e.Key(), e.dueAt(), at)
+		}
+		scheduled := sp.expiryOf(e)
+		if (scheduled == 0) != (at == 0) || scheduled > at {
+			t.Fatalf("the expiry heap schedules %q at %d, but it is due at %d", e.Key(), scheduled, at)
+		}
+		if at == 0 {
+			continue
+		}
+		due++
+		if sp.keys.entry(sp.expiries.refs[*e.heapPos()-1]) != e {
+			t.Fatalf("the position of %q in the expiry heap holds another key", e.Key())
 		}
 	}
 	require.Equal(t, mem, sp.mem, "the accounted memory of the space must match a recount")
@@ -223,7 +233,9 @@ func checkSpace(t testing.TB, sp *space) {
 		require.EqualValues(t, n, sp.expiries.refs[i]-holeRef)
 	}
 	for i, at := range sp.expiries.times {
-		require.LessOrEqual(t, sp.expiries.times[max(i-1, 0)/heapArity], at, "the expiry heap must be ordered")
+		if sp.expiries.times[max(i-1, 0)/heapArity] > at {
+			t.Fatalf("item %d of the expiry heap is due before its parent", i)
+		}
 	}
 }
 

@@ -85,6 +85,7 @@ func (s *scanned) Scan(cursor uint64, emit func(name []byte)) uint64 {
 }
 
 func TestIndexScanGuarantees(t *testing.T) {
+	testenv.Sequential(t)
 	dstest.CheckScan(t, func() dstest.Scanner { return new(scanned) })
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/dstest"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func TestRandomEntryIsUniform(t *testing.T) {
@@ -29,6 +30,7 @@ func TestRandomEntryIsUniform(t *testing.T) {
 // TestScanGuarantee checks that a scan returns every key that exists throughout, while other keys are added and
 // deleted and the tables resize.
 func TestScanGuarantee(t *testing.T) {
+	testenv.Sequential(t)
 	for seed := range uint64(6) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		e := newEngine(t, Options{Stripes: 4})

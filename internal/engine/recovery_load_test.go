@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/effect"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // effectOf encodes one effect on the key "k" in database 0.
@@ -137,6 +138,7 @@ func FuzzLoad(f *testing.F) {
 // TestAssembleMatchesIncrementalAdds checks, at every encoding threshold, that a collection built in one step has
 // the same encoding as one built element by element, and is not significantly larger.
 func TestAssembleMatchesIncrementalAdds(t *testing.T) {
+	testenv.Sequential(t)
 	lim := DefaultLimits()
 	for _, n := range []int{1, 20, 127, 128, 129, 511, 512, 513} {
 		for _, long := range []int{4, 63, 64, 65, 300, 5000} {

@@ -39,6 +39,7 @@ func history(t testing.TB, seed uint64, transactions int) (*Engine, *recorder) {
 // TestReplayMatchesOriginal replays the records of random histories and compares the result with the engine that
 // wrote them.
 func TestReplayMatchesOriginal(t *testing.T) {
+	testenv.Sequential(t)
 	for seed := range uint64(testenv.Short(10, 3)) {
 		e, log := history(t, seed, 300)
 		o := Options{Stripes: 2, Databases: 3, Clock: e.Clock()}

@@ -79,6 +79,7 @@ func (e *Engine) forms() map[string]string {
 
 // TestExportLoadRoundTrip exports random data and loads it into engines with different numbers of stripes.
 func TestExportLoadRoundTrip(t *testing.T) {
+	testenv.Sequential(t)
 	keys := 0
 	for seed := range uint64(testenv.Long(12, 4)) {
 		s := newScene(t, rand.NewPCG(seed, 41))
@@ -142,6 +143,7 @@ func TestExportChunksLargeCollections(t *testing.T) {
 
 // TestExportSplitsLongStrings covers lengths around the packing limit and the page size, and one of many pages.
 func TestExportSplitsLongStrings(t *testing.T) {
+	testenv.Sequential(t)
 	e := newEngine(t, Options{Stripes: 2})
 	r := rand.New(rand.NewPCG(1, 42))
 	for _, n := range []int{0, 1, maxPackedValue, maxPackedValue + 1, stringPage - 1, stringPage, stringPage + 1, 2 * stringPage, 1<<20 + 5} {

@@ -22,7 +22,7 @@ func TestForksAreIndependent(t *testing.T) {
 	clocks := []*fakeClock{newFakeClock()}
 	engines := []*Engine{newEngine(t, Options{Clock: clocks[0], Stripes: 8})}
 	engines[0].Configure(func(c *Config) { c.Limits = smallLimits })
-	for range testenv.Long(1200, 400) {
+	for range testenv.Long(1200, testenv.Short(400, 100)) {
 		i := r.IntN(len(engines))
 		e, clock := engines[i], clocks[i]
 		before := snapshots(engines)

@@ -125,7 +125,8 @@ func (c *counted) Element(parts ...[]byte) error {
 // TestSnapshotOfLargeCollectionsUnderWrites overwrites, shrinks, renames and deletes large collections while a
 // snapshot is visited.
 func TestSnapshotOfLargeCollectionsUnderWrites(t *testing.T) {
-	n := testenv.Long(200_000, 30_000)
+	testenv.Slow(t)
+	n := testenv.Long(200_000, testenv.Short(30_000, 12_000))
 	e := newEngine(t, Options{Stripes: 8})
 	for i, kind := range bigKinds {
 		fill(t, e, i, key("%s", kind.name), n)

@@ -19,6 +19,7 @@ func errOf[T any](_ T, err error) error { return err }
 // TestRollbackOfLongTransactions changes three keys many times, so that they are saved, copied and renamed onto
 // each other.
 func TestRollbackOfLongTransactions(t *testing.T) {
+	testenv.Sequential(t)
 	clock := newFakeClock()
 	w := writer{rand.New(rand.NewPCG(5, 5)), clock.ms()}
 	e, log := newEngine(t, Options{Clock: clock, Stripes: 2}), new(recorder)
@@ -40,7 +41,7 @@ func TestRollbackOfLongTransactions(t *testing.T) {
 		const replacing = 8 // the first mutators replace or delete the key
 		return mutators[replacing+w.IntN(len(mutators)-replacing)](w, tx, name())
 	}
-	for range 600 {
+	for range testenv.Short(600, 100) {
 		before, dump := e.details(), e.Dump()
 		tx := e.Begin(nil, true, true)
 		tx.retained = trackUndoFrom - w.IntN(2000)

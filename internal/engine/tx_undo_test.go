@@ -234,7 +234,7 @@ func TestRollback(t *testing.T) {
 	e, log := newEngine(t, Options{Clock: clock, Stripes: 8}), new(recorder)
 	e.Configure(func(c *Config) { c.Limits = smallLimits })
 	e.Attach(e.Tap(log.sink))
-	for range 2000 {
+	for range testenv.Short(2000, 400) {
 		w := writer{r, clock.ms()}
 		keep := r.IntN(2) == 0
 		before, dump, records := e.details(), e.Dump(), len(log.records)

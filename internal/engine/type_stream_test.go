@@ -198,6 +198,7 @@ func (o streamShape) fill(tx *Tx) error {
 
 func TestStreamMemoryFollowsTheHeap(t *testing.T) {
 	testenv.Sequential(t)
+	testenv.Slow(t)
 	const tolerance = 0.12
 	for _, o := range []streamShape{
 		{keys: 5000, entries: 1},

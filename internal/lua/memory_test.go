@@ -88,6 +88,7 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 }
 
 func TestGarbageDoesNotCountTowardLimit(t *testing.T) {
+	testenv.Sequential(t)
 	in := lua.New()
 	in.SetMemory(50 << 20)
 	got, err := run(t, in, `local n = 0 for i = 1, 300 do local s = ('x'):rep(1e6) .. i n = n + #s end return n`)

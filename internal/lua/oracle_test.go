@@ -130,6 +130,7 @@ func (s *server) evalRedis(source string, keys, args []string) string {
 
 // TestSnippets checks that each line of the Lua files in testdata has the same result as on redis-server.
 func TestSnippets(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	addr := oracle.StartRedis(t)
 	paths, err := filepath.Glob("testdata/*.lua")
@@ -158,6 +159,7 @@ func TestSnippets(t *testing.T) {
 // TestEveryFunctionHasASnippet checks that every Lua function of redis-server exists in the interpreter and is used
 // in testdata.
 func TestEveryFunctionHasASnippet(t *testing.T) {
+	testenv.Sequential(t)
 	const list = `local names = {} for name, v in pairs(_G) do ` +
 		`if type(v) == 'function' then names[#names + 1] = name end ` +
 		`if type(v) == 'table' and v ~= _G then for field, f in pairs(v) do ` +

@@ -178,6 +178,7 @@ func (p *program) body(depth int, vars ...string) {
 // TestRandomPrograms checks that random programs have the same results, errors and intermediate values as on
 // redis-server.
 func TestRandomPrograms(t *testing.T) {
+	testenv.Sequential(t)
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
 	in := lua.New()

@@ -91,11 +91,12 @@ func newGenerator(t *testing.T) generator {
 // TestRandomValues checks that random values match Redis when they are returned as replies or passed through each
 // library.
 func TestRandomValues(t *testing.T) {
+	testenv.Sequential(t)
 	addr := oracle.StartRedis(t)
 	r := newGenerator(t)
 	in := lua.New()
 	servers := []*server{newServer(t, addr, 2), newServer(t, addr, 3)}
-	for range testenv.Long(500, 150) {
+	for range testenv.Long(500, testenv.Short(150, 30)) {
 		v := r.value(3)
 		for _, use := range []string{
 			`return v`, `redis.setresp(3) return v`, `return all(v, tostring(v) == tostring(v), type(v) == 'table' and #v)`,
@@ -120,6 +121,7 @@ func TestRandomValues(t *testing.T) {
 // TestRandomTables checks that iteration order, length and next match C Lua after random table updates. It stops
 // Redis's garbage collector, which discards the slots of removed keys and would make the results nondeterministic.
 func TestRandomTables(t *testing.T) {
+	testenv.Sequential(t)
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
 	in := lua.New()
@@ -150,10 +152,11 @@ func TestRandomTables(t *testing.T) {
 
 // TestRandomPatterns checks that random patterns match as in Redis, on random strings from a small alphabet.
 func TestRandomPatterns(t *testing.T) {
+	testenv.Sequential(t)
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
 	in := lua.New()
-	for range 300 {
+	for range testenv.Short(300, 60) {
 		var calls []string
 		for range 20 {
 			var p, text strings.Builder
@@ -174,6 +177,7 @@ func TestRandomPatterns(t *testing.T) {
 
 // TestRandomFormats checks that string.format matches Redis for random formats and arguments.
 func TestRandomFormats(t *testing.T) {
+	testenv.Sequential(t)
 	s := newServer(t, oracle.StartRedis(t), 2)
 	r := newGenerator(t)
 	in := lua.New()
@@ -197,6 +201,7 @@ func TestRandomFormats(t *testing.T) {
 // TestFormatsWhereRoundingCarries formats the numbers around each power of ten, where
 // rounding adds a digit and %g changes its form.
 func TestFormatsWhereRoundingCarries(t *testing.T) {
+	testenv.Sequential(t)
 	s, in := newServer(t, oracle.StartRedis(t), 2), lua.New()
 	for _, format := range []string{"%Pg", "%#Pg", "%#020PG", "%#Pe", "%#Pf"} {
 		for _, precision := range []string{"", ".0", ".1", ".2", ".3", ".12", ".15", ".17", ".23", ".30"} {

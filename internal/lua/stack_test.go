@@ -72,6 +72,7 @@ func TestDeepRecursionSucceeds(t *testing.T) {
 }
 
 func TestLongChainsAsRedis(t *testing.T) {
+	testenv.Sequential(t)
 	limitGoStack(t, 16<<20)
 	s := newServer(t, oracle.StartRedis(t), 2)
 	const setup = `local x, t = 1, {} t.t, t[1] = t, t function t:m() x = x + 1 return self end local function f() return f end `

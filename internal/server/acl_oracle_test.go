@@ -130,6 +130,7 @@ func validLines(t *testing.T, addr string) (lines [][]string) {
 // TestACLMatchesRedis applies random rules to a user on both servers. It compares the errors, the descriptions of the
 // user, and the results of ACL DRYRUN for random commands. The oracle is Redis 8.0, which has 7.2's texts.
 func TestACLMatchesRedis(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	redisAddr := oracle.StartOther(t, "redis-8.0")
 	_, addr := start(t, Options{})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // A dimension is one quantity that the cost of commands may depend on, with the commands to measure against it.
@@ -241,6 +242,7 @@ func (r *growthRun) check() {
 }
 
 func TestGrowthCasesRun(t *testing.T) {
+	testenv.Sequential(t)
 	for _, c := range growthCases() {
 		if c.mode == alone {
 			r := c.start(t, 10)

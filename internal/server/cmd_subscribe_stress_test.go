@@ -51,7 +51,8 @@ func (a *subscriberGroup) maxLag(sent int) int {
 // the others receive every message and that the output buffers are bounded.
 func TestStalledSubscribersAreIsolated(t *testing.T) {
 	testenv.Slow(t)
-	const readers, stalled, leaving, messages, limit = 80, 10, 10, 2000, 1 << 20
+	const stalled, leaving, messages, limit = 10, 10, 2000, 1 << 20
+	readers := testenv.Short(80, 10)
 	s, addr := start(t, Options{})
 	patiently := func() *peer { // delivering to 100 subscribers is slow
 		c := dial(t, addr)

@@ -130,7 +130,7 @@ func TestNoMessageAfterUnsubscribe(t *testing.T) {
 			}
 			c, messages := dial(t, addr), 0
 			c.ask("HELLO " + proto)
-			for i := range 2000 {
+			for i := range testenv.Short(2000, 300) {
 				c.send("SUBSCRIBE a\r\n")
 				require.Contains(t, c.read(), `["subscribe" "a" :1]`)
 				if i%3 == 0 {

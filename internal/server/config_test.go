@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func allParams(t *testing.T, addr string) map[string]string {
@@ -58,6 +59,7 @@ func TestConfigGetHasRedisParams(t *testing.T) {
 // TestConfigSetOfStoredParamsAsRedis gives each stored parameter many values, and compares the replies and the
 // resulting values with those of Redis 8.0, which unlike 7.0 has all the parameters of 7.2.
 func TestConfigSetOfStoredParamsAsRedis(t *testing.T) {
+	testenv.Slow(t)
 	_, addr := start(t, Options{})
 	ours, redis := oracle.NodeAt(t, addr), oracle.NodeAt(t, oracle.StartOther(t, "redis-8.0"))
 	notCompared := map[string]string{

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // big is a value whose replies quickly fill socket buffers.
@@ -67,6 +68,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 // TestSlowReaderMemory checks that memory is bounded when a client without an output limit requests far more than
 // the server buffers.
 func TestSlowReaderMemory(t *testing.T) {
+	testenv.Slow(t)
 	s, addr := start(t, Options{})
 	startBystander(t, addr)
 	p := dial(t, addr)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/persist"
 )
 
@@ -106,6 +107,7 @@ func changed(change func(history string, after int64, r *persist.Recovery, err e
 
 // TestLogSuiteDetectsFaults checks that each fault is first detected by the intended case.
 func TestLogSuiteDetectsFaults(t *testing.T) {
+	testenv.Slow(t)
 	for _, c := range []struct {
 		fault string
 		found string // the first case that fails

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // redisState describes how to put a real redis-server into the state in which it returns the error err.
@@ -34,6 +35,7 @@ func redisStates() map[string]redisState {
 // TestFaultErrorsMatchRedis checks that a fake with an error fault rejects the same commands, with the same texts,
 // as a real redis-server in that state.
 func TestFaultErrorsMatchRedis(t *testing.T) {
+	testenv.Slow(t)
 	lines := strings.Split("GET k|SET k v|DEL k|EXPIRE k 1|TOUCH k|PING|ECHO a|SELECT 0|INFO|CONFIG GET port|CLIENT ID|CLIENT SETNAME a|COMMAND COUNT|"+
 		"AUTH x|HELLO|WATCH k|UNWATCH|DBSIZE|KEYS *|SCAN 0|SORT k|TYPE k|OBJECT ENCODING k|RANDOMKEY|TIME|EXEC|DISCARD|"+
 		"MULTI/DISCARD|MULTI/GET k/EXEC|MULTI/SET k v/EXEC|MULTI/DEL k/EXEC|MULTI/PING/EXEC|RESET", "|")

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/oracle"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // eachRealVersion calls f for each real Redis, with a fake of the same version and a fake without a version.
@@ -78,6 +79,7 @@ func TestVersionHasCommandsOfRedis(t *testing.T) {
 }
 
 func TestVersionHasOptionsOfRedis(t *testing.T) {
+	testenv.Slow(t)
 	text, err := os.ReadFile("testdata/options.txt")
 	require.NoError(t, err)
 	eachRealVersion(t, func(t *testing.T, redis, fake, unlimited *oracle.Node) {

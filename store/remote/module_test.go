@@ -10,6 +10,7 @@ import (
 
 	"github.com/residedb/reside/internal/test/oracle"
 	"github.com/residedb/reside/internal/test/storetest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/remote"
 	"github.com/residedb/reside/types"
@@ -47,6 +48,7 @@ func TestServerWithoutModules(t *testing.T) {
 }
 
 func TestModulesSameAsLocal(t *testing.T) {
+	testenv.Sequential(t)
 	for name, o := range map[string]remote.Options{"plain": {}, "near cache": {Near: remote.Near{Patterns: []string{"*"}}}} {
 		t.Run(name, func(t *testing.T) { storetest.CompareModules(t, local(t), open(t, o, served(t)), 5000) })
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/residedb/reside/store/remote"
 )
 
-var calls = flag.Int("calls", 12000, "that TestSameAsLocal makes on each kind of server")
+var calls = flag.Int("calls", testenv.Long(12000, 6000), "that TestSameAsLocal makes on each kind of server")
 
 // TestSameAsLocal checks that a local and a remote store return the same results and errors, for random calls of
 // every method of every handle and for fixed scenarios.
@@ -45,6 +45,9 @@ func TestSameAsLocal(t *testing.T) {
 			if name != "reside" {
 				testenv.Slow(t)
 			}
+			if name != "reside" && name != "near cache" && name != "shadow" {
+				testenv.Sequential(t) // those three cover the client's own goroutines
+			}
 			t.Parallel()
 			here, far := local(t), start(t)
 			storetest.CompareScenarios(t, here, far)
@@ -55,6 +58,7 @@ func TestSameAsLocal(t *testing.T) {
 
 // TestSameAsLocalWithTwoErrors uses a seed that gives Hash.ExpireFields both a negative TTL and a key of another type.
 func TestSameAsLocalWithTwoErrors(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	t.Setenv("RESIDE_SEED", "9326624815102984964")
 	t.Run("valkey-9.1", func(t *testing.T) {

@@ -149,6 +149,7 @@ func (c readCounter) Read(b []byte) (int, error) {
 
 // TestUpdateTouchesElementsOfLargeKeys forbids the download of any key, and compares with a local store.
 func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	t.Parallel()
 	const n = 1500
@@ -174,6 +175,7 @@ func TestUpdateTouchesElementsOfLargeKeys(t *testing.T) {
 }
 
 func TestUpdateReceivesFewBytes(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	t.Parallel()
 	var o remote.Options

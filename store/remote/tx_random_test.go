@@ -11,7 +11,7 @@ import (
 	"github.com/residedb/reside/store/remote"
 )
 
-var transactions = flag.Int("transactions", 600, "number of transactions that TestUpdateSameAsLocal runs on each kind of server")
+var transactions = flag.Int("transactions", testenv.Long(600, 200), "number of transactions that TestUpdateSameAsLocal runs on each kind of server")
 
 // TestUpdateSameAsLocal runs the same random transactions on a local and on a remote store. Each call must return the
 // same results, and the keys must have the same contents afterwards.
@@ -31,6 +31,9 @@ func TestUpdateSameAsLocal(t *testing.T) {
 		"reside":     func(t *testing.T) *store.Store { return large(t, served(t)) },
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "reside" {
+				testenv.Sequential(t)
+			}
 			t.Parallel()
 			storetest.CompareTransactions(t, local(t), start(t), *transactions, name == "redis-8.0" || name == "redis-8.8" || name == "reside")
 		})

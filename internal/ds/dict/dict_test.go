@@ -256,6 +256,7 @@ func TestGrowAndShrink(t *testing.T) {
 
 // TestSegmentsOfDifferentSizes fills and empties a dict with a skewed hash function.
 func TestSegmentsOfDifferentSizes(t *testing.T) {
+	testenv.Slow(t)
 	const n = 30_000
 	d, w := &Dict{Layout: Layout{Hash: uneven}}, twin{}
 	for i := range n {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // indexed is a stream with one group, and the name of the owner of each pending entry as its reference model.
@@ -19,6 +21,7 @@ type indexed struct {
 // TestConsumerIndexModel checks the consumers' indexes in a stream and its clones while the group's runs grow, split
 // and are removed.
 func TestConsumerIndexModel(t *testing.T) {
+	testenv.Slow(t)
 	const ids = 3000 // enough for an index with several runs of its own
 	r := rand.New(rand.NewPCG(1, 2))
 	all := make([]indexed, 2)

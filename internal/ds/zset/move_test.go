@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/slab"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // nameOf returns the name of member i. Every third name is too long to be stored inline in a leaf, and those share
@@ -45,6 +46,7 @@ func remove(z *ZSet, m twin, left int) {
 
 // TestOrderSurvivesCompaction removes enough members to trigger heap compaction and checks the order while it runs.
 func TestOrderSurvivesCompaction(t *testing.T) {
+	testenv.Slow(t)
 	z, m := shrinking(30_000)
 	moved, follow := 0, z.big.names.Moved
 	z.big.names.Moved = func(from, to slab.Ref) {
@@ -62,6 +64,7 @@ func TestOrderSurvivesCompaction(t *testing.T) {
 
 // TestClonesAreIndependent modifies a set and its clones, including clones made during compaction.
 func TestClonesAreIndependent(t *testing.T) {
+	testenv.Slow(t)
 	z, m := shrinking(20_000)
 	r := rand.New(rand.NewPCG(1, 1))
 	for left := 20_000; left > 2000; left -= 3000 {

@@ -193,7 +193,7 @@ func checkNode(t *testing.T, r *node, seen *tree) {
 }
 
 func TestModel(t *testing.T) {
-	dstest.Each(t, 200, 2000, runModel)
+	dstest.Each(t, testenv.Short[uint64](200, 50), 2000, runModel)
 }
 
 func FuzzModel(f *testing.F) {
@@ -351,6 +351,7 @@ func TestAtIsUniform(t *testing.T) {
 // TestLeavesAreWellFilled inserts and removes in orders that would leave leaves nearly empty if merging considered
 // only one neighbor or if every full leaf were split at its end.
 func TestLeavesAreWellFilled(t *testing.T) {
+	testenv.Slow(t)
 	name := func(i int) []byte { return fmt.Appendf(nil, "member:%08d", i) }
 	perMember := func(z *ZSet) int64 { return z.Bytes() / int64(z.Len()) }
 

@@ -150,6 +150,7 @@ func TestLoadFromRedis(t *testing.T) {
 // TestFieldDeadlines checks that a hash with field TTLs is written as RDB version 12, and that saving it as an
 // older version fails.
 func TestFieldDeadlines(t *testing.T) {
+	testenv.Slow(t)
 	for _, n := range []int{1, 600, 9000} {
 		dir := t.TempDir()
 		d, err := rdb.At(dir, rdb.Options{})

@@ -155,6 +155,7 @@ func TestStreamsFromOtherServers(t *testing.T) {
 // TestStreamsToOtherServers checks that every server reports the same XINFO output for exported streams as the
 // store. Servers before 7.2 need a file of their own RDB version, and reject payloads of groups with consumers.
 func TestStreamsToOtherServers(t *testing.T) {
+	testenv.Slow(t)
 	s := store.New(store.Options{})
 	defer func() { _ = s.Close() }()
 	own := serve(t, s)

@@ -77,6 +77,7 @@ func TestNewerScriptsOnRedis8(t *testing.T) {
 }
 
 func TestNewestScriptsOnRedis8(t *testing.T) {
+	testenv.Slow(t)
 	for name, scripts := range map[string]string{"redis-8.6": `_8\.[246]\.`, "redis-8.8": `_8\.[2468]\.`} {
 		t.Run(name, func(t *testing.T) { runScripts(t, other(name), regexp.MustCompile(scripts).MatchString) })
 	}
@@ -84,6 +85,7 @@ func TestNewestScriptsOnRedis8(t *testing.T) {
 
 // TestValkeyScripts runs the scripts for Valkey's commands and options on Valkey.
 func TestValkeyScripts(t *testing.T) {
+	testenv.Slow(t)
 	runScripts(t, other("valkey-9.1"), regexp.MustCompile(`_valkey_`).MatchString)
 }
 

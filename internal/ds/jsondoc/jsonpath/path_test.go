@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/ds/jsondoc"
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 func document(t testing.TB, text string) jsondoc.Value {
@@ -138,6 +139,7 @@ func TestExpensivePathsAreStopped(t *testing.T) {
 }
 
 func TestOrdinaryPathsFitTheWorkLimit(t *testing.T) {
+	testenv.Slow(t)
 	root := document(t, "["+strings.Repeat(`{"id":1,"s":"some text","v":[1,2,3]},`, 100_000)+"0]")
 	for _, path := range []string{`$..*`, `$..[?@.id==1 && @.s=~"t.*t"].v[*]`} {
 		p, err := Parse([]byte(path))
