@@ -10,19 +10,30 @@ on:
 permissions:
   contents: read
 
+env:
+  TIER: ${{ github.event_name == 'schedule' && '-full' || '' }}
+
 jobs:
-  run:
-    name: ${{ matrix.parts }}
+  # Each part of .ci/run, and at night of .ci/run -full, is a job.
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        run: .ci/run $TIER -list | jq -Rnr '"parts=\([inputs])"' >>"$GITHUB_OUTPUT"
+        shell: bash
+
+  run:
+    name: ${{ matrix.part }}
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        # Together these are .ci/run, and at night .ci/run -full.
-        parts: >-
-          ${{ fromJSON(github.event_name == 'schedule'
-          && '["format vet lint", "test", "promises", "install", "race", "checked", "portable oldest systems", "platforms", "browser", "fuzz", "soak", "chaos"]'
-          || '["format vet lint", "test", "promises", "install", "race"]') }}
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -37,9 +48,9 @@ jobs:
             ~/.cache/go-build
             ~/go/pkg/mod
             .bin
-          key: ${{ matrix.parts }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers', '.ci/platforms') }}
+          key: ${{ matrix.part }}-${{ hashFiles('**/go.sum', '.ci/run', '.ci/servers', '.ci/platforms') }}
       - run: sudo apt-get update -q && sudo apt-get install -qy redis-server redis-tools redis-sentinel prometheus-redis-exporter
-      - run: .ci/run ${{ github.event_name == 'schedule' && '-full' || '' }} ${{ matrix.parts }}
+      - run: .ci/run $TIER ${{ matrix.part }}
 
   native:
     name: ${{ matrix.os }}

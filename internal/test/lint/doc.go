@@ -5,6 +5,8 @@
 //	clock      the engine, containers and ops get the time and random numbers from the engine
 //	seeds      tests get their random numbers from package testenv or from a constant seed
 //	time       tests set no upper bound on wall time, other than a hang guard of minutes
+//	race       a test that is marked as sequential starts no goroutine
+//	ci         go test compiles few packages twice, and the workflow runs every part of .ci/run
 //	docs       exported names and packages have doc comments
 //	examples   every public package has an Example with an Output comment
 //	size       files have at most 500 lines, and functions at most 100

@@ -66,12 +66,12 @@ func readFile(t *testing.T, name string) string {
 	return string(b)
 }
 
-// load parses every Go file of the repository.
+// load parses every Go file of the repository, except the samples of a user's code.
 func load(t *testing.T) (all []*file) {
 	t.Helper()
 	fset := token.NewFileSet()
 	walkTree(t, func(name string) {
-		if path.Ext(name) == ".go" {
+		if path.Ext(name) == ".go" && !strings.HasPrefix(name, "internal/test/footprint/testdata/") {
 			all = append(all, parse(t, fset, name, readFile(t, name)))
 		}
 	})
@@ -104,7 +104,7 @@ func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
 		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "aliases": aliasRule,
-		"headers": headerRule, "size": sizeRule, "examples": examplesRule} {
+		"headers": headerRule, "size": sizeRule, "examples": examplesRule, "race": sequentialRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
 				t.Error(finding)
@@ -187,6 +187,10 @@ func brokenRules() []brokenRule {
 
 		{"transaction past the runner", runnerRule, one("internal/server/x.go", "package server\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), "BeginKey"},
 		{"transaction of the runner", runnerRule, one("internal/engine/runner/x.go", "package runner\nfunc f(e interface{ BeginKey(int) }) { e.BeginKey(1) }\n"), ""},
+
+		{"sequential test with a goroutine", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); go g() }\n"), "goroutine"},
+		{"sequential test with a wait group", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); wg.Go(g) }\n"), "goroutine"},
+		{"goroutine in another test", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t) }\nfunc g() { go h() }\n"), ""},
 
 		{"long file", sizeRule, one("store/x.go", "package store\n"+strings.Repeat("\n", 501)), "502 lines"},
 		{"long function", sizeRule, one("store/x.go", "package store\nfunc f() {\n"+strings.Repeat("\n", 120)+"}\n"), "f has 122 lines"},

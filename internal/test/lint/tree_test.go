@@ -80,10 +80,16 @@ func foreignWords(name, text string) (findings []string) {
 // repoPath matches a repository path in a document.
 var repoPath = regexp.MustCompile("(?:^|[ `])((?:\\./)?(?:internal|examples|store|types|persist|replicate)/[\\w./*-]+)")
 
+// moduleTag matches the git tag of a nested module, which looks like a path.
+var moduleTag = regexp.MustCompile(`/v\d+\.\d+\.\d+$`)
+
 // TestDocumentPathsExist checks that the repository paths in documents exist, so that copied commands work.
 func TestDocumentPathsExist(t *testing.T) {
 	documents(t, func(name, text string) {
 		for _, m := range repoPath.FindAllStringSubmatch(text, -1) {
+			if moduleTag.MatchString(m[1]) {
+				continue
+			}
 			found, err := filepath.Glob(filepath.Join(root, strings.TrimRight(m[1], "/.")))
 			require.NoError(t, err)
 			require.NotEmpty(t, found, "%s names %s", name, m[1])
