@@ -122,6 +122,9 @@ func TestSmallVolumeAcceptsAllWrites(t *testing.T) {
 		"never":        {2, 1 << 20, 8, store.SyncNever},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.size > 1<<20 {
+				testenv.SkipShort(t, "has very large values")
+			}
 			volume := 3*c.keys*c.size + 4<<20
 			onVolumes(t, int64(volume), func(t *testing.T, d vfs.FS) {
 				s := openOn(t, d, store.Options{Durability: store.Durability{Sync: c.sync}})

@@ -21,6 +21,7 @@ import (
 // TestStringFastPathsMatchMutators compares an engine that writes strings through the fast path, where possible,
 // with one that always uses a Tx.
 func TestStringFastPathsMatchMutators(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
 	quickly := 0
@@ -214,6 +215,7 @@ func TestFastPathStaysEnabled(t *testing.T) {
 // TestCollectionFastPathsMatchMutators compares an engine that writes hashes through the fast path, where possible,
 // with one that always uses a Tx.
 func TestCollectionFastPathsMatchMutators(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, r := t.Context(), rand.New(rand.NewPCG(1, 2))
 	quick, plain := newEngine(t, Options{}), newEngine(t, Options{})
 	quickly := 0

@@ -100,6 +100,7 @@ var streamMutators = []func(w writer, tx *Tx, k Key) error{
 
 // TestStreamRollback changes one stream with small blocks, in transactions too short to save the key.
 func TestStreamRollback(t *testing.T) {
+	testenv.Sequential(t)
 	clock := newFakeClock()
 	w, k := writer{rand.New(rand.NewPCG(7, 7)), clock.ms()}, key("k")
 	e := newEngine(t, Options{Clock: clock, Stripes: 1})

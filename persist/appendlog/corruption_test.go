@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -27,6 +28,7 @@ func offsets(t testing.TB, d vfs.FS, name string) (list []int64) {
 // TestEveryFlippedBitIsDetected checks that a flip is reported as corruption with file and offset, or as a torn
 // tail if it is in the last record.
 func TestEveryFlippedBitIsDetected(t *testing.T) {
+	testenv.Sequential(t)
 	m := twoSegments(t)
 	for i, name := range logs(t, m) {
 		content := read(t, m, name)

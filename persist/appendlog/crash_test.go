@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 )
 
@@ -18,6 +19,7 @@ var rounds = flag.Int("rounds", 20, "how many seeds the tests with random number
 // TestPowerCutAtEveryCall checks that after a power cut at any call, including during recovery, the log holds a
 // prefix of the written records that includes all durable records, and accepts more.
 func TestPowerCutAtEveryCall(t *testing.T) {
+	testenv.Sequential(t)
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, rng)
 		w.onCall = func(_ int, c vfs.Call) error {
@@ -36,6 +38,7 @@ func TestPowerCutAtEveryCall(t *testing.T) {
 // TestPowerCutAfterErrors is like TestPowerCutAtEveryCall but adds random failed writes, short writes and failed
 // fsyncs.
 func TestPowerCutAfterErrors(t *testing.T) {
+	testenv.Sequential(t)
 	seeds(t, *rounds, func(t *testing.T, rng *rand.Rand) {
 		w := newSimulation(t, rng)
 		w.onCall = func(_ int, c vfs.Call) error {
@@ -67,6 +70,7 @@ func failure(rng *rand.Rand, c vfs.Call) error {
 // TestFaultAtEveryCall fails each file system call, alone or with the next few. The log must report the error, lose
 // nothing, and work again after Begin.
 func TestFaultAtEveryCall(t *testing.T) {
+	testenv.Sequential(t)
 	seeds(t, max(*rounds/4, 1), func(t *testing.T, rng *rand.Rand) {
 		seed := rng.Uint64()
 		for at := 1; ; at++ {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -43,6 +44,7 @@ func quarantined(t testing.TB, d vfs.FS) map[string][]byte {
 // TestRepair corrupts each byte in turn. The repaired log must contain the records before the corruption, preserve
 // the dropped bytes, report them, and accept new records.
 func TestRepair(t *testing.T) {
+	testenv.Sequential(t)
 	m := threeSegments(t)
 	names := logs(t, m)
 	for i, name := range names {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/internal/vfs"
 	"github.com/residedb/reside/persist"
 )
@@ -210,6 +211,7 @@ func lastSegment(t *testing.T, files map[string][]byte) (name string, b []byte) 
 // TestTailBufferAfterPowerCut combines stale, zeroed and corrupt tail buffer pages with a partly synced log. Replay
 // must return a prefix of the records that is at least as long as without the tail buffer.
 func TestTailBufferAfterPowerCut(t *testing.T) {
+	testenv.Sequential(t)
 	more := 0
 	seeds(t, max(*rounds/10, 1), func(t *testing.T, rng *rand.Rand) {
 		k := newTailFixture(t, Options{SegmentSize: 3000})

@@ -64,8 +64,11 @@ func TestSameAsLocal(t *testing.T) {
 		here := store.New(store.Options{})
 		t.Cleanup(func() { _ = here.Close() })
 		storetest.CompareScenarios(t, here, c.a.Store())
-		storetest.CompareCalls(t, here, c.leader.Store(), 5000, true)
-		storetest.CompareModules(t, here, c.leader.Store(), 1000)
+		t.Run("calls", func(t *testing.T) {
+			testenv.Sequential(t)
+			storetest.CompareCalls(t, here, c.leader.Store(), 5000, true)
+			storetest.CompareModules(t, here, c.leader.Store(), 1000)
+		})
 		storetest.CompareTransactions(t, here, c.b.Store(), 60, true)
 	})
 }

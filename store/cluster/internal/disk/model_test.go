@@ -182,6 +182,7 @@ func save(d *Dir, index uint64) (*Snapshot, error) {
 }
 
 func TestCrashAtAnyPointAmidFailures(t *testing.T) {
+	testenv.Sequential(t)
 	seed := testenv.Seed(t)
 	for i := range testenv.Short(testenv.Long[uint64](64, 8), 4) {
 		s := newSimulation(t, seed+i)
@@ -200,6 +201,7 @@ func TestCrashAtAnyPointAmidFailures(t *testing.T) {
 }
 
 func TestFailureOfEachOperation(t *testing.T) {
+	testenv.Sequential(t)
 	seed := testenv.Seed(t)
 	for n := 1; ; n++ {
 		s := newSimulation(t, seed)

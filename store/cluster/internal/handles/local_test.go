@@ -8,11 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/test/storetest"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
 
 func TestLocalSameAsSingleStore(t *testing.T) {
+	testenv.Sequential(t)
 	here, n := store.New(store.Options{}), newNode(t, 2, 0)
 	t.Cleanup(func() { _ = here.Close() })
 	storetest.CompareScenarios(t, here, n.local)
