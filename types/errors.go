@@ -87,3 +87,8 @@ func (c codec) encodeError(t reflect.Type, cause error) error {
 	}
 	return &valueError{kind: ErrEncode, key: c.key, t: t, cause: cause}
 }
+
+// errUndefined returns the error for an argument that is none of the constants of the named type.
+func errUndefined(typeName string) error {
+	return fmt.Errorf("%w: undefined value of type %s", store.ErrOptions, typeName)
+}

@@ -63,3 +63,16 @@ func TestSentinelErrorsAreNotRedisTexts(t *testing.T) {
 		require.Regexp(t, "^reside: [a-z]", err.Error())
 	}
 }
+
+func TestArgumentErrorsPrecedeEncodingErrors(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	c := panickingCodec{}
+	geo := types.NewGeoCodec(s, "k", c)
+	require.ErrorIs(t, errorOf(geo.Add(ctx, types.Location[string]{At: types.Point{Lon: 999}})), store.ErrInvalidLocation)
+	require.ErrorIs(t, errorOf(geo.SearchAround(ctx, "m", types.Circle(-1))), store.ErrInvalidLocation)
+	list := types.NewListCodec(s, "k", c)
+	require.ErrorIs(t, errorOf(list.Positions(ctx, "v", types.FindOptions{Count: -1})), store.ErrCount)
+	require.ErrorIs(t, errorOf(types.NewZSetCodec(s, "k", c).Incr(ctx, "m", math.NaN())), store.ErrNaN)
+	require.ErrorIs(t, errorOf(types.NewHashCodec(s, "k", c, c).AddFloat(ctx, "f", math.NaN())), store.ErrInfinite)
+	require.ErrorIs(t, types.NewStreamCodec(s, "k", c).AddAs(ctx, types.EntryID{}, "v"), store.ErrOldID)
+}

@@ -77,14 +77,16 @@ func geoadd(
 	ctx context.Context, h *rawHandle, when Condition, members []command.GeoMember, names *operands,
 ) (added, moved int64, err error) {
 	defer names.free()
-	if ok, err := names.ready(ctx); !ok {
-		return 0, 0, err
-	}
 	for i := range members {
 		if !members[i].At.Valid() {
 			return 0, 0, store.ErrInvalidLocation
 		}
-		members[i].Member = names.parts[i]
+	}
+	if ok, err := names.ready(ctx); !ok {
+		return 0, 0, err
+	}
+	for i, name := range names.parts {
+		members[i].Member = name
 	}
 	a := command.GeoAddArgs{Key: h.key(), NX: when == IfAbsent, XX: when == IfPresent, Members: members}
 	r, err := command.Value(ctx, h.tgt, command.GeoAdd, h.key(), a)

@@ -120,11 +120,11 @@ func geosearchFromMember(
 	ctx context.Context, h *rawHandle, member operand, in Area, take func(command.GeoResult) error,
 ) error {
 	defer member.free()
-	if err := member.err(); err != nil {
-		return err
-	}
 	a, err := in.args(h.key())
 	if err != nil {
+		return err
+	}
+	if err := member.err(); err != nil {
 		return err
 	}
 	a.FromMember = true

@@ -104,6 +104,9 @@ func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (
 	if ok, err := pairs.ready(ctx); !ok {
 		return false, err
 	}
+	if o.If > IfPresent {
+		return false, errUndefined("Condition")
+	}
 	a := command.HSetExArgs{Key: h.key(), Cond: uint8(o.If), TTL: o.Expiry.ttl, Pairs: pairs.parts}
 	return command.Value(ctx, h.tgt, command.HSetEx, h.key(), a)
 }
@@ -158,11 +161,11 @@ func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float
 
 func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {
 	defer field.free()
-	if err := field.err(); err != nil {
-		return 0, err
-	}
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0, store.ErrInfinite
+	}
+	if err := field.err(); err != nil {
+		return 0, err
 	}
 	floats := codec{descriptor: describe[float64](), key: h.name()}
 	by := encode(floats, x)

@@ -57,6 +57,9 @@ func hexpire(
 	if ok, err := fields.ready(ctx); !ok {
 		return nil, err
 	}
+	if when > store.IfSooner {
+		return nil, errUndefined("When")
+	}
 	a := command.HExpireArgs{Key: h.key(), Time: ms, When: command.When(when), Fields: fields.parts}
 	codes, err := command.Value(ctx, h.tgt, def, h.key(), a)
 	return convertAll(codes, fieldResult), err

@@ -112,11 +112,11 @@ func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []i
 
 func lpos(ctx context.Context, h *rawHandle, element operand, o FindOptions) ([]int64, error) {
 	defer element.free()
-	if err := element.err(); err != nil {
-		return nil, err
-	}
 	if o.Count < 0 || o.MaxLen < 0 {
 		return nil, store.ErrCount
+	}
+	if err := element.err(); err != nil {
+		return nil, err
 	}
 	a := command.LPosArgs{Key: h.key(), Element: element.data, Rank: o.Rank, HasRank: o.Rank != 0,
 		Count: o.Count, HasCount: true, MaxLen: o.MaxLen, HasML: true}

@@ -17,6 +17,16 @@ func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok b
 }
 
 func lmove(ctx context.Context, src, dst *rawHandle, from, to End, d *decoder) error {
-	a := command.MoveArgs{Src: src.key(), Dst: dst.key(), From: from.side(), To: to.side()}
+	a, err := moveArgs(src, dst, from, to)
+	if err != nil {
+		return err
+	}
 	return command.DoKeys(ctx, src.tgt, command.LMove, []engine.Key{a.Src, a.Dst}, a, d.take)
+}
+
+func moveArgs(src, dst *rawHandle, from, to End) (command.MoveArgs, error) {
+	if from > Back || to > Back {
+		return command.MoveArgs{}, errUndefined("End")
+	}
+	return command.MoveArgs{Src: src.key(), Dst: dst.key(), From: from.side(), To: to.side()}, nil
 }

@@ -85,6 +85,9 @@ func popFirst[T any](
 	if err := checkMultiPop(n, len(lists)); err != nil {
 		return -1, nil, err
 	}
+	if end > Back {
+		return -1, nil, errUndefined("End")
+	}
 	which = -1
 	var d listDecoder[T]
 	a := command.MPopArgs{Keys: make([]engine.Key, len(lists)), Where: uint8(end.side()), HasCount: true, Count: n}

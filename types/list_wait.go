@@ -45,7 +45,10 @@ func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, er
 }
 
 func blmove(ctx context.Context, src, dst *rawHandle, from, to End, d *decoder) error {
-	a := command.MoveArgs{Src: src.key(), Dst: dst.key(), From: from.side(), To: to.side()}
+	a, err := moveArgs(src, dst, from, to)
+	if err != nil {
+		return err
+	}
 	return command.DoWait(ctx, src.tgt, command.BLMove, a, d.take)
 }
 

@@ -97,12 +97,12 @@ func cappedArgs(maxLen int64) *command.XAddArgs {
 
 func xadd(ctx context.Context, h *rawHandle, a *command.XAddArgs, pairs *operands) (EntryID, error) {
 	defer pairs.free()
-	if pairs.err != nil {
-		return EntryID{}, pairs.err
-	}
 	a.Key = h.key()
 	if err := a.Prepare(); err != nil {
 		return EntryID{}, err
+	}
+	if pairs.err != nil {
+		return EntryID{}, pairs.err
 	}
 	a.Pairs = pairs.parts
 	r, err := command.Value(ctx, h.tgt, command.XAdd, h.key(), *a)

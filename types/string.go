@@ -131,6 +131,9 @@ func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool
 
 // set runs SET with the encoded value b.
 func set(ctx context.Context, h *rawHandle, b []byte, o *SetOptions) (written bool, err error) {
+	if o.If > IfPresent {
+		return false, errUndefined("Condition")
+	}
 	if len(b) > engine.MaxString {
 		return false, store.ErrTooLong
 	}
@@ -176,6 +179,9 @@ func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, 
 
 func getset(ctx context.Context, h *rawHandle, value operand, o SetOptions, old *decoder) (written bool, err error) {
 	defer value.free()
+	if o.If > IfPresent {
+		return false, errUndefined("Condition")
+	}
 	if err := value.err(); err != nil {
 		return false, err
 	}

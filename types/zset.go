@@ -113,11 +113,11 @@ func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64,
 
 func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (score float64, err error) {
 	defer member.free()
-	if err := member.err(); err != nil {
-		return 0, err
-	}
 	if math.IsNaN(by) {
 		return 0, store.ErrNaN
+	}
+	if err := member.err(); err != nil {
+		return 0, err
 	}
 	a := command.ZIncrByArgs{Key: h.key(), Member: member.data, By: by}
 	return command.Value(ctx, h.tgt, command.ZIncrBy, h.key(), a)

@@ -50,7 +50,11 @@ func (o *CombineOptions) args(dst engine.Key, keys []engine.Key) (command.ZAlgeb
 			return a, store.ErrNaN
 		}
 	}
-	a.HasAgg, a.Aggregate = o.Aggregate != Sum, uint8(o.Aggregate)+1
+	if o.Aggregate > Max {
+		return a, errUndefined("Aggregate")
+	}
+	a.HasAgg = o.Aggregate != Sum
+	a.Aggregate = uint8(o.Aggregate) + 1
 	return a, nil
 }
 

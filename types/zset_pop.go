@@ -121,6 +121,9 @@ func popFirstScored[T any](
 	if err := checkMultiPop(n, len(sets)); err != nil {
 		return -1, nil, err
 	}
+	if end > Highest {
+		return -1, nil, errUndefined("ScoreEnd")
+	}
 	which = -1
 	var d scoredDecoder[T]
 	a := command.MPopArgs{Keys: make([]engine.Key, len(sets)), Where: uint8(end) + 1, HasCount: true, Count: n}
