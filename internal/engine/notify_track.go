@@ -30,7 +30,7 @@ type TrackMode struct {
 	Prefixes  []string // key prefixes for broadcast mode
 }
 
-// Shared returns an engine-wide value in which all servers on this engine keep their common client tracking state.
+// Shared returns an engine-wide value in which the scripts and servers of this engine keep their common state.
 // The first call obtains the value from create.
 func (e *Engine) Shared(create func() any) any {
 	e.configMu.Lock()
