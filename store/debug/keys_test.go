@@ -39,6 +39,7 @@ func matches(pattern string, pages []string) []string {
 }
 
 func TestPagesListEachKeyOnce(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	keys := numbered("user:", 1050)
 	for _, k := range keys {
@@ -86,6 +87,7 @@ func TestSearchStopsAtItsBudget(t *testing.T) {
 }
 
 func TestPagesListEachElementOnce(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, s := t.Context(), newStore(t, store.Options{})
 	h := newHandler(t, s, showAll)
 	for _, n := range []int{1, elementsPerPage, 700} {
@@ -175,6 +177,7 @@ func TestDoesNotWaitForOrExposeTransaction(t *testing.T) {
 }
 
 func TestHugeKeysAndValuesAreClipped(t *testing.T) {
+	testenv.Sequential(t)
 	ctx, s := t.Context(), newStore(t, store.Options{})
 	h := newHandler(t, s, showAll)
 	huge := strings.Repeat("<\x01", 1<<19)

@@ -79,6 +79,7 @@ func TestVersionHasCommandsOfRedis(t *testing.T) {
 }
 
 func TestVersionHasOptionsOfRedis(t *testing.T) {
+	testenv.Sequential(t)
 	testenv.Slow(t)
 	text, err := os.ReadFile("testdata/options.txt")
 	require.NoError(t, err)
