@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/residedb/reside/internal/bridge"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -134,6 +135,7 @@ func compareCodec[T any](c types.Codec[T], v T) func(*testing.T) {
 }
 
 func TestFastPathsMatchTransactions(t *testing.T) {
+	testenv.Sequential(t)
 	failing, panicking := faultyCodec(func() error { return errNo }), faultyCodec(func() error { panic(errNo) })
 	t.Run("int", compareCodec(nil, -42))
 	t.Run("struct", compareCodec(nil, job{7}))

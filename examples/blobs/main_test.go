@@ -45,7 +45,7 @@ func TestOutside(t *testing.T) {
 	}
 	cmd := exec.Command("go", "test", "-vet=off", "-gcflags=-N -l -dwarf=false", "-skip", "TestOutside", ".")
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod")
+	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=mod "+os.Getenv("GOFLAGS"))
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "example.org/blobs")

@@ -135,7 +135,7 @@ func TestCoroutineStacksCountAsMemory(t *testing.T) {
 			// with deep recursion, that is several megabytes, which StackInuse counts although they are unused.
 			runtime.GC()
 			require.ErrorContains(t, in.Run(t.Context(), g, s, nil, nil, &wire.Writer{}), "not enough memory")
-			require.Less(t, g.stack, uint64(2*limit))
+			require.Less(t, g.stack, testenv.Race[uint64](4*limit, 2*limit)) // the race detector enlarges frames
 		})
 	}
 }

@@ -59,6 +59,7 @@ func TestPagesListEachKeyOnce(t *testing.T) {
 }
 
 func TestExactMatchComesFirst(t *testing.T) {
+	testenv.Sequential(t)
 	s := newStore(t, store.Options{})
 	long := strings.Repeat("[x]", maxSearchedKey)
 	for _, k := range append(numbered("a:user:7", 2000), "user:7", long) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/residedb/reside/internal/bridge/scriptrun"
 	"github.com/residedb/reside/internal/command"
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
 	"github.com/residedb/reside/types"
@@ -39,6 +40,7 @@ func (p storePair) run(t *testing.T, source string, args ...any) error {
 }
 
 func TestDataCommandsNeedNoServer(t *testing.T) {
+	testenv.Sequential(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := newStorePair(t, store.Options{})
 		succeeded := 0

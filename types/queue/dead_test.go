@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/types"
 )
@@ -130,6 +131,7 @@ func TestOldWorkerLeavesNewJobs(t *testing.T) {
 }
 
 func TestDecodeErrorNamesJobAndField(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		id := add(t, New[struct{ To []int }](s, "q", Options{}), struct{ To []int }{[]int{1}})
 		q := New[struct{ To string }](s, "q", Options{})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 )
 
@@ -55,6 +56,7 @@ func TestRepeatAddsOnceForAllInstances(t *testing.T) {
 }
 
 func TestRepeatUsesLocation(t *testing.T) {
+	testenv.Sequential(t)
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		q := New[int](s, "q", Options{})
 		repeat(t, q, Schedule{Name: "utc", Cron: "30 9 * * mon"})

@@ -16,6 +16,7 @@ import (
 // TestGeoSearchMatchesRedis compares GEOSEARCH replies for random areas, orders and counts, on both a
 // listpack-encoded and a large sorted set.
 func TestGeoSearchMatchesRedis(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	testenv.Slow(t)
 	// With the first seed, searching circles smaller than the requested one misses members that the requested

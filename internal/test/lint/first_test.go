@@ -52,7 +52,7 @@ func userModule(t *testing.T, name, source string) (run func(commands string) st
 			var stderr strings.Builder
 			tool := exec.Command("go", words[1:]...)
 			tool.Dir, tool.Stderr = dir, &stderr
-			tool.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=")
+			tool.Env = append(os.Environ(), "GOWORK=off")
 			out, err = tool.Output()
 			require.NoError(t, err, "%s: %s%s", line, out, &stderr)
 		}

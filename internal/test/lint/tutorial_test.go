@@ -81,7 +81,7 @@ func TestTutorial(t *testing.T) {
 	defer func() { _ = output.Close() }()
 	shell := exec.CommandContext(ctx, "bash", "-c", script)
 	shell.Dir, shell.Stdout, shell.Stderr = dir, output, output
-	shell.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false", "PORT=")
+	shell.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false "+os.Getenv("GOFLAGS"), "PORT=")
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	require.NoError(t, shell.Start())
 	err = shell.Wait()

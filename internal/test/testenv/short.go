@@ -28,6 +28,14 @@ func Long[T any](long, usual T) T {
 	return usual
 }
 
+// Race returns the argument race if the race detector is enabled, and the argument usual otherwise.
+func Race[T any](race, usual T) T {
+	if raceEnabled {
+		return race
+	}
+	return usual
+}
+
 // SkipShort skips the test under -short. The skip message is "not with -short: it " followed by reason.
 func SkipShort(t testing.TB, reason string) {
 	t.Helper()

@@ -27,7 +27,8 @@ func TestModuleInstallsFromProxy(t *testing.T) {
 	publish(t, proxy, ourPath, version, "../../../../store/miniredis")
 	goTool(t, "../../../..", []string{"GOWORK=off"}, "mod", "download")
 	others := filepath.Join(goTool(t, ".", nil, "env", "GOMODCACHE"), "cache", "download")
-	env := []string{"GOWORK=off", "GOSUMDB=off", "GONOPROXY=none", "GOFLAGS=-modcacherw", "GOMODCACHE=" + t.TempDir(), "GOPROXY=file://" + proxy + ",file://" + others}
+	env := []string{"GOWORK=off", "GOSUMDB=off", "GONOPROXY=none", "GOFLAGS=-modcacherw " + os.Getenv("GOFLAGS"),
+		"GOMODCACHE=" + t.TempDir(), "GOPROXY=file://" + proxy + ",file://" + others}
 	for imported, lines := range map[string]string{
 		ourPath:      "require " + ourPath + " " + version,
 		originalPath: "require " + originalPath + " v2.41.0\nreplace " + originalPath + " => " + ourPath + " " + version,
