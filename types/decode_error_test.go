@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"math"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -221,6 +222,16 @@ func TestLimitsOfNumericTypes(t *testing.T) {
 	requireLimit[uint8](t, 255, "255", "256")
 	requireLimit[uint32](t, 4294967295, "4294967295", "4294967296")
 	requireLimit[float32](t, 3e38, "3e+38", "4e+38")
+}
+
+func TestIntegersAreStoredAsDecimalText(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	for _, n := range []int{0, 1, 9, 10, 100, 1203, 9_999_999, 10_000_000, 0, -1, math.MaxInt, math.MinInt} {
+		require.NoError(t, types.NewString[int](s, "k").Set(ctx, n))
+		text, _, err := types.NewString[string](s, "k").Get(ctx)
+		require.NoError(t, err)
+		require.Equal(t, strconv.Itoa(n), text)
+	}
 }
 
 // requireLimit checks that limit is stored as text, and that beyond is out of T's range.

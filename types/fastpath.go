@@ -9,31 +9,51 @@ import (
 	"github.com/residedb/reside/internal/engine"
 )
 
-// The functions whose names end in Fast run a command without a transaction or an encoding buffer. An unsafe.Pointer
-// must point to a value of the handle's type. If handled is false, the store is unchanged and the
-// caller must run the command.
+// The functions whose names end in Fast run a command without a transaction or an encoding buffer. If handled is false,
+// the store is unchanged and the caller must run the command.
+
+// A valueRef refers to a variable of the handle's type argument.
+type valueRef struct {
+	p    unsafe.Pointer
+	size uintptr
+}
+
+func refTo[T any](p *T) valueRef { return valueRef{unsafe.Pointer(p), unsafe.Sizeof(*p)} }
 
 // A numberBuffer holds the decimal text of any int64.
 type numberBuffer [20]byte
+
+// format returns the decimal text of n in b. For short numbers it saves the copy that strconv makes.
+func (b *numberBuffer) format(n int64) []byte {
+	if n <= 0 || n >= 1e7 {
+		return strconv.AppendInt(b[:0], n, 10)
+	}
+	i := len(b)
+	for u := uint32(n); u > 0; u /= 10 {
+		i--
+		b[i] = '0' + byte(u%10)
+	}
+	return b[i:]
+}
 
 // hasFastBytes reports whether fastBytes supports d's format. Other formats reach a command's fast path through
 // command.Value.
 func (d descriptor) hasFastBytes() bool { return d.isVerbatim() || d.format() == formatInt }
 
-// fastBytes returns the encoding of *p, whose type d describes, without allocating. The result aliases a string or
+// fastBytes returns the encoding of v, whose type d describes, without allocating. The result aliases a string or
 // byte slice, and is in number for an integer. ok is false for other formats, for a value that is too long, and if h
 // is in a transaction.
-func (h *rawHandle) fastBytes(d descriptor, p unsafe.Pointer, number *numberBuffer) (b []byte, ok bool) {
-	if h.tgt.Tx != nil {
+func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b []byte, ok bool) {
+	if h.tgt.Tx != nil || d.size() != v.size {
 		return nil, false
 	}
 	switch d.format() {
 	case formatString:
-		b = unsafeBytes(*(*string)(p))
+		b = unsafeBytes(*(*string)(v.p))
 	case formatBytes:
-		b = *(*[]byte)(p)
+		b = *(*[]byte)(v.p)
 	case formatInt:
-		b = strconv.AppendInt(number[:0], loadInt(d, p), 10)
+		b = number.format(loadInt(d, v.p))
 	default:
 		return nil, false
 	}
@@ -42,7 +62,7 @@ func (h *rawHandle) fastBytes(d descriptor, p unsafe.Pointer, number *numberBuff
 
 // removeFast removes a single field or member from a collection of the given kind.
 func removeFast(
-	ctx context.Context, h *rawHandle, kind engine.Kind, member unsafe.Pointer,
+	ctx context.Context, h *rawHandle, kind engine.Kind, member valueRef,
 ) (removed int64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strconv"
 	"time"
+	"unsafe"
 )
 
 // A format identifies the encoding of a type's values.
@@ -28,17 +29,30 @@ const (
 	formatTime // time.Time
 )
 
-// A descriptor has the format of a Go type in its low four bits, and the size of a number in its high four bits.
-type descriptor uint8
+// A descriptor has the format of a Go type in its low four bits. For a plain format, the next six bits are the type's
+// size in bytes.
+//
+// All handles have the same underlying type, so a caller can convert a String[int64] to a String[int32]. Code that
+// takes a descriptor from a handle must therefore compare the sizes before it uses an unsafe.Pointer.
+type descriptor uint16
 
-const customDescriptor = descriptor(formatCustom)
+const descriptorBits = 10
+
+const (
+	customDescriptor = descriptor(formatCustom)
+	stringDescriptor = descriptor(formatString) | descriptor(unsafe.Sizeof(""))<<4
+	bytesDescriptor  = descriptor(formatBytes) | descriptor(unsafe.Sizeof([]byte{}))<<4
+	timeDescriptor   = descriptor(formatTime) | descriptor(unsafe.Sizeof(time.Time{}))<<4
+)
 
 func (f format) withSize(size uintptr) descriptor { return descriptor(f) | descriptor(size<<4) }
 
 func (d descriptor) format() format { return format(d & 0xf) }
 
+func (d descriptor) size() uintptr { return uintptr(d >> 4) }
+
 // width returns the size of a number or bool in bits.
-func (d descriptor) width() int { return 8 * int(d>>4) }
+func (d descriptor) width() int { return 8 * int(d.size()) }
 
 // isPlain reports whether d determines the type's memory layout. Such values can be converted without knowing their
 // type, and run no user code, so they may be decoded under a lock.
@@ -50,11 +64,17 @@ func (d descriptor) isVerbatim() bool { return d.format() == formatString || d.f
 // isScalar reports whether the values are numbers, bools or times.
 func (d descriptor) isScalar() bool { return d.format() >= formatBool }
 
+// isString reports whether a T with the descriptor d can be accessed as a string.
+func isString[T any](d descriptor) bool {
+	var v T
+	return d == stringDescriptor && unsafe.Sizeof(v) == unsafe.Sizeof("")
+}
+
 // describe returns the descriptor of T's built-in encoding. Strings, bytes, numbers and bools use Redis's text forms,
 // types with encoding.BinaryMarshaler use that, and all others use MessagePack.
 func describe[T any]() descriptor {
 	if _, ok := any((*T)(nil)).(*string); ok {
-		return descriptor(formatString)
+		return stringDescriptor
 	}
 	return describeElem((*T)(nil))
 }
@@ -63,7 +83,7 @@ func describe[T any]() descriptor {
 func describeElem(p any) descriptor {
 	switch p.(type) { // the common types avoid reflection
 	case *[]byte:
-		return descriptor(formatBytes)
+		return bytesDescriptor
 	case *int:
 		return formatInt.withSize(strconv.IntSize / 8)
 	case *int64:
@@ -73,7 +93,7 @@ func describeElem(p any) descriptor {
 	case *bool:
 		return formatBool.withSize(1)
 	case *time.Time:
-		return descriptor(formatTime)
+		return timeDescriptor
 	}
 	return describeType(reflect.TypeOf(p).Elem())
 }
@@ -82,7 +102,7 @@ func describeType(t reflect.Type) descriptor {
 	if t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) &&
 		reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]()) {
 		if t == reflect.TypeFor[time.Time]() {
-			return descriptor(formatTime)
+			return timeDescriptor
 		}
 		return descriptor(formatBinary)
 	}
@@ -93,9 +113,9 @@ func describeType(t reflect.Type) descriptor {
 func describeKind(t reflect.Type) descriptor {
 	switch k := t.Kind(); {
 	case k == reflect.String:
-		return descriptor(formatString)
+		return stringDescriptor
 	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return descriptor(formatBytes)
+		return bytesDescriptor
 	case k == reflect.Bool:
 		return formatBool.withSize(1)
 	case reflect.Int <= k && k <= reflect.Int64:

@@ -67,7 +67,7 @@ func (g Geo[T]) AddWith(ctx context.Context, when Condition, locations ...Locati
 	names := newOperands()
 	for i, l := range locations {
 		members[i].At = command.Point(l.At)
-		addValue(names, g.raw.codec(), l.Member)
+		addValue(names, codecOf[T](&g.raw), l.Member)
 	}
 	return geoadd(ctx, &g.raw, when, members, names)
 }
@@ -116,7 +116,7 @@ func (g Geo[T]) Position(ctx context.Context, member T) (at Point, ok bool, err 
 //
 // Redis: GEOPOS
 func (g Geo[T]) Positions(ctx context.Context, members ...T) (list []Maybe[Point], err error) {
-	return geopos(ctx, &g.raw, encodeAll(g.raw.codec(), members...))
+	return geopos(ctx, &g.raw, encodeAll(codecOf[T](&g.raw), members...))
 }
 
 func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[Point], err error) {
@@ -135,7 +135,7 @@ func geopos(ctx context.Context, h *rawHandle, members *operands) (list []Maybe[
 //
 // Redis: GEOHASH
 func (g Geo[T]) Hash(ctx context.Context, member T) (hash string, ok bool, err error) {
-	return geohash(ctx, &g.raw, encodeAll(g.raw.codec(), member))
+	return geohash(ctx, &g.raw, encodeAll(codecOf[T](&g.raw), member))
 }
 
 func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, ok bool, err error) {
@@ -155,7 +155,7 @@ func geohash(ctx context.Context, h *rawHandle, member *operands) (hash string, 
 //
 // Redis: GEODIST
 func (g Geo[T]) Distance(ctx context.Context, a, b T) (meters float64, ok bool, err error) {
-	return geodist(ctx, &g.raw, encodeAll(g.raw.codec(), a, b))
+	return geodist(ctx, &g.raw, encodeAll(codecOf[T](&g.raw), a, b))
 }
 
 func geodist(ctx context.Context, h *rawHandle, pair *operands) (meters float64, ok bool, err error) {

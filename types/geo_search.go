@@ -95,7 +95,7 @@ type Nearby[T any] struct {
 //
 // Redis: GEOSEARCH, GEORADIUS, GEORADIUS_RO
 func (g Geo[T]) Search(ctx context.Context, center Point, in Area) ([]Nearby[T], error) {
-	d := nearbyDecoder[T]{batch: batchDecoder{codec: g.raw.codec()}}
+	d := nearbyDecoder[T]{batch: batchDecoder{codec: codecOf[T](&g.raw)}}
 	return d.finish(geosearch(ctx, &g.raw, center, in, d.take))
 }
 
@@ -112,8 +112,8 @@ func geosearch(ctx context.Context, h *rawHandle, center Point, in Area, take fu
 //
 // Redis: GEOSEARCH with FROMMEMBER; GEORADIUSBYMEMBER, GEORADIUSBYMEMBER_RO
 func (g Geo[T]) SearchAround(ctx context.Context, member T, in Area) (list []Nearby[T], err error) {
-	d := nearbyDecoder[T]{batch: batchDecoder{codec: g.raw.codec()}}
-	return d.finish(geosearchFromMember(ctx, &g.raw, encode(g.raw.codec(), member), in, d.take))
+	d := nearbyDecoder[T]{batch: batchDecoder{codec: codecOf[T](&g.raw)}}
+	return d.finish(geosearchFromMember(ctx, &g.raw, encode(codecOf[T](&g.raw), member), in, d.take))
 }
 
 func geosearchFromMember(

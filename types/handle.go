@@ -13,7 +13,7 @@ import (
 // the generic code that they call. A method of a typed handle therefore only converts values:
 //
 //	func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (bool, error) {
-//		return smove(ctx, &s.raw, &dst.raw, encode(s.raw.codec(), v))
+//		return smove(ctx, &s.raw, &dst.raw, encode(codecOf[T](&s.raw), v))
 //	}
 //
 // All other work is in a function without type parameters, which is usually named after its Redis command. Only

@@ -3,7 +3,6 @@ package types
 import (
 	"context"
 	"math"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -45,7 +44,7 @@ func (h Hash[F, V]) In(tx store.DB) Hash[F, V] { return Hash[F, V]{h.raw.in(tx)}
 //
 // Redis: HSET
 func (h Hash[F, V]) Set(ctx context.Context, field F, v V) (added bool, err error) {
-	if added, handled, err := hsetFast(ctx, &h.raw, unsafe.Pointer(&field), unsafe.Pointer(&v)); handled {
+	if added, handled, err := hsetFast(ctx, &h.raw, refTo(&field), refTo(&v)); handled {
 		return added, err
 	}
 	n, err := hset(ctx, &h.raw, encodePairs(&h.raw, Pair[F, V]{field, v}))
@@ -116,11 +115,11 @@ func hsetex(ctx context.Context, h *rawHandle, o HSetOptions, pairs *operands) (
 // Redis: HDEL
 func (h Hash[F, V]) Remove(ctx context.Context, fields ...F) (removed int64, err error) {
 	if len(fields) == 1 {
-		if removed, handled, err := removeFast(ctx, &h.raw, engine.Hash, unsafe.Pointer(&fields[0])); handled {
+		if removed, handled, err := removeFast(ctx, &h.raw, engine.Hash, refTo(&fields[0])); handled {
 			return removed, err
 		}
 	}
-	return hdel(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+	return hdel(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
 }
 
 func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, err error) {
@@ -137,10 +136,10 @@ func hdel(ctx context.Context, h *rawHandle, fields *operands) (removed int64, e
 //
 // Redis: HINCRBY
 func (h Hash[F, V]) Add(ctx context.Context, field F, n int64) (sum int64, err error) {
-	if sum, handled, err := hincrbyFast(ctx, &h.raw, unsafe.Pointer(&field), n); handled {
+	if sum, handled, err := hincrbyFast(ctx, &h.raw, refTo(&field), n); handled {
 		return sum, err
 	}
-	return hincrby(ctx, &h.raw, encode(h.raw.codec(), field), n)
+	return hincrby(ctx, &h.raw, encode(codecOf[F](&h.raw), field), n)
 }
 
 func hincrby(ctx context.Context, h *rawHandle, field operand, n int64) (sum int64, err error) {
@@ -156,7 +155,7 @@ func hincrby(ctx context.Context, h *rawHandle, field operand, n int64) (sum int
 //
 // Redis: HINCRBYFLOAT
 func (h Hash[F, V]) AddFloat(ctx context.Context, field F, x float64) (sum float64, err error) {
-	return hincrbyfloat(ctx, &h.raw, encode(h.raw.codec(), field), x)
+	return hincrbyfloat(ctx, &h.raw, encode(codecOf[F](&h.raw), field), x)
 }
 
 func hincrbyfloat(ctx context.Context, h *rawHandle, field operand, x float64) (sum float64, err error) {

@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -30,7 +29,7 @@ func hgetStringFast(ctx context.Context, h *rawHandle, field []byte, dst *string
 	return value != nil, true, nil
 }
 
-func hsetFast(ctx context.Context, h *rawHandle, field, value unsafe.Pointer) (added, handled bool, err error) {
+func hsetFast(ctx context.Context, h *rawHandle, field, value valueRef) (added, handled bool, err error) {
 	name, ok := h.fastBytes(h.descriptor(), field, new(numberBuffer))
 	if !ok {
 		return false, false, nil
@@ -48,7 +47,7 @@ func hsetFast(ctx context.Context, h *rawHandle, field, value unsafe.Pointer) (a
 }
 
 func hincrbyFast(
-	ctx context.Context, h *rawHandle, field unsafe.Pointer, n int64,
+	ctx context.Context, h *rawHandle, field valueRef, n int64,
 ) (sum int64, handled bool, err error) {
 	name, ok := h.fastBytes(h.descriptor(), field, new(numberBuffer))
 	if !ok {

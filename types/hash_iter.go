@@ -24,11 +24,11 @@ func (h Hash[F, V]) Scan(ctx context.Context, pattern string) iter.Seq2[Pair[F, 
 }
 
 func scannedPair[F, V any](h rawHandle, p command.Page, i int) (pair Pair[F, V], err error) {
-	pair.Key, err = decodeValue[F](h.codec(), p.Items[i])
+	pair.Key, err = decodeValue[F](codecOf[F](&h), p.Items[i])
 	if err != nil {
 		return pair, err
 	}
-	pair.Value, err = decodeValue[V](h.valueCodec(), p.Items[i+1])
+	pair.Value, err = decodeValue[V](valueCodecOf[V](&h), p.Items[i+1])
 	return pair, err
 }
 

@@ -11,20 +11,20 @@ import (
 //
 // Redis: HGET
 func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) {
-	name, fast := h.raw.fastBytes(h.raw.descriptor(), unsafe.Pointer(&field), new(numberBuffer))
-	if fast && h.raw.valueDescriptor().format() == formatString { // needs no decoder
+	name, fast := h.raw.fastBytes(h.raw.descriptor(), refTo(&field), new(numberBuffer))
+	if fast && isString[V](h.raw.valueDescriptor()) { // needs no decoder
 		if ok, handled, err := hgetStringFast(ctx, &h.raw, name, (*string)(unsafe.Pointer(&v))); handled {
 			return v, ok, err
 		}
 		fast = false
 	}
-	d := decoder{codec: h.raw.valueCodec()}
+	d := decoder{codec: valueCodecOf[V](&h.raw)}
 	if fast {
 		if handled, err := hgetFast(ctx, &h.raw, name, &d); handled {
 			return decode[V](&d, err)
 		}
 	}
-	return decode[V](&d, hget(ctx, &h.raw, encode(h.raw.codec(), field), &d))
+	return decode[V](&d, hget(ctx, &h.raw, encode(codecOf[F](&h.raw), field), &d))
 }
 
 func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
@@ -44,8 +44,8 @@ func hget(ctx context.Context, h *rawHandle, field operand, d *decoder) error {
 //
 // Redis: HMGET
 func (h Hash[F, V]) GetMany(ctx context.Context, fields ...F) ([]Maybe[V], error) {
-	d := newMaybeDecoder[V](h.raw.valueCodec())
-	return d.finish(hmget(ctx, &h.raw, encodeAll(h.raw.codec(), fields...), d.take))
+	d := newMaybeDecoder[V](valueCodecOf[V](&h.raw))
+	return d.finish(hmget(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...), d.take))
 }
 
 func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
@@ -60,8 +60,8 @@ func hmget(ctx context.Context, h *rawHandle, fields *operands, take func([][]by
 //
 // Redis: HGETDEL
 func (h Hash[F, V]) GetRemove(ctx context.Context, fields ...F) ([]Maybe[V], error) {
-	d := newMaybeDecoder[V](h.raw.valueCodec())
-	return d.finish(hgetdel(ctx, &h.raw, encodeAll(h.raw.codec(), fields...), d.take))
+	d := newMaybeDecoder[V](valueCodecOf[V](&h.raw))
+	return d.finish(hgetdel(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...), d.take))
 }
 
 func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]byte) error) error {
@@ -77,8 +77,8 @@ func hgetdel(ctx context.Context, h *rawHandle, fields *operands, take func([][]
 //
 // Redis: HGETEX
 func (h Hash[F, V]) GetExpire(ctx context.Context, e Expiry, fields ...F) ([]Maybe[V], error) {
-	d := newMaybeDecoder[V](h.raw.valueCodec())
-	return d.finish(hgetex(ctx, &h.raw, e, encodeAll(h.raw.codec(), fields...), d.take))
+	d := newMaybeDecoder[V](valueCodecOf[V](&h.raw))
+	return d.finish(hgetex(ctx, &h.raw, e, encodeAll(codecOf[F](&h.raw), fields...), d.take))
 }
 
 func hgetex(ctx context.Context, h *rawHandle, e Expiry, fields *operands, take func([][]byte) error) error {
@@ -95,7 +95,7 @@ func hgetex(ctx context.Context, h *rawHandle, e Expiry, fields *operands, take 
 //
 // Redis: HGETALL
 func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
-	d := newPairDecoder[F, V](h.raw.codec(), h.raw.valueCodec())
+	d := newPairDecoder[F, V](codecOf[F](&h.raw), valueCodecOf[V](&h.raw))
 	return d.finish(readAll(ctx, &h.raw, command.HGetAll, d.take))
 }
 
@@ -103,7 +103,7 @@ func (h Hash[F, V]) Entries(ctx context.Context) ([]Pair[F, V], error) {
 //
 // Redis: HKEYS
 func (h Hash[F, V]) Fields(ctx context.Context) ([]F, error) {
-	d := newListDecoder[F](h.raw.codec())
+	d := newListDecoder[F](codecOf[F](&h.raw))
 	return d.finish(readAll(ctx, &h.raw, command.HKeys, d.take))
 }
 
@@ -111,7 +111,7 @@ func (h Hash[F, V]) Fields(ctx context.Context) ([]F, error) {
 //
 // Redis: HVALS
 func (h Hash[F, V]) Values(ctx context.Context) ([]V, error) {
-	d := newListDecoder[V](h.raw.valueCodec())
+	d := newListDecoder[V](valueCodecOf[V](&h.raw))
 	return d.finish(readAll(ctx, &h.raw, command.HVals, d.take))
 }
 
@@ -126,7 +126,7 @@ func (h Hash[F, V]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: HSTRLEN
 func (h Hash[F, V]) Size(ctx context.Context, field F) (n int64, err error) {
-	return hstrlen(ctx, &h.raw, encode(h.raw.codec(), field))
+	return hstrlen(ctx, &h.raw, encode(codecOf[F](&h.raw), field))
 }
 
 func hstrlen(ctx context.Context, h *rawHandle, field operand) (int64, error) {
@@ -141,7 +141,7 @@ func hstrlen(ctx context.Context, h *rawHandle, field operand) (int64, error) {
 //
 // Redis: HEXISTS
 func (h Hash[F, V]) Has(ctx context.Context, field F) (ok bool, err error) {
-	return hexists(ctx, &h.raw, encode(h.raw.codec(), field))
+	return hexists(ctx, &h.raw, encode(codecOf[F](&h.raw), field))
 }
 
 func hexists(ctx context.Context, h *rawHandle, field operand) (bool, error) {

@@ -18,7 +18,7 @@ func (h Hash[F, V]) Random(ctx context.Context) (p Pair[F, V], ok bool, err erro
 //
 // Redis: HRANDFIELD with a positive count
 func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
-	d := newPairDecoder[F, V](h.raw.codec(), h.raw.valueCodec())
+	d := newPairDecoder[F, V](codecOf[F](&h.raw), valueCodecOf[V](&h.raw))
 	return d.finish(hrandfield(ctx, &h.raw, n, distinct, d.take))
 }
 
@@ -27,7 +27,7 @@ func (h Hash[F, V]) Sample(ctx context.Context, n int64) ([]Pair[F, V], error) {
 //
 // Redis: HRANDFIELD with a negative count
 func (h Hash[F, V]) SampleRepeating(ctx context.Context, n int64) ([]Pair[F, V], error) {
-	d := newPairDecoder[F, V](h.raw.codec(), h.raw.valueCodec())
+	d := newPairDecoder[F, V](codecOf[F](&h.raw), valueCodecOf[V](&h.raw))
 	return d.finish(hrandfield(ctx, &h.raw, n, repeating, d.take))
 }
 

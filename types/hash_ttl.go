@@ -37,7 +37,7 @@ func fieldResult(code int64) FieldResult {
 //
 // Redis: HEXPIRE, HPEXPIRE
 func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when store.When, fields ...F) ([]FieldResult, error) {
-	return hexpire(ctx, &h.raw, command.HPExpire, command.MillisOf(d), when, encodeAll(h.raw.codec(), fields...))
+	return hexpire(ctx, &h.raw, command.HPExpire, command.MillisOf(d), when, encodeAll(codecOf[F](&h.raw), fields...))
 }
 
 // ExpireFieldsAt sets the expiration time of the fields to t, rounded up to a millisecond, and returns the outcome
@@ -46,7 +46,7 @@ func (h Hash[F, V]) ExpireFields(ctx context.Context, d time.Duration, when stor
 //
 // Redis: HEXPIREAT, HPEXPIREAT
 func (h Hash[F, V]) ExpireFieldsAt(ctx context.Context, t time.Time, when store.When, fields ...F) ([]FieldResult, error) {
-	return hexpire(ctx, &h.raw, command.HPExpireAt, command.MillisAt(t), when, encodeAll(h.raw.codec(), fields...))
+	return hexpire(ctx, &h.raw, command.HPExpireAt, command.MillisAt(t), when, encodeAll(codecOf[F](&h.raw), fields...))
 }
 
 func hexpire(
@@ -69,7 +69,7 @@ func hexpire(
 //
 // Redis: HPERSIST
 func (h Hash[F, V]) PersistFields(ctx context.Context, fields ...F) ([]FieldResult, error) {
-	return hpersist(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+	return hpersist(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
 }
 
 func hpersist(ctx context.Context, h *rawHandle, fields *operands) ([]FieldResult, error) {
@@ -91,7 +91,7 @@ func (h Hash[F, V]) FieldTTL(ctx context.Context, field F) (d time.Duration, ok 
 //
 // Redis: HTTL, HPTTL
 func (h Hash[F, V]) FieldTTLs(ctx context.Context, fields ...F) ([]Maybe[time.Duration], error) {
-	return hpttl(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+	return hpttl(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
 }
 
 func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Duration], error) {
@@ -110,7 +110,7 @@ func hpttl(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Du
 //
 // Redis: HEXPIRETIME, HPEXPIRETIME
 func (h Hash[F, V]) FieldExpireTimes(ctx context.Context, fields ...F) ([]Maybe[time.Time], error) {
-	return hpexpiretime(ctx, &h.raw, encodeAll(h.raw.codec(), fields...))
+	return hpexpiretime(ctx, &h.raw, encodeAll(codecOf[F](&h.raw), fields...))
 }
 
 func hpexpiretime(ctx context.Context, h *rawHandle, fields *operands) ([]Maybe[time.Time], error) {

@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -44,11 +43,11 @@ func (e End) side() command.Side { return command.Side(e) + command.Left }
 // Redis: RPUSH
 func (l List[T]) PushBack(ctx context.Context, vs ...T) (length int64, err error) {
 	if len(vs) == 1 {
-		if length, handled, err := pushFast(ctx, &l.raw, Back, unsafe.Pointer(&vs[0])); handled {
+		if length, handled, err := pushFast(ctx, &l.raw, Back, refTo(&vs[0])); handled {
 			return length, err
 		}
 	}
-	return push(ctx, &l.raw, command.RPush, encodeAll(l.raw.codec(), vs...))
+	return push(ctx, &l.raw, command.RPush, encodeAll(codecOf[T](&l.raw), vs...))
 }
 
 // PushFront prepends the elements one by one, so that the last argument becomes the first element, and returns the
@@ -57,25 +56,25 @@ func (l List[T]) PushBack(ctx context.Context, vs ...T) (length int64, err error
 // Redis: LPUSH
 func (l List[T]) PushFront(ctx context.Context, vs ...T) (length int64, err error) {
 	if len(vs) == 1 {
-		if length, handled, err := pushFast(ctx, &l.raw, Front, unsafe.Pointer(&vs[0])); handled {
+		if length, handled, err := pushFast(ctx, &l.raw, Front, refTo(&vs[0])); handled {
 			return length, err
 		}
 	}
-	return push(ctx, &l.raw, command.LPush, encodeAll(l.raw.codec(), vs...))
+	return push(ctx, &l.raw, command.LPush, encodeAll(codecOf[T](&l.raw), vs...))
 }
 
 // PushBackIfPresent is like PushBack, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: RPUSHX
 func (l List[T]) PushBackIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
-	return push(ctx, &l.raw, command.RPushX, encodeAll(l.raw.codec(), vs...))
+	return push(ctx, &l.raw, command.RPushX, encodeAll(codecOf[T](&l.raw), vs...))
 }
 
 // PushFrontIfPresent is like PushFront, but does nothing and returns 0 if the key does not exist. O(1) per element.
 //
 // Redis: LPUSHX
 func (l List[T]) PushFrontIfPresent(ctx context.Context, vs ...T) (length int64, err error) {
-	return push(ctx, &l.raw, command.LPushX, encodeAll(l.raw.codec(), vs...))
+	return push(ctx, &l.raw, command.LPushX, encodeAll(codecOf[T](&l.raw), vs...))
 }
 
 func push(
@@ -102,7 +101,7 @@ func (l List[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: LINDEX
 func (l List[T]) Index(ctx context.Context, i int64) (v T, ok bool, err error) {
-	d := decoder{codec: l.raw.codec()}
+	d := decoder{codec: codecOf[T](&l.raw)}
 	return decode[T](&d, lindex(ctx, &l.raw, i, &d))
 }
 
@@ -125,7 +124,7 @@ func (l List[T]) Range(ctx context.Context, first, last int64) ([]T, error) {
 // readRange is like List.Range, but also returns the indexes in the range of the elements that it has omitted because
 // they cannot be decoded.
 func readRange[T any](ctx context.Context, h *rawHandle, first, last int64) (list []T, gaps []int, err error) {
-	d := newListDecoder[T](h.codec())
+	d := newListDecoder[T](codecOf[T](h))
 	if err := lrange(ctx, h, first, last, func(s command.Span) { takeSpan(d, s) }); err != nil {
 		return nil, nil, err
 	}

@@ -12,7 +12,7 @@ import (
 //
 // Redis: LSET
 func (l List[T]) Set(ctx context.Context, i int64, v T) error {
-	return lset(ctx, &l.raw, i, encode(l.raw.codec(), v))
+	return lset(ctx, &l.raw, i, encode(codecOf[T](&l.raw), v))
 }
 
 func lset(ctx context.Context, h *rawHandle, i int64, element operand) error {
@@ -42,14 +42,14 @@ func ltrim(ctx context.Context, h *rawHandle, first, last int64) error {
 //
 // Redis: LINSERT BEFORE
 func (l List[T]) InsertBefore(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, beforePivot, encodeAll(l.raw.codec(), pivot, v))
+	return linsert(ctx, &l.raw, beforePivot, encodeAll(codecOf[T](&l.raw), pivot, v))
 }
 
 // InsertAfter is like InsertBefore, but inserts v after the pivot. O(n).
 //
 // Redis: LINSERT AFTER
 func (l List[T]) InsertAfter(ctx context.Context, pivot, v T) (length int64, ok bool, err error) {
-	return linsert(ctx, &l.raw, afterPivot, encodeAll(l.raw.codec(), pivot, v))
+	return linsert(ctx, &l.raw, afterPivot, encodeAll(codecOf[T](&l.raw), pivot, v))
 }
 
 // The values of command.LInsertArgs.Where.
@@ -73,7 +73,7 @@ func linsert(ctx context.Context, h *rawHandle, where uint8, pair *operands) (le
 //
 // Redis: LREM
 func (l List[T]) Remove(ctx context.Context, count int64, v T) (removed int64, err error) {
-	return lrem(ctx, &l.raw, count, encode(l.raw.codec(), v))
+	return lrem(ctx, &l.raw, count, encode(codecOf[T](&l.raw), v))
 }
 
 func lrem(ctx context.Context, h *rawHandle, count int64, element operand) (removed int64, err error) {
@@ -107,7 +107,7 @@ type FindOptions struct {
 //
 // Redis: LPOS with RANK, COUNT, MAXLEN
 func (l List[T]) Positions(ctx context.Context, v T, o FindOptions) (indexes []int64, err error) {
-	return lpos(ctx, &l.raw, encode(l.raw.codec(), v), o)
+	return lpos(ctx, &l.raw, encode(codecOf[T](&l.raw), v), o)
 }
 
 func lpos(ctx context.Context, h *rawHandle, element operand, o FindOptions) ([]int64, error) {

@@ -2,14 +2,13 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 )
 
 func pushFast(
-	ctx context.Context, h *rawHandle, end End, element unsafe.Pointer,
+	ctx context.Context, h *rawHandle, end End, element valueRef,
 ) (length int64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), element, new(numberBuffer))
 	if !ok {

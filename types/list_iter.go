@@ -15,17 +15,16 @@ import (
 //
 // Redis: LRANGE
 func (l List[T]) All(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) { walkList(ctx, l.raw, yield) }
-}
-
-func walkList[T any](ctx context.Context, h rawHandle, yield func(T, error) bool) {
-	for at := int64(0); ; at += batch {
-		page, gaps, err := readRange[T](ctx, &h, at, at+batch-1)
-		if len(gaps) > 0 {
-			page = page[:gaps[0]]
-		}
-		if !yieldAll(page, err, yield) || len(page) < batch {
-			return
+	return func(yield func(T, error) bool) {
+		h := l.raw // so that the closure captures l by value
+		for at := int64(0); ; at += batch {
+			page, gaps, err := readRange[T](ctx, &h, at, at+batch-1)
+			if len(gaps) > 0 {
+				page = page[:gaps[0]]
+			}
+			if !yieldAll(page, err, yield) || len(page) < batch {
+				return
+			}
 		}
 	}
 }
@@ -34,19 +33,18 @@ func walkList[T any](ctx context.Context, h rawHandle, yield func(T, error) bool
 //
 // Redis: LRANGE
 func (l List[T]) Backward(ctx context.Context) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) { walkListBackward(ctx, l.raw, yield) }
-}
-
-func walkListBackward[T any](ctx context.Context, h rawHandle, yield func(T, error) bool) {
-	for at := int64(-1); ; at -= batch {
-		page, gaps, err := readRange[T](ctx, &h, at-batch+1, at)
-		if len(gaps) > 0 {
-			// Keep the elements after the last gap. Each gap has moved them forward by one.
-			page = page[gaps[len(gaps)-1]+1-len(gaps):]
-		}
-		slices.Reverse(page)
-		if !yieldAll(page, err, yield) || len(page) < batch {
-			return
+	return func(yield func(T, error) bool) {
+		h := l.raw // so that the closure captures l by value
+		for at := int64(-1); ; at -= batch {
+			page, gaps, err := readRange[T](ctx, &h, at-batch+1, at)
+			if len(gaps) > 0 {
+				// Keep the elements after the last gap. Each gap has moved them forward by one.
+				page = page[gaps[len(gaps)-1]+1-len(gaps):]
+			}
+			slices.Reverse(page)
+			if !yieldAll(page, err, yield) || len(page) < batch {
+				return
+			}
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 //
 // Redis: LMOVE, RPOPLPUSH
 func (l List[T]) Move(ctx context.Context, dst List[T], from, to End) (v T, ok bool, err error) {
-	d := decoder{codec: l.raw.codec()}
+	d := decoder{codec: codecOf[T](&l.raw)}
 	return decode[T](&d, lmove(ctx, &l.raw, &dst.raw, from, to, &d))
 }
 

@@ -24,13 +24,13 @@ func (l List[T]) PopFront(ctx context.Context) (v T, ok bool, err error) {
 }
 
 func popElement[T any](ctx context.Context, h rawHandle, end End) (v T, ok bool, err error) {
-	if h.descriptor().format() == formatString { // needs no decoder
+	if isString[T](h.descriptor()) { // needs no decoder
 		take := func(b []byte) { *(*string)(unsafe.Pointer(&v)) = string(b) }
 		if handled, err := popFast(ctx, &h, end, take); handled {
 			return v, true, err
 		}
 	}
-	d := decoder{codec: h.codec()}
+	d := decoder{codec: codecOf[T](&h)}
 	return decode[T](&d, pop(ctx, &h, end, &d))
 }
 
@@ -51,7 +51,7 @@ func pop(ctx context.Context, h *rawHandle, end End, d *decoder) error {
 //
 // Redis: RPOP with a count
 func (l List[T]) PopBackN(ctx context.Context, n int64) ([]T, error) {
-	d := newListDecoder[T](l.raw.codec())
+	d := newListDecoder[T](codecOf[T](&l.raw))
 	return d.finish(popMany(ctx, &l.raw, command.RPop, n, d.take))
 }
 
@@ -59,7 +59,7 @@ func (l List[T]) PopBackN(ctx context.Context, n int64) ([]T, error) {
 //
 // Redis: LPOP with a count
 func (l List[T]) PopFrontN(ctx context.Context, n int64) ([]T, error) {
-	d := newListDecoder[T](l.raw.codec())
+	d := newListDecoder[T](codecOf[T](&l.raw))
 	return d.finish(popMany(ctx, &l.raw, command.LPop, n, d.take))
 }
 
@@ -99,7 +99,7 @@ func popFirst[T any](
 			return nil
 		}
 		which = p.KeyIndex
-		d.batch.codec = lists[which].raw.codec()
+		d.batch.codec = codecOf[T](&lists[which].raw)
 		return d.take(p.Items)
 	})
 	if failed(err) {

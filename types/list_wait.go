@@ -25,7 +25,7 @@ func (l List[T]) WaitPopBack(ctx context.Context) (T, error) {
 }
 
 func waitPop[T any](ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.Popped]) (T, error) {
-	d := decoder{codec: h.codec()}
+	d := decoder{codec: codecOf[T](h)}
 	v, _, err := decode[T](&d, bpop(ctx, h, def, &d))
 	return v, err
 }
@@ -39,7 +39,7 @@ func bpop(ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, 
 //
 // Redis: BLMOVE, BRPOPLPUSH
 func (l List[T]) WaitMove(ctx context.Context, dst List[T], from, to End) (T, error) {
-	d := decoder{codec: l.raw.codec()}
+	d := decoder{codec: codecOf[T](&l.raw)}
 	v, _, err := decode[T](&d, blmove(ctx, &l.raw, &dst.raw, from, to, &d))
 	return v, err
 }

@@ -20,9 +20,9 @@ type rawHandle struct {
 
 // The layout of rawHandle.bits.
 const (
-	lengthMask      = 1<<48 - 1
-	codecShift      = 48 // the descriptor of values, members and hash fields
-	valueCodecShift = 56 // the descriptor of a hash's values
+	lengthMask      = 1<<codecShift - 1
+	codecShift      = 64 - 2*descriptorBits // the descriptor of values, members and hash fields
+	valueCodecShift = 64 - descriptorBits   // the descriptor of a hash's values
 )
 
 // open returns a handle whose values have the built-in encoding d.
@@ -79,24 +79,40 @@ func (h *rawHandle) keyAt(k *engine.Key) *engine.Key {
 	return k
 }
 
-func (h *rawHandle) descriptor() descriptor      { return descriptor(h.bits >> codecShift) }
+func (h *rawHandle) descriptor() descriptor {
+	return descriptor(h.bits>>codecShift) & (1<<descriptorBits - 1)
+}
+
 func (h *rawHandle) valueDescriptor() descriptor { return descriptor(h.bits >> valueCodecShift) }
 
-// codec returns the codec of the handle's values or members, or of the fields of a hash.
-func (h *rawHandle) codec() codec { return h.codecAt(0) }
+// codecOf returns the codec of the handle's values or members, or of the fields of a hash.
+func codecOf[T any](h *rawHandle) codec {
+	var p *T
+	return h.codecAt(0, p, unsafe.Sizeof(*p))
+}
 
-// valueCodec returns the codec of a hash's values.
-func (h *rawHandle) valueCodec() codec { return h.codecAt(1) }
+// valueCodecOf returns the codec of a hash's values.
+func valueCodecOf[V any](h *rawHandle) codec {
+	var p *V
+	return h.codecAt(1, p, unsafe.Sizeof(*p))
+}
 
-// codecAt is not inlined, because nearly every typed method would get a copy.
+// codecAt returns the handle's first or second codec, for the type that p points to, which has the given size. It is
+// not inlined, because nearly every typed method would get a copy.
 //
 //go:noinline
-func (h *rawHandle) codecAt(i uint) codec {
-	c := codec{key: h.name(), descriptor: descriptor(h.bits >> (codecShift + 8*i))}
-	if c.descriptor == customDescriptor {
-		c.custom = &h.customCodecs()[i]
+func (h *rawHandle) codecAt(i int, p any, size uintptr) codec {
+	d := h.descriptor()
+	if i == 1 {
+		d = h.valueDescriptor()
 	}
-	return c
+	if d == customDescriptor {
+		return codec{descriptor: d, custom: &h.customCodecs()[i], key: h.name()}
+	}
+	if d.size() != size && d.isPlain() { // the handle was created for another type
+		d = describeElem(p)
+	}
+	return codec{descriptor: d, key: h.name()}
 }
 
 // A customTarget is the target of a handle with custom codecs. The handle points to the embedded Target, so that

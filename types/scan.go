@@ -75,7 +75,7 @@ func scan[E any](
 
 // scannedItem decodes a member of a set or a field of a hash.
 func scannedItem[T any](h rawHandle, p command.Page, i int) (T, error) {
-	return decodeValue[T](h.codec(), p.Items[i])
+	return decodeValue[T](codecOf[T](&h), p.Items[i])
 }
 
 // copyAll returns copies of parts that share one allocation.

@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -32,11 +31,11 @@ func (s Set[T]) In(tx store.DB) Set[T] { return Set[T]{s.raw.in(tx)} }
 // Redis: SADD
 func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 	if len(vs) == 1 {
-		if added, handled, err := saddFast(ctx, &s.raw, unsafe.Pointer(&vs[0])); handled {
+		if added, handled, err := saddFast(ctx, &s.raw, refTo(&vs[0])); handled {
 			return added, err
 		}
 	}
-	return changeMembers(ctx, &s.raw, command.SAdd, encodeAll(s.raw.codec(), vs...))
+	return changeMembers(ctx, &s.raw, command.SAdd, encodeAll(codecOf[T](&s.raw), vs...))
 }
 
 // Remove removes members and returns the number that existed. O(1) per member.
@@ -44,21 +43,21 @@ func (s Set[T]) Add(ctx context.Context, vs ...T) (added int64, err error) {
 // Redis: SREM
 func (s Set[T]) Remove(ctx context.Context, vs ...T) (removed int64, err error) {
 	if len(vs) == 1 {
-		if removed, handled, err := removeFast(ctx, &s.raw, engine.Set, unsafe.Pointer(&vs[0])); handled {
+		if removed, handled, err := removeFast(ctx, &s.raw, engine.Set, refTo(&vs[0])); handled {
 			return removed, err
 		}
 	}
-	return changeMembers(ctx, &s.raw, command.SRem, encodeAll(s.raw.codec(), vs...))
+	return changeMembers(ctx, &s.raw, command.SRem, encodeAll(codecOf[T](&s.raw), vs...))
 }
 
 // Contains reports whether v is a member of the set. O(1).
 //
 // Redis: SISMEMBER
 func (s Set[T]) Contains(ctx context.Context, v T) (is bool, err error) {
-	if found, handled, err := sismemberFast(ctx, &s.raw, unsafe.Pointer(&v)); handled {
+	if found, handled, err := sismemberFast(ctx, &s.raw, refTo(&v)); handled {
 		return found, err
 	}
-	return sismember(ctx, &s.raw, encode(s.raw.codec(), v))
+	return sismember(ctx, &s.raw, encode(codecOf[T](&s.raw), v))
 }
 
 func sismember(ctx context.Context, h *rawHandle, member operand) (bool, error) {
@@ -73,7 +72,7 @@ func sismember(ctx context.Context, h *rawHandle, member operand) (bool, error) 
 //
 // Redis: SMISMEMBER
 func (s Set[T]) ContainsEach(ctx context.Context, vs ...T) (are []bool, err error) {
-	return smismember(ctx, &s.raw, encodeAll(s.raw.codec(), vs...))
+	return smismember(ctx, &s.raw, encodeAll(codecOf[T](&s.raw), vs...))
 }
 
 func smismember(ctx context.Context, h *rawHandle, members *operands) ([]bool, error) {
@@ -98,7 +97,7 @@ func (s Set[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: SMEMBERS
 func (s Set[T]) Members(ctx context.Context) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(readAll(ctx, &s.raw, command.SMembers, d.take))
 }
 
@@ -107,7 +106,7 @@ func (s Set[T]) Members(ctx context.Context) ([]T, error) {
 //
 // Redis: SMOVE
 func (s Set[T]) Move(ctx context.Context, dst Set[T], v T) (moved bool, err error) {
-	return smove(ctx, &s.raw, &dst.raw, encode(s.raw.codec(), v))
+	return smove(ctx, &s.raw, &dst.raw, encode(codecOf[T](&s.raw), v))
 }
 
 func smove(ctx context.Context, src, dst *rawHandle, member operand) (moved bool, err error) {

@@ -29,7 +29,7 @@ func setKeys[T any](first *rawHandle, others []Set[T]) []engine.Key {
 //
 // Redis: SINTER
 func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(combineSets(ctx, &s.raw, command.SInter, setKeys(&s.raw, others), d.take))
 }
 
@@ -37,7 +37,7 @@ func (s Set[T]) Inter(ctx context.Context, others ...Set[T]) ([]T, error) {
 //
 // Redis: SUNION
 func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(combineSets(ctx, &s.raw, command.SUnion, setKeys(&s.raw, others), d.take))
 }
 
@@ -45,7 +45,7 @@ func (s Set[T]) Union(ctx context.Context, others ...Set[T]) ([]T, error) {
 //
 // Redis: SDIFF
 func (s Set[T]) Diff(ctx context.Context, others ...Set[T]) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(combineSets(ctx, &s.raw, command.SDiff, setKeys(&s.raw, others), d.take))
 }
 

@@ -2,13 +2,12 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
 )
 
-func saddFast(ctx context.Context, h *rawHandle, member unsafe.Pointer) (added int64, handled bool, err error) {
+func saddFast(ctx context.Context, h *rawHandle, member valueRef) (added int64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok {
 		return 0, false, nil
@@ -21,7 +20,7 @@ func saddFast(ctx context.Context, h *rawHandle, member unsafe.Pointer) (added i
 	return added, true, h.finishWrite(ctx, call, m)
 }
 
-func sismemberFast(ctx context.Context, h *rawHandle, member unsafe.Pointer) (found, handled bool, err error) {
+func sismemberFast(ctx context.Context, h *rawHandle, member valueRef) (found, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok {
 		return false, false, nil

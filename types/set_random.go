@@ -11,7 +11,7 @@ import (
 //
 // Redis: SPOP
 func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
-	d := decoder{codec: s.raw.codec()}
+	d := decoder{codec: codecOf[T](&s.raw)}
 	return decode[T](&d, popOne(ctx, &s.raw, command.SPop, &d))
 }
 
@@ -19,7 +19,7 @@ func (s Set[T]) Pop(ctx context.Context) (v T, ok bool, err error) {
 //
 // Redis: SPOP with a count
 func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(popMany(ctx, &s.raw, command.SPop, n, d.take))
 }
 
@@ -27,7 +27,7 @@ func (s Set[T]) PopN(ctx context.Context, n int64) ([]T, error) {
 //
 // Redis: SRANDMEMBER
 func (s Set[T]) Random(ctx context.Context) (v T, ok bool, err error) {
-	d := decoder{codec: s.raw.codec()}
+	d := decoder{codec: codecOf[T](&s.raw)}
 	return decode[T](&d, srandmemberOne(ctx, &s.raw, &d))
 }
 
@@ -40,7 +40,7 @@ func srandmemberOne(ctx context.Context, h *rawHandle, d *decoder) error {
 //
 // Redis: SRANDMEMBER with a positive count
 func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(srandmember(ctx, &s.raw, n, distinct, d.take))
 }
 
@@ -49,7 +49,7 @@ func (s Set[T]) Sample(ctx context.Context, n int64) ([]T, error) {
 //
 // Redis: SRANDMEMBER with a negative count
 func (s Set[T]) SampleRepeating(ctx context.Context, n int64) ([]T, error) {
-	d := newListDecoder[T](s.raw.codec())
+	d := newListDecoder[T](codecOf[T](&s.raw))
 	return d.finish(srandmember(ctx, &s.raw, n, repeating, d.take))
 }
 

@@ -20,7 +20,7 @@ type entryCodec struct {
 }
 
 func entryCodecFor[T any](h *rawHandle) entryCodec {
-	c := entryCodec{codec: h.codec()}
+	c := entryCodec{codec: codecOf[T](h)}
 	text := false
 	if c.codec.custom != nil {
 		switch (*c.codec.custom).(type) {

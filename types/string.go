@@ -34,14 +34,14 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	// The lock-free read of plain formats is not a function of its own, because a call would slow it by a tenth.
 	h := &s.raw
 	d := h.descriptor()
-	if !d.isPlain() || !h.readsOptimistically() {
+	if !d.isPlain() || d.size() != unsafe.Sizeof(v) || !h.readsOptimistically() {
 		return getValue[T](ctx, h)
 	}
 	value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash)
 	switch {
 	case seen == engine.NeedsLock:
 		return getValue[T](ctx, h)
-	case d.format() == formatString:
+	case isString[T](d):
 		*(*string)(unsafe.Pointer(&v)) = strings.Clone(value)
 	case seen == engine.Present && !decodeUnvalidated(d, unsafeBytes(value), unsafe.Pointer(&v)):
 		return getValue[T](ctx, h) // which reports the error, unless a writer has caused it
@@ -60,7 +60,7 @@ func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 }
 
 func getValue[T any](ctx context.Context, h *rawHandle) (v T, ok bool, err error) {
-	d := decoder{codec: h.codec()}
+	d := decoder{codec: codecOf[T](h)}
 	handled, err := getFast(ctx, h, &d)
 	if !handled {
 		err = get(ctx, h, &d)
@@ -81,7 +81,7 @@ func get(ctx context.Context, h *rawHandle, d *decoder) error {
 // Redis: SET
 func (s String[T]) Set(ctx context.Context, v T) error {
 	h := &s.raw
-	if b, ok := h.fastBytes(h.descriptor(), unsafe.Pointer(&v), new(numberBuffer)); ok {
+	if b, ok := h.fastBytes(h.descriptor(), refTo(&v), new(numberBuffer)); ok {
 		call := h.tgt.Engine.StartFastWrite()
 		if m, ok := h.tgt.Engine.SetFast(ctx, h.keyAt(new(engine.Key)), b, 0, 0); ok {
 			return h.finishWrite(ctx, call, m)
@@ -115,13 +115,13 @@ func (o SetOptions) args(s command.SetArgs) command.SetArgs {
 // Redis: SET with NX, XX, EX, PX, EXAT, PXAT, KEEPTTL; SETNX, SETEX, PSETEX
 func (s String[T]) SetWith(ctx context.Context, v T, o SetOptions) (written bool, err error) {
 	d := s.raw.descriptor()
-	if d.isVerbatim() { // needs neither the codec nor a buffer
+	if d.isVerbatim() && d.size() == unsafe.Sizeof(v) { // needs neither the codec nor a buffer
 		return set(ctx, &s.raw, verbatim(d, unsafe.Pointer(&v)), &o)
 	}
 	if !d.isPlain() && s.raw.tgt.Remote == nil { // encoding takes long enough to hide a cache miss
 		s.raw.tgt.Engine.PrefetchIndex(s.raw.tgt.DB, s.raw.hash)
 	}
-	value := encode(s.raw.codec(), v)
+	value := encode(codecOf[T](&s.raw), v)
 	if err = value.err(); err == nil {
 		written, err = set(ctx, &s.raw, value.data, &o)
 	}
@@ -171,7 +171,7 @@ func (s String[T]) Swap(ctx context.Context, v T) (old T, ok bool, err error) {
 //
 // Redis: SET GET
 func (s String[T]) SwapWith(ctx context.Context, v T, o SetOptions) (old T, ok, written bool, err error) {
-	d := decoder{codec: s.raw.codec()}
+	d := decoder{codec: codecOf[T](&s.raw)}
 	written, err = getset(ctx, &s.raw, encode(d.codec, v), o, &d)
 	old, ok, err = decode[T](&d, err)
 	return old, ok, written, err
@@ -197,7 +197,7 @@ func getset(ctx context.Context, h *rawHandle, value operand, o SetOptions, old 
 //
 // Redis: GETDEL
 func (s String[T]) GetDelete(ctx context.Context) (v T, ok bool, err error) {
-	d := decoder{codec: s.raw.codec()}
+	d := decoder{codec: codecOf[T](&s.raw)}
 	return decode[T](&d, getdel(ctx, &s.raw, &d))
 }
 
@@ -210,7 +210,7 @@ func getdel(ctx context.Context, h *rawHandle, d *decoder) error {
 //
 // Redis: GETEX
 func (s String[T]) GetExpire(ctx context.Context, e Expiry) (v T, ok bool, err error) {
-	d := decoder{codec: s.raw.codec()}
+	d := decoder{codec: codecOf[T](&s.raw)}
 	return decode[T](&d, getex(ctx, &s.raw, e, &d))
 }
 

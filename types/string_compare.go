@@ -24,7 +24,7 @@ func (s String[T]) CompareAndSwap(ctx context.Context, old, v T) (swapped bool, 
 //
 // Redis: SET with IFEQ, EX, PX, EXAT, PXAT, KEEPTTL
 func (s String[T]) CompareAndSwapExpire(ctx context.Context, old, v T, e Expiry) (swapped bool, err error) {
-	c := s.raw.codec()
+	c := codecOf[T](&s.raw)
 	return setIfEqual(ctx, &s.raw, encode(c, old), encode(c, v), e, reencode[T])
 }
 
@@ -46,7 +46,7 @@ func setIfEqual(ctx context.Context, h *rawHandle, old, value operand, e Expiry,
 //
 // Redis: DELIFEQ; DELEX with IFEQ
 func (s String[T]) CompareAndDelete(ctx context.Context, old T) (deleted bool, err error) {
-	return deleteIfEqual(ctx, &s.raw, encode(s.raw.codec(), old), reencode[T])
+	return deleteIfEqual(ctx, &s.raw, encode(codecOf[T](&s.raw), old), reencode[T])
 }
 
 func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reencoder) (bool, error) {
@@ -57,9 +57,10 @@ func deleteIfEqual(ctx context.Context, h *rawHandle, old operand, reencode reen
 }
 
 // A reencoder decodes stored and encodes the value again. ok is false if either step fails.
-type reencoder func(c codec, stored []byte) (value operand, ok bool)
+type reencoder func(h rawHandle, stored []byte) (value operand, ok bool)
 
-func reencode[T any](c codec, stored []byte) (value operand, ok bool) {
+func reencode[T any](h rawHandle, stored []byte) (value operand, ok bool) {
+	c := codecOf[T](&h)
 	v, err := decodeValue[T](c, stored)
 	if err != nil {
 		return operand{}, false
@@ -90,7 +91,7 @@ func ifHolds(
 	if err != nil || stored == nil || bytes.Equal(stored, old.data) {
 		return false, err
 	}
-	current, ok := reencode(h.codec(), bytes.Clone(stored)) // the codec may retain the bytes that it decodes
+	current, ok := reencode(*h, bytes.Clone(stored)) // the codec may retain the bytes that it decodes
 	defer current.free()
 	if !ok || !bytes.Equal(current.data, old.data) {
 		return false, nil

@@ -40,7 +40,7 @@ func (t Topic[T]) Name() string { return t.h.Key() }
 //
 // Redis: PUBLISH
 func (t Topic[T]) Publish(ctx context.Context, v T) (receivers int64, err error) {
-	return publish(ctx, &t.h.raw, encode(t.h.raw.codec(), v))
+	return publish(ctx, &t.h.raw, encode(codecOf[T](&t.h.raw), v))
 }
 
 func publish(ctx context.Context, h *rawHandle, message operand) (receivers int64, err error) {
@@ -130,7 +130,7 @@ func decodeMessage[T any](h *rawHandle, m queuedMessage, err error) (v T, _ erro
 	if err != nil {
 		return v, err
 	}
-	v, err = decodeValue[T](h.codec(), m.payload)
+	v, err = decodeValue[T](codecOf[T](h), m.payload)
 	return v, markTopicError(err)
 }
 

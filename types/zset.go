@@ -3,7 +3,6 @@ package types
 import (
 	"context"
 	"math"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -40,7 +39,7 @@ type Scored[T any] struct {
 //
 // Redis: ZADD
 func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, err error) {
-	if added, handled, err := zaddFast(ctx, &z.raw, unsafe.Pointer(&member), score); handled {
+	if added, handled, err := zaddFast(ctx, &z.raw, refTo(&member), score); handled {
 		return added, err
 	}
 	n, err := z.AddMany(ctx, Scored[T]{member, score})
@@ -53,7 +52,7 @@ func (z ZSet[T]) Add(ctx context.Context, member T, score float64) (added bool, 
 // Redis: ZADD
 func (z ZSet[T]) AddMany(ctx context.Context, members ...Scored[T]) (added int64, err error) {
 	// Changed is not set, because counting the changed scores takes extra commands on a remote store.
-	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{}, AddOptions{}, encodeScored(z.raw.codec(), members...))
+	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{}, AddOptions{}, encodeScored(codecOf[T](&z.raw), members...))
 	return r.Added, err
 }
 
@@ -78,7 +77,7 @@ type AddOptions struct {
 //
 // Redis: ZADD with NX, XX, GT, LT, CH
 func (z ZSet[T]) AddWith(ctx context.Context, o AddOptions, members ...Scored[T]) (added, changed int64, err error) {
-	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{Changed: true}, o, encodeScored(z.raw.codec(), members...))
+	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{Changed: true}, o, encodeScored(codecOf[T](&z.raw), members...))
 	return r.Added, r.Updated, err
 }
 
@@ -105,10 +104,10 @@ func zadd(
 //
 // Redis: ZINCRBY
 func (z ZSet[T]) Incr(ctx context.Context, member T, by float64) (score float64, err error) {
-	if score, handled, err := zincrbyFast(ctx, &z.raw, unsafe.Pointer(&member), by); handled {
+	if score, handled, err := zincrbyFast(ctx, &z.raw, refTo(&member), by); handled {
 		return score, err
 	}
-	return zincrby(ctx, &z.raw, encode(z.raw.codec(), member), by)
+	return zincrby(ctx, &z.raw, encode(codecOf[T](&z.raw), member), by)
 }
 
 func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (score float64, err error) {
@@ -128,7 +127,7 @@ func zincrby(ctx context.Context, h *rawHandle, member operand, by float64) (sco
 //
 // Redis: ZADD INCR with NX, XX, GT, LT
 func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOptions) (score float64, ok bool, err error) {
-	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{Incr: true}, o, encodeScored(z.raw.codec(), Scored[T]{member, by}))
+	r, err := zadd(ctx, &z.raw, &command.ZAddArgs{Incr: true}, o, encodeScored(codecOf[T](&z.raw), Scored[T]{member, by}))
 	return r.Score, r.Done, err
 }
 
@@ -137,9 +136,9 @@ func (z ZSet[T]) IncrWith(ctx context.Context, member T, by float64, o AddOption
 // Redis: ZREM
 func (z ZSet[T]) Remove(ctx context.Context, members ...T) (removed int64, err error) {
 	if len(members) == 1 {
-		if removed, handled, err := removeFast(ctx, &z.raw, engine.ZSet, unsafe.Pointer(&members[0])); handled {
+		if removed, handled, err := removeFast(ctx, &z.raw, engine.ZSet, refTo(&members[0])); handled {
 			return removed, err
 		}
 	}
-	return changeMembers(ctx, &z.raw, command.ZRem, encodeAll(z.raw.codec(), members...))
+	return changeMembers(ctx, &z.raw, command.ZRem, encodeAll(codecOf[T](&z.raw), members...))
 }

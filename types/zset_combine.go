@@ -74,7 +74,7 @@ func sourceKeys[T any](first *rawHandle, others []Source[T]) []engine.Key {
 //
 // Redis: ZUNION
 func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(combineZSets(ctx, &z.raw, command.ZUnion, o, sourceKeys(&z.raw, others), d.take))
 }
 
@@ -83,7 +83,7 @@ func (z ZSet[T]) Union(ctx context.Context, o CombineOptions, others ...Source[T
 //
 // Redis: ZINTER
 func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T]) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(combineZSets(ctx, &z.raw, command.ZInter, o, sourceKeys(&z.raw, others), d.take))
 }
 
@@ -92,7 +92,7 @@ func (z ZSet[T]) Inter(ctx context.Context, o CombineOptions, others ...Source[T
 //
 // Redis: ZDIFF
 func (z ZSet[T]) Diff(ctx context.Context, others ...Source[T]) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(combineZSets(ctx, &z.raw, command.ZDiff, CombineOptions{}, sourceKeys(&z.raw, others), d.take))
 }
 

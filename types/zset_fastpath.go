@@ -10,7 +10,7 @@ import (
 )
 
 func zaddFast(
-	ctx context.Context, h *rawHandle, member unsafe.Pointer, score float64,
+	ctx context.Context, h *rawHandle, member valueRef, score float64,
 ) (added, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok || math.IsNaN(score) {
@@ -25,7 +25,7 @@ func zaddFast(
 }
 
 func zincrbyFast(
-	ctx context.Context, h *rawHandle, member unsafe.Pointer, by float64,
+	ctx context.Context, h *rawHandle, member valueRef, by float64,
 ) (score float64, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok || math.IsNaN(by) {
@@ -39,7 +39,7 @@ func zincrbyFast(
 	return score, true, h.finishWrite(ctx, call, m)
 }
 
-func zscoreFast(ctx context.Context, h *rawHandle, member unsafe.Pointer) (score float64, ok, handled bool, err error) {
+func zscoreFast(ctx context.Context, h *rawHandle, member valueRef) (score float64, ok, handled bool, err error) {
 	b, ok := h.fastBytes(h.descriptor(), member, new(numberBuffer))
 	if !ok {
 		return 0, false, false, nil
@@ -63,14 +63,14 @@ func zrangeFast[T any](
 	if !ok {
 		return nil, false, nil
 	}
-	if h.descriptor().format() == formatString { // needs no decoder
+	if isString[T](h.descriptor()) { // needs no decoder
 		*(*[]Scored[string])(unsafe.Pointer(&list)) = copyStringMembers(entries)
 		if err := h.finishRead(ctx, guard.Release()); err != nil {
 			return nil, true, err
 		}
 		return list, true, nil
 	}
-	d := newScoredDecoder[T](h.codec())
+	d := newScoredDecoder[T](codecOf[T](h))
 	_ = d.take(command.Scores{Entries: entries})
 	list, err = d.finish(h.finishRead(ctx, guard.Release()))
 	return list, true, err

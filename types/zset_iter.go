@@ -29,7 +29,7 @@ func walkZSet[T any](ctx context.Context, h rawHandle, from ScoreEnd, yield func
 	a := command.ZRangeArgs{Key: h.key(), WithScores: true, Rev: from == Highest}
 	a.SetRanks(0, batch-1)
 	for {
-		d := newScoredDecoder[T](h.codec())
+		d := newScoredDecoder[T](codecOf[T](&h))
 		if err := zrangePage(ctx, &h, &a, d.take); err != nil {
 			yield(Scored[T]{}, err)
 			return
@@ -66,6 +66,6 @@ func (z ZSet[T]) Scan(ctx context.Context, pattern string) iter.Seq2[Scored[T], 
 }
 
 func scannedMember[T any](h rawHandle, p command.Page, i int) (Scored[T], error) {
-	member, err := decodeValue[T](h.codec(), p.Items[i])
+	member, err := decodeValue[T](codecOf[T](&h), p.Items[i])
 	return Scored[T]{member, p.Scores[i]}, err
 }

@@ -26,7 +26,7 @@ func (z ZSet[T]) PopMax(ctx context.Context) (m Scored[T], ok bool, err error) {
 //
 // Redis: ZPOPMIN with a count
 func (z ZSet[T]) PopMinN(ctx context.Context, n int64) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(zpop(ctx, &z.raw, command.ZPopMin, n, d.take))
 }
 
@@ -35,7 +35,7 @@ func (z ZSet[T]) PopMinN(ctx context.Context, n int64) ([]Scored[T], error) {
 //
 // Redis: ZPOPMAX with a count
 func (z ZSet[T]) PopMaxN(ctx context.Context, n int64) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(zpop(ctx, &z.raw, command.ZPopMax, n, d.take))
 }
 
@@ -68,7 +68,7 @@ func (z ZSet[T]) WaitPopMax(ctx context.Context) (Scored[T], error) {
 func waitPopScored[T any](
 	ctx context.Context, h *rawHandle, def *command.Def[command.BPopArgs, command.ZPopped],
 ) (Scored[T], error) {
-	d := newScoredDecoder[T](h.codec())
+	d := newScoredDecoder[T](codecOf[T](h))
 	err := bzpop(ctx, h, def, func(p command.ZPopped) error { return d.take(command.Scores{Entries: p.Entries}) })
 	m, _, err := first(d.finish(err))
 	return m, err
@@ -135,7 +135,7 @@ func popFirstScored[T any](
 			return nil
 		}
 		which = p.KeyIndex
-		d.batch.codec = sets[which].raw.codec()
+		d.batch.codec = codecOf[T](&sets[which].raw)
 		return d.take(command.Scores{Entries: p.Entries})
 	})
 	if failed(err) {

@@ -182,7 +182,7 @@ func (z ZSet[T]) Range(ctx context.Context, r ZRange) ([]Scored[T], error) {
 	if list, handled, err := zrangeFast[T](ctx, &z.raw, &a); handled {
 		return list, err
 	}
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(zrange(ctx, &z.raw, &a, d.take))
 }
 

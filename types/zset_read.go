@@ -2,7 +2,6 @@ package types
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/command/reply"
@@ -19,10 +18,10 @@ func (z ZSet[T]) Len(ctx context.Context) (int64, error) {
 //
 // Redis: ZSCORE
 func (z ZSet[T]) Score(ctx context.Context, member T) (score float64, ok bool, err error) {
-	if score, ok, handled, err := zscoreFast(ctx, &z.raw, unsafe.Pointer(&member)); handled {
+	if score, ok, handled, err := zscoreFast(ctx, &z.raw, refTo(&member)); handled {
 		return score, ok, err
 	}
-	return zscore(ctx, &z.raw, encode(z.raw.codec(), member))
+	return zscore(ctx, &z.raw, encode(codecOf[T](&z.raw), member))
 }
 
 func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, ok bool, err error) {
@@ -38,7 +37,7 @@ func zscore(ctx context.Context, h *rawHandle, member operand) (score float64, o
 //
 // Redis: ZMSCORE
 func (z ZSet[T]) Scores(ctx context.Context, members ...T) (scores []Maybe[float64], err error) {
-	return zmscore(ctx, &z.raw, encodeAll(z.raw.codec(), members...))
+	return zmscore(ctx, &z.raw, encodeAll(codecOf[T](&z.raw), members...))
 }
 
 func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []Maybe[float64], err error) {
@@ -59,7 +58,7 @@ func zmscore(ctx context.Context, h *rawHandle, members *operands) (scores []May
 //
 // Redis: ZRANK
 func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRank, encode(z.raw.codec(), member), false)
+	r, err := zrank(ctx, &z.raw, command.ZRank, encode(codecOf[T](&z.raw), member), false)
 	return r.Rank, r.OK, err
 }
 
@@ -68,7 +67,7 @@ func (z ZSet[T]) Rank(ctx context.Context, member T) (rank int64, ok bool, err e
 //
 // Redis: ZREVRANK
 func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(z.raw.codec(), member), false)
+	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(codecOf[T](&z.raw), member), false)
 	return r.Rank, r.OK, err
 }
 
@@ -76,7 +75,7 @@ func (z ZSet[T]) RevRank(ctx context.Context, member T) (rank int64, ok bool, er
 //
 // Redis: ZRANK WITHSCORE
 func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRank, encode(z.raw.codec(), member), true)
+	r, err := zrank(ctx, &z.raw, command.ZRank, encode(codecOf[T](&z.raw), member), true)
 	return r.Rank, r.Score, r.OK, err
 }
 
@@ -84,7 +83,7 @@ func (z ZSet[T]) RankScore(ctx context.Context, member T) (rank int64, score flo
 //
 // Redis: ZREVRANK WITHSCORE
 func (z ZSet[T]) RevRankScore(ctx context.Context, member T) (rank int64, score float64, ok bool, err error) {
-	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(z.raw.codec(), member), true)
+	r, err := zrank(ctx, &z.raw, command.ZRevRank, encode(codecOf[T](&z.raw), member), true)
 	return r.Rank, r.Score, r.OK, err
 }
 

@@ -18,7 +18,7 @@ func (z ZSet[T]) Random(ctx context.Context) (m Scored[T], ok bool, err error) {
 //
 // Redis: ZRANDMEMBER with a positive count
 func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(zrandmember(ctx, &z.raw, n, distinct, d.take))
 }
 
@@ -27,7 +27,7 @@ func (z ZSet[T]) Sample(ctx context.Context, n int64) ([]Scored[T], error) {
 //
 // Redis: ZRANDMEMBER with a negative count
 func (z ZSet[T]) SampleRepeating(ctx context.Context, n int64) ([]Scored[T], error) {
-	d := newScoredDecoder[T](z.raw.codec())
+	d := newScoredDecoder[T](codecOf[T](&z.raw))
 	return d.finish(zrandmember(ctx, &z.raw, n, repeating, d.take))
 }
 
