@@ -74,7 +74,8 @@ func TestDivergedCopyStopsServing(t *testing.T) {
 	for _, writes := range []int{1, 10} { // the new log is shorter or longer than the old one
 		scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
 			a, b, c := s.rollBack()
-			c.crash() // now no node can tell
+			c.crash()        // now no node can tell
+			clear(s.digests) // the indexes of the lost entries will be used again
 			b.start()
 			c.start()
 			for range writes {

@@ -163,14 +163,21 @@ func TestSlowerClockDoesNotReviveExpiredKey(t *testing.T) {
 
 func TestFailoverTime(t *testing.T) {
 	scenario(t, simOptions{durable: true}, func(t *testing.T, s *sim) {
-		for range 10 {
+		// If the ticks of two nodes coincide, a quarter of their elections end in a split vote.
+		const failovers = 10
+		var splitVotes int
+		for range failovers {
 			old, start := s.leader(0), s.now
+			term := old.groups[0].state.Term
 			old.crash()
 			s.do(incr)
-			require.Less(t, s.now-start, 3*time.Second)
+			elections := s.leader(0).groups[0].state.Term - term
+			require.Less(t, s.now-start, time.Duration(elections+1)*1500*time.Millisecond)
+			splitVotes += int(elections) - 1
 			old.start()
 			s.settle()
 		}
+		require.Less(t, splitVotes, failovers)
 	})
 }
 
