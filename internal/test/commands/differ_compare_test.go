@@ -43,6 +43,8 @@ func equivalentReplies(line []string, oracle, subject oracle.Value) bool {
 		return equivalentPages(name, oracle, subject)
 	case slices.Contains(random, name), unsorted(line):
 		return oracle.Kind != '-' && oracle.Kind == subject.Kind && len(oracle.Elems) == len(subject.Elems)
+	case name == "xinfo" && hasArg(line, "GROUPS"): // unlike XINFO STREAM, it does not show whether entries were removed
+		return equalReply(withoutLag(oracle), withoutLag(subject))
 	case name == "xinfo" || name == "xpending":
 		return equalReply(withoutTimes(oracle), withoutTimes(subject))
 	case slices.Contains(clocked, name) && oracle.Kind == ':' && subject.Kind == ':':
@@ -113,7 +115,7 @@ func withoutTimes(v oracle.Value) oracle.Value {
 	return v
 }
 
-// withoutLag returns an XINFO STREAM FULL reply without the lag and the entries-read counter of its groups. Redis
+// withoutLag returns an XINFO reply without the lag and the entries-read counter of its groups. Redis
 // miscounted these after a removal of entries until version 8.0; see stream_8.0.script.
 func withoutLag(v oracle.Value) oracle.Value {
 	kids := v.Elems
