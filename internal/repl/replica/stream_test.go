@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"net"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -32,6 +33,8 @@ func newTestFollower(ctx context.Context, t testing.TB, part repl.Part, from io.
 	t.Cleanup(func() { e.Close(); r.Close() })
 	require.NoError(t, c.link.ReplaceData(e.NewTemp(), repl.Ancestry{ID: strings.Repeat("a", repl.IDLength)}, 0))
 	c.in = &stream{from: from}
+	unreachable := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+	c.inquiry = &inquiry{access: Access{Timeout: time.Minute, Dial: unreachable}}
 	return c
 }
 
@@ -42,6 +45,7 @@ func FuzzStream(f *testing.F) {
 		encodeCommands("SELECT 1;SET a 1;PING;MULTI;RPUSH b x;LMOVE b a LEFT LEFT;EXEC"), encodeCommands("MSET a 1 b 2;COPY a b DB 2;MOVE a 1;SWAPDB 0 1"),
 		encodeCommands("EVAL redis.call('INCR',KEYS[1]) 1 a;REPLCONF GETACK *;FUNCTION FLUSH;MOVE"), []byte("\n*2000000000\r\n$2000000000\r\nx"),
 		[]byte("*1\r\n$-2\r\n"), []byte("*1\r\n$9223372036854775807\r\nx"),
+		encodeCommands("MULTI;RPUSH b x;UNKNOWN b a;EXEC"),
 	} {
 		f.Add(seed, false)
 		f.Add(seed, true)
