@@ -244,7 +244,7 @@ func TestCacheSaveNeedsCodecForLossyTypes(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
 	_, err := cacheOn(t, s, types.CacheOptions[int, map[int]*hiddenText]{}).Save(ctx, io.Discard)
 	require.ErrorContains(t, err, "unexported field text")
-	_, err = cacheOn(t, s, types.CacheOptions[int, any]{}).Save(ctx, io.Discard)
+	_, err = cacheOn(t, s, types.CacheOptions[string, any]{}).Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrOptions)
 	_, err = cacheOn(t, s, types.CacheOptions[*int, int]{}).Save(ctx, io.Discard)
 	require.ErrorIs(t, err, store.ErrOptions)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -250,12 +251,12 @@ func TestCacheDoesNotWaitForASlowReader(t *testing.T) {
 func TestCacheReleasesValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t)
-		c := cacheOn(t, s, types.CacheOptions[int, *[100]byte]{MaxEntries: 10})
+		c := cacheOn(t, s, types.CacheOptions[string, any]{MaxEntries: 10})
 		var all []weak.Pointer[[100]byte]
 		for k := range 100 {
 			v := new([100]byte)
 			all = append(all, weak.Make(v))
-			require.NoError(t, c.Set(t.Context(), k/2, v, time.Hour))
+			require.NoError(t, c.Set(t.Context(), strconv.Itoa(k/2), v, time.Hour))
 		}
 		require.NoError(t, s.Close())
 		synctest.Wait()

@@ -152,7 +152,7 @@ func BenchmarkHandle(b *testing.B) {
 	})
 	b.Run("struct", func(b *testing.B) {
 		for b.Loop() {
-			types.NewString[struct{ X, Y int }](s, key)
+			types.NewString[job](s, key)
 		}
 	})
 	b.Run("hash of strings", func(b *testing.B) {

@@ -17,6 +17,7 @@ var longFlag = flag.Bool("long", false, "let 5 million keys expire, take 5000 cu
 // TestVeryManyKeysExpireWithinOneMinute expires ten of every eleven keys within a minute. It bounds the work done
 // under one lock and the remaining memory, and logs the timings.
 func TestVeryManyKeysExpireWithinOneMinute(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	n, stripes := 100_000, 4
 	if *longFlag {

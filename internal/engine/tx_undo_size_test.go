@@ -106,6 +106,7 @@ func TestUndoOfLoopsIsBounded(t *testing.T) {
 
 // TestUndoBytesMatchesHeap compares UndoBytes with the heap growth for changes that leave the data size unchanged.
 func TestUndoBytesMatchesHeap(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	const n = 5000
 	small, big := []byte("value"), make([]byte, maxPackedValue+1)

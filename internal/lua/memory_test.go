@@ -88,6 +88,7 @@ func TestHeldMemoryIsLimited(t *testing.T) {
 }
 
 func TestGarbageDoesNotCountTowardLimit(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	in := lua.New()
 	in.SetMemory(50 << 20)

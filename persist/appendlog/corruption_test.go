@@ -28,6 +28,7 @@ func offsets(t testing.TB, d vfs.FS, name string) (list []int64) {
 // TestEveryFlippedBitIsDetected checks that a flip is reported as corruption with file and offset, or as a torn
 // tail if it is in the last record.
 func TestEveryFlippedBitIsDetected(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	m := twoSegments(t)
 	for i, name := range logs(t, m) {

@@ -66,8 +66,8 @@ func TestPassword(t *testing.T) {
 
 func TestInvalidQueries(t *testing.T) {
 	s := newStore(t, store.Options{})
-	must(types.NewList[int](s, "list").PushBack(t.Context(), 1))
-	must(types.NewZSet[int](s, "zset").Add(t.Context(), 1, 1))
+	must(types.NewList[string](s, "list").PushBack(t.Context(), "1"))
+	must(types.NewZSet[string](s, "zset").Add(t.Context(), "1", 1))
 	h := newHandler(t, s, showAll)
 	const largest = "18446744073709551615"
 	for query, want := range map[string]int{

@@ -45,7 +45,7 @@ func TestPagesListEachKeyOnce(t *testing.T) {
 	for _, k := range keys {
 		set(t, s, k, "v")
 	}
-	must(types.NewSet[int](s, "user:7000").Add(t.Context(), 1))
+	must(types.NewSet[string](s, "user:7000").Add(t.Context(), "1"))
 	set(t, s.Select(2), "user:8000", "v")
 	h := newHandler(t, s, showAll)
 	require.Len(t, allPages(t, h, "?page=keys"), 11)
@@ -98,7 +98,7 @@ func TestPagesListEachElementOnce(t *testing.T) {
 			must(types.NewList[string](s, "list").PushBack(ctx, e))
 			must(types.NewSet[string](s, "set").Add(ctx, e))
 			must(types.NewZSet[string](s, "zset").Add(ctx, e, float64(i)))
-			must(types.NewHash[int, string](s, "hash").Set(ctx, i, e))
+			must(types.NewHash[string, string](s, "hash").Set(ctx, strconv.Itoa(i), e))
 			must(types.NewStream[string](s, "stream").Add(ctx, e))
 		}
 		for _, key := range []string{"list", "set", "zset", "hash", "stream"} {
@@ -137,7 +137,7 @@ func TestBrowsingIsNotAnAccess(t *testing.T) {
 			ctx, s := t.Context(), newStore(t, store.Options{MaxMemory: 1 << 30, Eviction: policy})
 			h := newHandler(t, s, showAll)
 			set(t, s, "string", "v")
-			must(types.NewHash[int, int](s, "hash").Set(ctx, 1, 1))
+			must(types.NewHash[string, int](s, "hash").Set(ctx, "1", 1))
 			time.Sleep(10 * time.Second)
 			usage := func() (all []int64) {
 				for _, key := range []string{"string", "hash"} {
@@ -178,6 +178,7 @@ func TestDoesNotWaitForOrExposeTransaction(t *testing.T) {
 }
 
 func TestHugeKeysAndValuesAreClipped(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	ctx, s := t.Context(), newStore(t, store.Options{})
 	h := newHandler(t, s, showAll)
@@ -251,7 +252,7 @@ func TestMemoryOfSmallStoreIsExact(t *testing.T) {
 	for _, id := range numbered("", 20) {
 		set(t, s, "app:session:"+id, "v")
 		set(t, s.Select(1), "app:token:"+id, "v")
-		must(types.NewSet[int](s, "user:"+id+":roles").Add(ctx, 1))
+		must(types.NewSet[string](s, "user:"+id+":roles").Add(ctx, "1"))
 	}
 	set(t, s, "big", strings.Repeat("v", 1<<16))
 	v := must(newHandler(t, s, showAll).memory(ctx))
@@ -292,7 +293,7 @@ func TestMemoryOfLargeStoreIsSampled(t *testing.T) {
 func TestMemoryIncludesBigKeysAmongManyCollections(t *testing.T) {
 	ctx, s := t.Context(), newStore(t, store.Options{})
 	for _, key := range numbered("small:", 3*sampleSize) {
-		must(types.NewSet[int](s, key).Add(ctx, 1))
+		must(types.NewSet[string](s, key).Add(ctx, "1"))
 	}
 	for _, key := range numbered("report:", 10) {
 		set(t, s, key, strings.Repeat("v", 4<<20))
@@ -339,7 +340,7 @@ func BenchmarkPages(b *testing.B) {
 	s := newStore(b, store.Options{})
 	for i := range 1_000_000 {
 		if key := fmt.Sprintf("prefix%d:%d", i%10, i); i%10 == 0 {
-			must(types.NewHash[int, int](s, key).Set(b.Context(), 1, 1))
+			must(types.NewHash[string, int](s, key).Set(b.Context(), "1", 1))
 		} else {
 			set(b, s, key, "value")
 		}

@@ -132,6 +132,7 @@ func TestOrphanedMetadataIsDeleted(t *testing.T) {
 
 // TestLargestJob checks that every call can handle the largest job that Add accepts, and the jobs around it.
 func TestLargestJob(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	const budget, largest = 12 << 20, 4 << 20
 	bubble(t, store.Options{MaxScriptMemory: budget}, func(t *testing.T, s *store.Store) {

@@ -232,6 +232,7 @@ func TestTagsWithCommonPrefix(t *testing.T) {
 }
 
 func TestGrowAndShrink(t *testing.T) {
+	testenv.Slow(t)
 	const n = 60_000
 	d, w := &Dict{Layout: Layout{Values: true, Meta: 1}}, twin{}
 	for i := range n {
@@ -275,6 +276,7 @@ func TestSegmentsOfDifferentSizes(t *testing.T) {
 }
 
 func TestMemoryOfAnEntry(t *testing.T) {
+	testenv.Slow(t)
 	for _, c := range []struct {
 		l      Layout
 		value  int

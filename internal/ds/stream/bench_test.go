@@ -41,6 +41,7 @@ var calls = map[string]func(s *Stream, id ID){
 // TestLongStreamsAreNotSlower detects linear costs by the CPU time of each operation on two streams, one 1000 times
 // as long as the other.
 func TestLongStreamsAreNotSlower(t *testing.T) {
+	testenv.Slow(t)
 	const short, times = 500, 1000
 	streams := map[int]*Stream{short * times: long(short * times)}
 	r := testenv.Rand(t, 0)

@@ -382,6 +382,7 @@ func TestLeavesAreWellFilled(t *testing.T) {
 }
 
 func TestDescendingInsertFillsBranches(t *testing.T) {
+	testenv.Slow(t)
 	up, down := newBig(), newBig()
 	for i := range 300_000 {
 		m := fmt.Appendf(nil, "%08d", i)

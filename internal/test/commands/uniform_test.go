@@ -16,6 +16,7 @@ import (
 // TestPicksAreUniform checks the distribution of the commands that pick random members, with a single pick,
 // distinct picks and repeated picks, on small and large encodings.
 func TestPicksAreUniform(t *testing.T) {
+	testenv.Slow(t)
 	testenv.Sequential(t)
 	table := command.NewTable(command.Defs())
 	for _, size := range []int{30, 600} { // listpack and hash table

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/residedb/reside/internal/test/testenv"
 )
 
 // commandOutput runs a command in the repository root and returns its standard output.
@@ -32,6 +34,7 @@ func commandOutput(t *testing.T, name string, args ...string) string {
 // TestRepeatedCompilations limits the packages that go test compiles again. If a package has internal tests, that
 // happens to every package through which its external tests import it.
 func TestRepeatedCompilations(t *testing.T) {
+	testenv.SkipShort(t, "runs the go command")
 	limits := map[string]int{
 		"internal/engine": 5, // commands use a data type that the internal tests define
 		"store":           9, // tests set the number of stripes and the file system

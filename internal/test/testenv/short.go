@@ -9,6 +9,8 @@ package testenv
 
 import (
 	"os"
+	"runtime/debug"
+	"slices"
 	"testing"
 )
 
@@ -65,5 +67,14 @@ func Slow(t testing.TB) {
 // GoArgs returns the arguments for a go command, such as build or run, on a program that a test uses once.
 // The named packages are not optimized and the binary has no debug information, which halves the time.
 func GoArgs(command string, args ...string) []string {
-	return append([]string{command, "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w"}, args...)
+	flags := []string{command}
+	// With the flags of the test, the go command finds the program's dependencies in the build cache.
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, noDebugInfo) {
+		flags = append(flags, noDebugInfo.Key+"="+noDebugInfo.Value)
+	}
+	flags = append(flags, "-gcflags=-N -l -dwarf=false", "-ldflags=-s -w")
+	return append(flags, args...)
 }
+
+// noDebugInfo is the compiler flag of the README's test command.
+var noDebugInfo = debug.BuildSetting{Key: "-gcflags", Value: "all=-dwarf=false"}
