@@ -87,7 +87,7 @@ func createRandomTestKeys(t *testing.T, s *store.Store) {
 // runWorkers makes a fixed number of random calls on each of several goroutines, and returns the transactions on
 // counters. A call that starves or deadlocks fails the test when its context ends.
 func runWorkers(t *testing.T, s *store.Store) []history.Transaction {
-	ctx, cancel := context.WithTimeout(t.Context(), testenv.HangTimeout)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var clock atomic.Int64
 	var wg sync.WaitGroup
@@ -95,7 +95,10 @@ func runWorkers(t *testing.T, s *store.Store) []history.Transaction {
 	for i := range committed {
 		w := &worker{s: s, rng: testenv.Rand(t, i), clock: &clock}
 		wg.Go(func() {
+			watchdog := time.AfterFunc(testenv.HangTimeout, cancel)
+			defer watchdog.Stop()
 			for range testenv.Long(10000, testenv.Short(1000, 300)) {
+				watchdog.Reset(testenv.HangTimeout)
 				c := randomCalls[w.rng.IntN(len(randomCalls))]
 				if err := c.run(w, ctx); err != nil {
 					t.Errorf("%s: %v", c.name, err)
