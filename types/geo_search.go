@@ -52,7 +52,10 @@ func (a Area) Any(n int64) Area {
 }
 
 func (a Area) withOrder(order command.GeoOrder, n int64) Area {
-	a.order, a.limit, a.limited, a.any = order, n, n != 0, false
+	a.order = order
+	a.limit = n
+	a.limited = n != 0
+	a.any = false
 	return a
 }
 

@@ -105,7 +105,11 @@ func (l *layout) encode(o *operands, v reflect.Value) error {
 	}
 	for _, f := range l.fields[:l.written] {
 		field, ok := msgpack.Field(v, f.path, false)
-		if !ok || (f.omitEmpty || l.text && f.path != nil && isIndirect(field)) && field.IsZero() {
+		if !ok {
+			continue
+		}
+		optional := f.omitEmpty || (l.text && f.path != nil && isIndirect(field))
+		if optional && field.IsZero() {
 			continue
 		}
 		if err := addField(o, f.name, field, f.form); err != nil {
@@ -151,7 +155,8 @@ func (l *layout) decode(pairs [][]byte, v reflect.Value) error {
 		}
 		f := &l.fields[at]
 		field, _ := msgpack.Field(v, f.path, true)
-		if field.SetZero(); decodeField(pairs[i+1], field, f.form) != nil {
+		field.SetZero()
+		if decodeField(pairs[i+1], field, f.form) != nil {
 			return msgpack.Explain("field "+f.name+" is not a valid "+field.Type().String(), nil)
 		}
 		decoded[at] = true
@@ -168,7 +173,8 @@ func (l *layout) find(name []byte, decoded []bool) int {
 	at := -1
 	for i := range l.fields {
 		if l.fields[i].name == string(name) {
-			if at = i; !decoded[i] {
+			at = i
+			if !decoded[i] {
 				break
 			}
 		}

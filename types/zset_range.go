@@ -165,7 +165,9 @@ type LimitedRange struct {
 }
 
 func (r LimitedRange) fill(a *command.ZRangeArgs) error {
-	a.HasLimit, a.Offset, a.Count = true, r.offset, r.count
+	a.HasLimit = true
+	a.Offset = r.offset
+	a.Count = r.count
 	return r.in.fill(a)
 }
 
