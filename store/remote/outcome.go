@@ -109,7 +109,13 @@ func (c *conn) check(v reply.Value) error {
 	case "READONLY":
 		f.transient = true
 		c.demoted()
-	case "TRYAGAIN", "LOADING", "BUSY", "UNBLOCKED":
+	case "UNBLOCKED":
+		f.transient = true
+		// Redis closes the connection after this reply, so a retry on it would have an unknown outcome.
+		if strings.Contains(text, "instance state changed") {
+			c.demoted()
+		}
+	case "TRYAGAIN", "LOADING", "BUSY":
 		f.transient = true
 	case "NOAUTH", "NOPERM", "NOSCRIPT", "NOREPLICAS", "MISCONF", "OOM", "CROSSSLOT", "EXECABORT":
 	default:
@@ -159,7 +165,7 @@ func (c *conn) addressOf(host, port string) string {
 	return net.JoinHostPort(cmp.Or(strings.Trim(host, "[]"), own), port)
 }
 
-// demoted handles a READONLY error, which means that the server is no longer a primary. It replaces the connections
+// demoted handles an error which means that the server is no longer a primary. It replaces the connections
 // to the server's address, which may lead to the new primary by now, and starts a topology refresh.
 func (c *conn) demoted() {
 	if c.retired.Load() {

@@ -1,11 +1,13 @@
 package remote_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,6 +54,69 @@ func TestScriptErrorIsNeverRetried(t *testing.T) {
 			require.Zero(t, s.Stats().Remote.Retries+s.Stats().Remote.Redirects)
 		})
 	}
+}
+
+// A lingeringConn simulates a FIN that arrives late: after an UNBLOCKED reply, Read waits for a Write or Close.
+type lingeringConn struct {
+	net.Conn
+	unblocked atomic.Bool
+	released  <-chan struct{}
+	release   func()
+}
+
+func (c *lingeringConn) Read(p []byte) (int, error) {
+	if c.unblocked.Load() {
+		<-c.released
+	}
+	n, err := c.Conn.Read(p)
+	if bytes.Contains(p[:n], []byte("-UNBLOCKED")) {
+		c.unblocked.Store(true)
+	}
+	return n, err
+}
+
+func (c *lingeringConn) Write(p []byte) (int, error) {
+	if c.unblocked.Load() {
+		c.release()
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *lingeringConn) Close() error {
+	c.release()
+	return c.Conn.Close()
+}
+
+// TestBlockingPopSurvivesDemotion checks that a pop is not retried on the connection that Redis closes when it becomes
+// a replica.
+func TestBlockingPopSurvivesDemotion(t *testing.T) {
+	t.Parallel()
+	demoted := servers.NodeAt(t, servers.StartRedis(t))
+	promoted := servers.NodeAt(t, servers.StartRedis(t, "--repl-diskless-sync-delay", "0"))
+	promoted.Must("RPUSH list v")
+
+	var primary atomic.Pointer[servers.Node] // simulates a DNS name that follows the primary
+	primary.Store(demoted)
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, primary.Load().Addr)
+		if err != nil {
+			return nil, err
+		}
+		released, release := context.WithCancel(t.Context())
+		return &lingeringConn{Conn: c, released: released.Done(), release: release}, nil
+	}
+	s := open(t, remote.Options{Dial: dial, Timeout: time.Minute}, demoted.Addr)
+
+	var pop sync.WaitGroup
+	pop.Go(func() {
+		v, err := types.NewList[string](s, "list").WaitPopFront(t.Context())
+		assert.NoError(t, err)
+		assert.Equal(t, "v", v)
+	})
+	until(t, func() bool { return must(demoted.Blocked()) == 1 })
+	primary.Store(promoted)
+	demoted.Must("REPLICAOF", strings.Split(promoted.Addr, ":")...)
+	pop.Wait()
 }
 
 // removal is a call that removes the value "v" from a key. fill is the command that stores the value.
