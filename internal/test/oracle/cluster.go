@@ -90,7 +90,11 @@ func countShardIDs(dirs []string) int {
 func freeClusterPort(t testing.TB) int {
 	free := func(port int) bool {
 		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-		return err == nil && l.Close() == nil
+		if err != nil {
+			return false
+		}
+		closeListener(l)
+		return true
 	}
 	for range 100 {
 		if port := 12000 + rand.IntN(busOffset); free(port) && free(port+busOffset) {

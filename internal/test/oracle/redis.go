@@ -103,7 +103,7 @@ func FreePort(t testing.TB) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = l.Close() }()
+	defer closeListener(l)
 	client, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -115,6 +115,22 @@ func FreePort(t testing.TB) int {
 	}
 	_ = accepted.Close() // the side that closes first enters TIME_WAIT
 	return l.Addr().(*net.TCPAddr).Port
+}
+
+// closeListener closes l and waits until its port refuses connections. A child process that another goroutine is
+// starting keeps the socket open until it calls exec. A client could connect to it meanwhile, and would then be reset.
+func closeListener(l net.Listener) {
+	_ = l.Close()
+	if runtime.GOOS == "windows" { // has no fork, and takes seconds to refuse a connection
+		return
+	}
+	for end := time.Now().Add(replyTimeout); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		c, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			return
+		}
+		_ = c.Close()
+	}
 }
 
 func awaitServer(addr string) error {
