@@ -26,7 +26,8 @@ func TestPrograms(t *testing.T) {
 	for _, name := range []string{"backup", "cache", "dump", "fake", "livecopy", "pipeline", "server"} {
 		programs = append(programs, "./examples/"+name)
 	}
-	eachVersion(t, programs, map[string]func(k release, t *testing.T){
+	buildPrograms(t, programs)
+	eachVersion(t, map[string]func(k release, t *testing.T){
 		"flags":        release.flags,
 		"reside":       release.reside,
 		"reside serve": release.serve,

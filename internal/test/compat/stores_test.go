@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/residedb/reside/internal/cli/console"
+	"github.com/residedb/reside/internal/cli/dump"
 	"github.com/residedb/reside/internal/test/testenv"
 	"github.com/residedb/reside/store"
 	"github.com/residedb/reside/store/script"
@@ -38,10 +40,9 @@ func TestMain(m *testing.M) {
 	_ = os.RemoveAll(bin)
 }
 
-// eachVersion builds the current programs and runs tests on the data of every released version.
-func eachVersion(t *testing.T, programs []string, tests map[string]func(k release, t *testing.T)) {
+// eachVersion runs tests on the data of every released version.
+func eachVersion(t *testing.T, tests map[string]func(k release, t *testing.T)) {
 	t.Helper()
-	buildPrograms(t, programs)
 	versions, err := filepath.Glob("testdata/*")
 	require.NoError(t, err)
 	require.NotEmpty(t, versions)
@@ -137,7 +138,10 @@ func requireProducersAndItems(t *testing.T, s *store.Store) {
 // requireFileContent checks that the content of a dump file equals the JSON lines in want.
 func (k release) requireFileContent(t *testing.T, file, want string) {
 	t.Helper()
-	have := strings.Split(k.run(t, "dump", "convert", file, "-"), "\n")
+	var lines strings.Builder
+	o := &dump.Options{Console: &console.Console{Out: &lines, Err: t.Output()}}
+	require.NoError(t, o.Convert(t.Context(), file, "-"))
+	have := strings.Split(lines.String(), "\n")
 	slices.Sort(have)
 	for i, line := range strings.Split("\n"+strings.TrimSpace(want), "\n") {
 		require.Greater(t, len(have), i, "%.80s is missing", line)
@@ -159,7 +163,7 @@ func (k release) run(t *testing.T, program string, args ...string) string {
 
 // TestStores loads the directories, backups and RDB files of all released versions.
 func TestStores(t *testing.T) {
-	eachVersion(t, []string{"./examples/dump"}, map[string]func(k release, t *testing.T){
+	eachVersion(t, map[string]func(k release, t *testing.T){
 		"Open": func(k release, t *testing.T) {
 			dir := k.copyDirectory(t)
 			for range 2 { // the second pass reads files written by the current version
