@@ -226,12 +226,21 @@ func TestLimitsOfNumericTypes(t *testing.T) {
 
 func TestIntegersAreStoredAsDecimalText(t *testing.T) {
 	s, ctx := newStore(t), t.Context()
-	for _, n := range []int{0, 1, 9, 10, 100, 1203, 9_999_999, 10_000_000, 0, -1, math.MaxInt, math.MinInt} {
-		require.NoError(t, types.NewString[int](s, "k").Set(ctx, n))
+	for _, n := range []int64{0, 1, 9, 10, 100, 1203, 1e14 - 1, 1e14, 0, -1, math.MaxInt64, math.MinInt64} {
+		require.NoError(t, types.NewString[int64](s, "k").Set(ctx, n))
 		text, _, err := types.NewString[string](s, "k").Get(ctx)
 		require.NoError(t, err)
-		require.Equal(t, strconv.Itoa(n), text)
+		require.Equal(t, strconv.FormatInt(n, 10), text)
 	}
+}
+
+func TestHashGetReportsInvalidNumber(t *testing.T) {
+	s, ctx := newStore(t), t.Context()
+	require.NoError(t, errorOf(types.NewHash[string, string](s, "k").Set(ctx, "f", "text")))
+	n, ok, err := types.NewHash[string, int](s, "k").Get(ctx, "f")
+	require.ErrorIs(t, err, types.ErrDecode)
+	require.False(t, ok)
+	require.Zero(t, n)
 }
 
 // requireLimit checks that limit is stored as text, and that beyond is out of T's range.

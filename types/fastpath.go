@@ -23,15 +23,20 @@ func refTo[T any](p *T) valueRef { return valueRef{unsafe.Pointer(p), unsafe.Siz
 // A numberBuffer holds the decimal text of any int64.
 type numberBuffer [20]byte
 
-// format returns the decimal text of n in b. For short numbers it saves the copy that strconv makes.
+// format returns the decimal text of n in b. For most numbers it saves the copy that strconv makes.
 func (b *numberBuffer) format(n int64) []byte {
-	if n <= 0 || n >= 1e7 {
+	if n <= 0 || n >= 1e14 {
 		return strconv.AppendInt(b[:0], n, 10)
 	}
 	i := len(b)
-	for u := uint32(n); u > 0; u /= 10 {
-		i--
-		b[i] = '0' + byte(u%10)
+	for u := uint64(n); u > 0; u /= 100 {
+		pair := uint32(u % 100)
+		i -= 2
+		b[i] = '0' + byte(pair/10)
+		b[i+1] = '0' + byte(pair%10)
+	}
+	if b[i] == '0' { // n has an odd number of digits
+		i++
 	}
 	return b[i:]
 }

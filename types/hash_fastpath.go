@@ -2,6 +2,7 @@ package types
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/residedb/reside/internal/command"
 	"github.com/residedb/reside/internal/engine"
@@ -16,17 +17,19 @@ func hgetFast(ctx context.Context, h *rawHandle, field []byte, d *decoder) (hand
 	return true, h.finishRead(ctx, guard.Release())
 }
 
-func hgetStringFast(ctx context.Context, h *rawHandle, field []byte, dst *string) (found, handled bool, err error) {
+// hgetPlainFast is like hgetFast for a plain format, which it decodes under the lock into *dst.
+func hgetPlainFast(ctx context.Context, h *rawHandle, field []byte, dst unsafe.Pointer) (found, handled bool, err error) {
 	value, guard, ok := command.AcquireField(ctx, h.tgt.Engine, h.keyAt(new(engine.Key)), 0, field)
 	if !ok {
 		return false, false, nil
 	}
-	text := string(value)
-	if err := h.finishRead(ctx, guard.Release()); err != nil {
-		return false, true, err
+	if d := h.valueDescriptor(); d == stringDescriptor { // the common case saves a call
+		*(*string)(dst) = string(value)
+	} else if value != nil && !decodePlain(d, value, dst) {
+		guard.Cancel()
+		return false, false, nil // the command reports the error
 	}
-	*dst = text
-	return value != nil, true, nil
+	return value != nil, true, h.finishRead(ctx, guard.Release())
 }
 
 func hsetFast(ctx context.Context, h *rawHandle, field, value valueRef) (added, handled bool, err error) {

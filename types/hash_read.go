@@ -12,9 +12,14 @@ import (
 // Redis: HGET
 func (h Hash[F, V]) Get(ctx context.Context, field F) (v V, ok bool, err error) {
 	name, fast := h.raw.fastBytes(h.raw.descriptor(), refTo(&field), new(numberBuffer))
-	if fast && isString[V](h.raw.valueDescriptor()) { // needs no decoder
-		if ok, handled, err := hgetStringFast(ctx, &h.raw, name, (*string)(unsafe.Pointer(&v))); handled {
-			return v, ok, err
+	if d := h.raw.valueDescriptor(); fast && d.isPlain() && d.size() == unsafe.Sizeof(v) { // needs no decoder
+		var value V
+		found, handled, err := hgetPlainFast(ctx, &h.raw, name, unsafe.Pointer(&value))
+		if err != nil {
+			return v, false, err
+		}
+		if handled {
+			return value, found, nil
 		}
 		fast = false
 	}
