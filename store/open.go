@@ -163,7 +163,7 @@ func OpenBackend(ctx context.Context, o Options) (*Store, error) {
 // lockName is the name of the lock file that reserves a directory for one store.
 const lockName = "LOCK"
 
-// openIn locks the directory fs and opens the store in it.
+// openIn locks the directory fs and opens the store in it. Tests call it through go:linkname.
 func openIn(ctx context.Context, fs vfs.FS, o Options) (*Store, error) {
 	lock, err := fs.Lock(lockName)
 	if errors.Is(err, vfs.ErrLocked) {

@@ -46,10 +46,10 @@ func TestRandomTransactions(t *testing.T) {
 		t.Run(fmt.Sprint(stripes, " stripes"), func(t *testing.T) {
 			testenv.Slow(t)
 			dir := t.TempDir()
-			s, err := store.Open(dir, store.WithStripes(store.Options{}, stripes))
+			s, err := store.Open(dir, withStripes(store.Options{}, stripes))
 			require.NoError(t, err)
 			defer func() { _ = s.Close() }()
-			follower := store.New(store.WithStripes(store.Options{Follower: true}, stripes))
+			follower := store.New(withStripes(store.Options{Follower: true}, stripes))
 			defer func() { _ = follower.Close() }()
 			defer follow(t, s, follower.Follower(), replicate.Options{}).stop()
 			createRandomTestKeys(t, s)

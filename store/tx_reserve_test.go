@@ -307,7 +307,7 @@ func TestRollbackAfterOtherKeysChange(t *testing.T) {
 
 // TestSlowScriptDelaysOnlyItsKeys runs a script until another goroutine has used the rest of its stripe.
 func TestSlowScriptDelaysOnlyItsKeys(t *testing.T) {
-	s := store.New(store.WithStripes(store.Options{}, 1))
+	s := store.New(withStripes(store.Options{}, 1))
 	defer func() { _ = s.Close() }()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -24,7 +24,7 @@ const slowTx = 50 * time.Millisecond
 func inBubble(t *testing.T, o store.Options, f func(t *testing.T, s *store.Store)) {
 	for _, stripes := range []int{1, 64} {
 		synctest.Test(t, func(t *testing.T) {
-			s := store.New(store.WithStripes(o, stripes))
+			s := store.New(withStripes(o, stripes))
 			defer time.Sleep(24 * time.Hour)
 			defer func() { _ = s.Close() }()
 			f(t, s)

@@ -44,7 +44,7 @@ func onVolumes(t *testing.T, size int64, test func(*testing.T, vfs.FS)) {
 
 func openOn(t *testing.T, d vfs.FS, o store.Options) *store.Store {
 	t.Helper()
-	s, err := store.OpenIn(t.Context(), d, o)
+	s, err := openIn(t.Context(), d, o)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s

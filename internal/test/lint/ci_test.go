@@ -37,7 +37,6 @@ func TestRepeatedCompilations(t *testing.T) {
 	testenv.SkipShort(t, "runs the go command")
 	limits := map[string]int{
 		"internal/engine": 5, // commands use a data type that the internal tests define
-		"store":           9, // tests set the number of stripes and the file system
 	}
 	out := commandOutput(t, "go", "list", "-test", "-deps", "-f", "{{if .ForTest}}{{.ForTest}} {{.ImportPath}}{{end}}", "./...")
 	require.NotEmpty(t, out)

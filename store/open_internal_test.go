@@ -1,4 +1,0 @@
-package store
-
-// OpenIn opens a store on a simulated disk.
-var OpenIn = openIn
