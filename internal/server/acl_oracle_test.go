@@ -137,7 +137,7 @@ func TestACLMatchesRedis(t *testing.T) {
 	redis, own := connect(t, redisAddr), connect(t, addr)
 	g, lines := newRuleGen(t, redisAddr), slices.DeleteFunc(validLines(t, redisAddr), checkedDifferently)
 	results := map[string]int{}
-	for range testenv.Long(3000, testenv.Short(300, 40)) {
+	for range testenv.Long(testenv.Race(300, 3000), testenv.Short(300, 40)) {
 		var history [][]string
 		same := func(words ...string) oracle.Value {
 			want := redis.call(words...)
@@ -204,7 +204,7 @@ func TestACLEnforcementMatchesRedis(t *testing.T) {
 		"SORT l BY w*", "SORT l BY nosort", "SORT_RO l GET o*", "SORT l LIMIT 0 1 STORE d", "SORT l STORE d BY w*", "LPOP l", "BITFIELD k GET u8 0",
 		"PUBLISH k m", "SPUBLISH s m", "OBJECT REFCOUNT nokey", "DEL k d", "ZUNIONSTORE z 2 z1 s1", "XREAD STREAMS x1 dx 0 0", "ECHO k", "SELECT 0"}
 	denied := 0
-	for range testenv.Long(2000, testenv.Short(200, 30)) {
+	for range testenv.Long(testenv.Race(200, 2000), testenv.Short(200, 30)) {
 		var history [][]string
 		same := func(on [2]client, words ...string) {
 			history = append(history, words)

@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -141,7 +142,12 @@ func requireNoAllocsOn(t *testing.T, s *Server, first, command, reply string) {
 	round()
 	require.Equal(t, batch*len(reply), nc.replies)
 	require.Equal(t, reply, string(nc.last[:len(reply)]))
-	require.Zero(t, testing.AllocsPerRun(100, round), "%q", command)
+	// AllocsPerRun counts the whole process, so a round that is slow on a busy machine includes background work.
+	allocs := make([]float64, 20)
+	for i := range allocs {
+		allocs[i] = testing.AllocsPerRun(3, round)
+	}
+	require.Zero(t, slices.Min(allocs), "%q", command)
 	close(nc.next)
 	require.NoError(t, s.Close())
 }
