@@ -126,6 +126,10 @@ func requireNoAllocsOn(t *testing.T, s *Server, first, command, reply string) {
 	nc := &repeatingConn{input: first + wireCommand("SET", "key", "some value") + wireCommand("SET", "number", "7") + wireCommand("HSET", "hash", "field", "value") + wireCommand("ZADD", "zset", "1", "member"),
 		next: make(chan struct{}), waits: make(chan struct{})}
 	s.ServeConn(nc)
+	defer func() {
+		close(nc.next)
+		require.NoError(t, s.Close())
+	}()
 	<-nc.waits
 	line := s.clients()[0].sock
 	round := func() {
@@ -148,6 +152,4 @@ func requireNoAllocsOn(t *testing.T, s *Server, first, command, reply string) {
 		allocs[i] = testing.AllocsPerRun(3, round)
 	}
 	require.Zero(t, slices.Min(allocs), "%q", command)
-	close(nc.next)
-	require.NoError(t, s.Close())
 }

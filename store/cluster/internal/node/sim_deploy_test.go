@@ -28,7 +28,7 @@ var deployments = []struct {
 // without directories, and with and without a crash. To repeat a run, set RESIDE_SEED to its number and pass -runs 1.
 func TestDeployments(t *testing.T) {
 	first := testenv.Seed(t)
-	for i := range uint64(cmp.Or(*runs, testenv.Long(160, testenv.Short(16, 2)))) {
+	for i := range uint64(cmp.Or(*runs, testenv.Long(testenv.Race(16, 160), testenv.Short(16, 2)))) {
 		seed := first + i
 		d, durable, crash := deployments[seed%4], seed/4%2 == 1, seed/8%2 == 1
 		t.Run(fmt.Sprintf("%d %s durable=%t crash=%t", seed, d.name, durable, crash), func(t *testing.T) {
