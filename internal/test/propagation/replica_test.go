@@ -47,6 +47,7 @@ func startReplica(t testing.TB, name string, v propagate.Version) *replica {
 	host, port, err := net.SplitHostPort(l.Addr().String())
 	require.NoError(t, err)
 	args := []string{"--replicaof", host, port, "--logfile", r.log, "--rename-command", "EVAL", ""}
+	args = append(args, "--repl-timeout", "3600") // unlike a real primary, the test sends no PING while it is busy
 	if name == "redis" {
 		r.addr = oracle.StartRedis(t, args...)
 	} else {
