@@ -108,6 +108,12 @@ func TestRandomStreamCommandsMatchRedis8(t *testing.T) {
 			require.Equal(t, want, askTimeless(n, line), line)
 		}
 	}
+	// Redis cannot load its own stream if that has an empty block, and a replica exits when it receives one.
+	loadable := func(key string) bool {
+		dump := redis.Must("DUMP", key)
+		return dump == "" || scratchRedis.Ask("RESTORE copy 0", dump, "REPLACE") == "+OK"
+	}
+	following := false
 	for round := range testenv.Short(40, 8) {
 		g.added = 0
 		for _, line := range []string{"DEL s", "XADD s " + futureMs + "0 f v", "XCFGSET s IDMP-MAXSIZE 9", "XGROUP CREATE s g 0", "XGROUP CREATE s h 0"} {
@@ -116,10 +122,16 @@ func TestRandomStreamCommandsMatchRedis8(t *testing.T) {
 		for range 100 {
 			send(g.next())
 		}
-		for replica, primary := range primaryOf {
-			if round == 0 { // the first comparison is of a full sync
+		if !following { // the first comparison is of a full sync
+			if !loadable("s") || !loadable("t") {
+				continue
+			}
+			for replica, primary := range primaryOf {
 				replica.Follow(primary.Addr)
 			}
+			following = true
+		}
+		for replica, primary := range primaryOf {
 			replica.CatchUp(primary)
 		}
 		for _, key := range []string{"s", "t"} {
