@@ -259,7 +259,9 @@ func newPersistence(k *durable.Manager, lock io.Closer) *persistence {
 func newEngine(o Options) *engine.Engine {
 	e := engine.New(engine.Options{Stripes: o.stripes, Databases: o.Databases, Clock: o.Clock, Seed: o.Seed, Replica: o.Follower, ExactExpiry: o.punctual, Log: o.log()})
 	e.Configure(func(c *engine.Config) {
-		c.MaxMemory, c.Policy, c.ScriptMemory = o.MaxMemory, o.Eviction, o.MaxScriptMemory
+		c.MaxMemory = o.MaxMemory
+		c.Policy = o.Eviction
+		c.ScriptMemory = o.MaxScriptMemory
 		c.NoEvict = slices.Clone(o.NoEvict)
 	})
 	return e
