@@ -65,6 +65,15 @@ func (h *rawHandle) fastBytes(d descriptor, v valueRef, number *numberBuffer) (b
 	return b, len(b) <= engine.MaxString
 }
 
+// stringBytes is like fastBytes for strings only. Unlike fastBytes, it is small enough to be inlined.
+func (h *rawHandle) stringBytes(d descriptor, v valueRef) (b []byte, ok bool) {
+	if h.tgt.Tx != nil || d != stringDescriptor || v.size != unsafe.Sizeof("") {
+		return nil, false
+	}
+	b = unsafeBytes(*(*string)(v.p))
+	return b, len(b) <= engine.MaxString
+}
+
 // removeFast removes a single field or member from a collection of the given kind.
 func removeFast(
 	ctx context.Context, h *rawHandle, kind engine.Kind, member valueRef,

@@ -10,7 +10,10 @@ import (
 func pushFast(
 	ctx context.Context, h *rawHandle, end End, element valueRef,
 ) (length int64, handled bool, err error) {
-	b, ok := h.fastBytes(h.descriptor(), element, new(numberBuffer))
+	b, ok := h.stringBytes(h.descriptor(), element)
+	if !ok {
+		b, ok = h.fastBytes(h.descriptor(), element, new(numberBuffer))
+	}
 	if !ok {
 		return 0, false, nil
 	}

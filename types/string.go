@@ -33,9 +33,14 @@ func (s String[T]) In(tx store.DB) String[T] { return String[T]{s.raw.in(tx)} }
 func (s String[T]) Get(ctx context.Context) (v T, ok bool, err error) {
 	// The lock-free read of plain formats is not a function of its own, because a call would slow it by a tenth.
 	h := &s.raw
-	d := h.descriptor()
-	if !d.isPlain() || d.size() != unsafe.Sizeof(v) || !h.readsOptimistically() {
+	if !h.readsOptimistically() {
 		return getValue[T](ctx, h)
+	}
+	d := h.descriptor()
+	if !isString[T](d) { // strings, the most common case, skip the general check
+		if !d.isPlain() || d.size() != unsafe.Sizeof(v) {
+			return getValue[T](ctx, h)
+		}
 	}
 	value, at, version, seen := h.tgt.Engine.ReadOptimistic(ctx, h.tgt.DB, h.name(), h.hash)
 	switch {
