@@ -61,6 +61,21 @@ func TestFailedAttempts(t *testing.T) {
 	}
 }
 
+// Add repeats its request if the reply is lost, so two jobs can have the same ID.
+func TestJobAddedTwiceHasOneDeadLetter(t *testing.T) {
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[string](s, "q", Options{MaxAttempts: 1})
+		start(t, q, 1, func(context.Context, Job[string]) error { return errFailed })
+		for _, id := range []string{"ab", "a", "a"} {
+			_, err := runRepeatable[int64](t.Context(), s, addReadyScript, q.untyped.keys, id, "value")
+			require.NoError(t, err)
+			pass(time.Second)
+		}
+		require.Len(t, deadLetters(t, q), 2)
+		requireStats(t, q, Stats{Dead: 2})
+	})
+}
+
 func TestExpiredLastAttemptIsReported(t *testing.T) {
 	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
 		var errs recorder[error]

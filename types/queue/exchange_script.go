@@ -35,6 +35,9 @@ local function finish(name, action, id, uniqueID, metadata, parameter, text, dat
 		forget(id, uniqueID)
 	elseif action == 'bury' then
 		forget(id, uniqueID)
+		-- A job that was added twice can also fail twice, but an ID has only one dead letter. If an ACL denies
+		-- this command, the script must continue, or the job would be lost.
+		redis.pcall('ZREMRANGEBYLEX', dead, '[' .. id .. ' ', '(' .. id .. '!')
 		call('ZADD', dead, '0', parameter .. now .. ' ' .. (full and shorten(text) or text) .. '\n' .. data)
 		if metadata ~= '' then call('HSET', deadmeta, id, metadata) end
 	else
