@@ -45,7 +45,10 @@ func TestDeployment(t *testing.T) {
 }
 
 func testDeployment(t *testing.T, kind string) {
-	d, jobs := newDeployment(t, kind), *killJobs
+	// An instance must restart within a lease, or the outages use up the attempts of healthy jobs. With the race
+	// detector, only a short log is replayed in that time.
+	jobs := testenv.Race(min(*killJobs, 3000), *killJobs)
+	d := newDeployment(t, kind, jobs)
 	d.add(0, jobs*2/5, d.instances)
 	for i, in := range d.instances {
 		in.upgrade()
@@ -112,7 +115,7 @@ type deployment struct {
 	peakHeap, crashes atomic.Int64
 }
 
-func newDeployment(t *testing.T, kind string) *deployment {
+func newDeployment(t *testing.T, kind string, jobs int) *deployment {
 	address := func() string { return fmt.Sprint("127.0.0.1:", oracle.FreePort(t)) }
 	dir, addrs := t.TempDir(), []string{address(), address(), address()}
 	if kind == "redis" {
@@ -121,7 +124,7 @@ func newDeployment(t *testing.T, kind string) *deployment {
 	r, w, err1 := os.Pipe()
 	log, err2 := os.OpenFile(filepath.Join(dir, "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	require.NoError(t, errors.Join(err1, err2))
-	d := &deployment{t: t, stdout: w, stderr: log, done: make([]atomic.Bool, *killJobs)}
+	d := &deployment{t: t, stdout: w, stderr: log, done: make([]atomic.Bool, jobs)}
 	go d.read(r)
 	t.Cleanup(func() {
 		for _, in := range d.instances {
