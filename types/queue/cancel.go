@@ -28,6 +28,7 @@ return 1`)
 
 // Cancel deletes the waiting or running job with the given [Job.ID] or [JobOptions.UniqueID], and reports whether
 // there was one. The context of a running job is canceled with [ErrCanceled], but Cancel does not wait for its handler.
+// A worker that misses the message cancels the context with [ErrLeaseLost] when it next renews the lease.
 //
 // Cancel takes O(log n) for the unique ID of a job that has not been due yet, or of no job. Otherwise it searches the
 // queue in small batches, which is O(n).

@@ -68,6 +68,7 @@ func (q *queue) run(ctx context.Context, workers int, attempt attemptFunc) error
 	background.Go(q.eng.Contained("queue retention", func() { p.sweep(listenCtx) }))
 	defer background.Wait()
 	defer stopListening()
+	p.awaitSubscription(ctx)
 	return q.wrap("run", q.eng.Contain("queue", func() error { return p.run(ctx) }))
 }
 
@@ -90,6 +91,20 @@ func (q *queue) checkRun(ctx context.Context, workers int, attempt attemptFunc) 
 		return store.ErrInTx
 	}
 	return nil
+}
+
+// subscribeTimeout is how long a new pool waits for its subscription before it claims jobs.
+const subscribeTimeout = 500 * time.Millisecond
+
+// awaitSubscription waits for the first signal of listen, so that the pool does not miss the cancellation of its first
+// jobs. The wait is limited, because the pool also works without messages, and must report an unreachable store.
+func (p *pool) awaitSubscription(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	defer cancel()
+	select {
+	case <-p.wake:
+	case <-ctx.Done():
+	}
 }
 
 // listen wakes the pool whenever a job may have become the next to run, and passes on the names of canceled leases,

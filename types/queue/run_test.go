@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -332,6 +333,26 @@ func TestCloseEndsRun(t *testing.T) {
 		require.ErrorIs(t, stop(), store.ErrClosed)
 		for _, err := range q.Dead(t.Context()) {
 			require.ErrorIs(t, err, store.ErrClosed)
+		}
+	})
+}
+
+func TestCancelReachesFirstJob(t *testing.T) {
+	// With one processor, a new worker runs before the goroutines that were started earlier.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	bubble(t, store.Options{}, func(t *testing.T, s *store.Store) {
+		q := New[int](s, "q", Options{})
+		for range 10 {
+			add(t, q, 7)
+			var causes recorder[error]
+			stop := start(t, q, 1, func(ctx context.Context, job Job[int]) error {
+				if _, err := q.Cancel(t.Context(), job.ID); err != nil {
+					return err
+				}
+				return recordCause(&causes)(ctx, job)
+			})
+			require.Equal(t, []error{ErrCanceled}, causes.take())
+			require.NoError(t, stop())
 		}
 	})
 }
