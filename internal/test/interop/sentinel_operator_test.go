@@ -67,6 +67,9 @@ func TestOperatorActions(t *testing.T) {
 		{actions: []action{{detach, 2}}},
 		{actions: []action{{kill, 2}, {kill, 1}, {wipe, 0}, {restart, 1}, {restart, 2}}, fresh: true},
 	})
+	run("two stray primaries", []storage{appendOnly, appendOnly, appendOnly}, []step{
+		{actions: []action{{detach, 1}, {detach, 2}, {kill, 0}}},
+	})
 	first := testenv.Seed(t)
 	for n := range uint64(*operatorSeeds) {
 		storages, steps := drawSteps(rand.New(rand.NewPCG(first+n, 0)))
@@ -95,7 +98,7 @@ type comparison struct {
 	reside, redis *fleet
 	models        map[*member]*model // of Reside's nodes
 	writes        int
-	excused       []string // writes that the guard refused or gave up
+	excused       []string // writes that the guard refused or gave up, or that a tie discarded
 }
 
 type model struct {
@@ -133,7 +136,9 @@ func (c *comparison) step(s step) {
 	}
 	before := c.reside.primary
 	held := before.guardActive()
+	strays := c.redis.strayPrimaries()
 	c.settle(s.fresh)
+	c.excuseTie(strays)
 	if c.reside.primary != before {
 		c.promoted(c.reside.primary)
 	}
@@ -282,6 +287,31 @@ func (c *comparison) settle(fresh bool) {
 		f.stopSentinel()
 	}
 	c.t.Logf("settled: Reside's primary is %s, Redis's is %s", c.reside.primary.name, c.redis.primary.name)
+}
+
+// strayPrimaries returns the keys of each running primary that sentinel takes for a replica, by the node's name.
+func (f *fleet) strayPrimaries() map[string][]string {
+	strays := map[string][]string{}
+	for _, n := range f.running() {
+		if n != f.primary && f.upstream(n) == nil {
+			strays[n.name] = n.keys()
+		}
+	}
+	return strays
+}
+
+// excuseTie handles sentinels that have promoted different stray primaries. A primary reports no priority, so its
+// random run ID decides. Reside must then keep only the writes that Redis would have kept after the same choice.
+func (c *comparison) excuseTie(strays map[string][]string) {
+	required, ok := strays[c.reside.primary.name]
+	if !ok {
+		return
+	}
+	for _, key := range strays[c.redis.primary.name] {
+		if !slices.Contains(required, key) {
+			c.excused = append(c.excused, key)
+		}
+	}
 }
 
 // compare checks the settled fleets against each other. The argument before is the primary that sentinel started
