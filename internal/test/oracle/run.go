@@ -35,8 +35,8 @@ func RunAll(t *testing.T, pattern string, start func(t *testing.T) (addr string,
 // Run runs every case of a script against the server at addr, each as a subtest.
 //
 // The replies of a case with TTLs or timeouts depend on the server's clock, which a test cannot stop. If such a case
-// fails and was slow enough for that to be the cause, Run repeats it a few times. done, if not nil, is called after
-// each run of a case.
+// fails and the clock can be the cause, Run repeats it a few times. done, if not nil, is called after each run of a
+// case.
 func Run(t *testing.T, f *File, addr string, proto int, done func(t *testing.T)) {
 	for _, c := range f.Cases {
 		t.Run(strings.ReplaceAll(c.Name, " ", "_"), func(t *testing.T) {
@@ -64,7 +64,23 @@ const (
 // timedCommand matches the commands that set or read a TTL, an idle time or a timeout.
 var timedCommand = regexp.MustCompile(`(?i)TTL\b|EXPIRE\b|\bPX\b|IDLE|SLEEP|\bBLOCK [1-9]|^B.* 0\.\d`)
 
-// run runs the case c of the script at path, and reports wrong replies to t. If mayRepeat is set and a delay can
+// wholeSecondsCommand matches the commands that report the difference of two times, each truncated to seconds. The
+// difference grows by one when a new second begins, however little time has elapsed.
+var wholeSecondsCommand = regexp.MustCompile(`(?i)^(OBJECT IDLETIME|DEBUG OBJECT|CLIENT INFO|CLIENT LIST)\b`)
+
+// dependsOnClock reports whether the server's clock can explain a wrong reply to the last of steps, which took
+// elapsed to run.
+func dependsOnClock(steps []Step, elapsed time.Duration) bool {
+	if wholeSecondsCommand.MatchString(steps[len(steps)-1].Text) {
+		return true
+	}
+	if elapsed < shortestTTL {
+		return false
+	}
+	return slices.ContainsFunc(steps, func(s Step) bool { return timedCommand.MatchString(s.Text) })
+}
+
+// run runs the case c of the script at path, and reports wrong replies to t. If mayRepeat is set and the clock can
 // explain a wrong reply, it stops there and returns true instead.
 func (r *runner) run(t *testing.T, path string, c Case, mayRepeat bool) (repeat bool) {
 	if err := r.start(); err != nil {
@@ -81,9 +97,8 @@ func (r *runner) run(t *testing.T, path string, c Case, mayRepeat bool) (repeat 
 			continue
 		}
 		wrong := fmt.Sprintf("%s:%d: RESP%d: %s\n got %s\nwant %s", path, s.Line+1, r.proto, s.Text, s.format(got), want)
-		timed := slices.ContainsFunc(c.Steps[:i+1], func(s Step) bool { return timedCommand.MatchString(s.Text) })
-		if mayRepeat && timed && !t.Failed() && time.Since(began) >= shortestTTL {
-			t.Log("repeating a slow case after ", wrong)
+		if mayRepeat && !t.Failed() && dependsOnClock(c.Steps[:i+1], time.Since(began)) {
+			t.Log("repeating the case after ", wrong)
 			return true
 		}
 		t.Error(wrong)
