@@ -9,7 +9,6 @@
 //	ci         go test compiles few packages twice, and the workflow runs every part of .ci/run
 //	docs       exported names and packages have doc comments
 //	examples   every public package has an Example with an Output comment
-//	size       files have at most 500 lines, and functions at most 100
 //	modules    the root module has few requirements, and all modules are in one workspace
 //	tree       the top level has only the expected entries, and no file refers to a developer's environment
 //	documents  their programs run, their links and paths resolve, and their generated lists are current

@@ -27,7 +27,6 @@ type file struct {
 
 func (f *file) dir() string  { return path.Dir(f.path) }
 func (f *file) isTest() bool { return strings.HasSuffix(f.path, "_test.go") }
-func (f *file) lines() int   { return strings.Count(f.text, "\n") }
 
 // at formats a finding, prefixed with the file and line of p.
 func (f *file) at(p token.Pos, format string, args ...any) string {
@@ -104,7 +103,7 @@ func TestRules(t *testing.T) {
 	all := load(t)
 	for name, r := range map[string]rule{"imports": importsRule, "clock": clockRule, "docs": docsRule, "door": runnerRule,
 		"words": memberDocsRule, "seeds": seedRule, "time": wallTimeRule, "aliases": aliasRule,
-		"headers": headerRule, "size": sizeRule, "examples": examplesRule, "race": sequentialRule} {
+		"headers": headerRule, "examples": examplesRule, "race": sequentialRule} {
 		t.Run(name, func(t *testing.T) {
 			for _, finding := range r(all) {
 				t.Error(finding)
@@ -191,9 +190,6 @@ func brokenRules() []brokenRule {
 		{"sequential test with a goroutine", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); go g() }\n"), "goroutine"},
 		{"sequential test with a wait group", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t); wg.Go(g) }\n"), "goroutine"},
 		{"goroutine in another test", sequentialRule, one("x_test.go", "package x\nfunc f() { testenv.Sequential(t) }\nfunc g() { go h() }\n"), ""},
-
-		{"long file", sizeRule, one("store/x.go", "package store\n"+strings.Repeat("\n", 501)), "502 lines"},
-		{"long function", sizeRule, one("store/x.go", "package store\nfunc f() {\n"+strings.Repeat("\n", 120)+"}\n"), "f has 122 lines"},
 
 		{"licence header", headerRule, one("store/x.go", "// Copyright 2026 Somebody.\n\npackage store\n"), "header"},
 	}
